@@ -54,14 +54,14 @@ public sealed partial class PicoController : IAsyncDisposable
         _logger = loggers.CreateLogger("Pico.Kubernetes");
         _client = KubeConnection.Connect(configuration, time);
         _identity = $"{Environment.MachineName}-{RandomHex(4)}";
-        _version = new ApiVersion(_client, time, _logger);
+        _version = new ApiVersion(_client, time, _logger) { Mode = options.Agent.SidecarMode };
         _certificate = new ServingCertificate(_logger);
         _admin = new AdminHost(options.BindAddress, WhatIsMissing, loggers);
         _admin.Metrics.CertificateRemaining = () => _certificate.NotAfter - time.GetUtcNow();
         if (options.Webhook.BindAddress.Length > 0)
         {
             var injector = new PodInjector(options.Agent, new InjectionPolicy(options.Webhook.ExcludedNamespaces), rules, static () => RandomHex(16));
-            _webhook = new WebhookHost(options.Webhook, injector, _version, _certificate, _admin.Metrics, time, loggers);
+            _webhook = new WebhookHost(options.Webhook, injector, _version, _certificate, _admin.Metrics, time, loggers) { Namespaces = new(_client, time, _logger) };
         }
     }
 

@@ -24,6 +24,7 @@ if (load is not null)
     app.Run(load.AnswerAsync);
 else
     app.Run(AnswerAsync);
+app.Lifetime.ApplicationStopping.Register(static () => Console.WriteLine($"SIGTERM {TimeProvider.System.GetUtcNow():O}"));
 await app.RunAsync();
 
 static async Task AnswerAsync(HttpContext context)

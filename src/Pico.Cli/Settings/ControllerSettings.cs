@@ -78,7 +78,11 @@ internal sealed class ControllerSettings
             o => o.ImagePullPolicy, (o, v) => o.ImagePullPolicy = v, "When nodes pull it.")
         .Add(
             "agent.image-pull-secrets", OptionTypes.List(Name), o => o.ImagePullSecrets, (o, v) => o.ImagePullSecrets = v,
-            "Secrets for pulling it, in the namespaces of PicoEndpoints with a serviceRef. An agent beside a pod uses the pod's.")
+            "Secrets for pulling it, in the namespace of each agent. The injector adds them to the pod's own.")
+        .Add(
+            "agent.sidecar-mode", OptionTypes.Choice(("auto", SidecarMode.Auto), ("native", SidecarMode.Native), ("container", SidecarMode.Container)),
+            o => o.SidecarMode, (o, v) => o.SidecarMode = v,
+            "How an agent is added to a pod. auto: as a native sidecar if the API server and all kubelets are 1.29 or later. native: if the API server is. container: as a plain container.")
         .Add(
             "agent.server", OptionTypes.Matching("url", "URLs as for the agent's option server", t => AgentSettings.Definitions.Check("server", t) is null),
             o => o.Server, (o, v) => o.Server = v, "The servers' upstream port.")

@@ -42,6 +42,7 @@ internal static class AgentContainer
             Ports = [new V1ContainerPort { Name = PortName, ContainerPort = settings.Port, Protocol = "TCP" }],
             Resources = Resources(settings),
             SecurityContext = Security(settings.RunAsUser),
+            TerminationMessagePolicy = "FallbackToLogsOnError",
             VolumeMounts = mounts,
             // Up as soon as the process is; alive as long as it answers; ready as the agent says (latched, see the agent's readiness).
             StartupProbe = Probe("/health", settings.Port, period: 1, failures: 60),

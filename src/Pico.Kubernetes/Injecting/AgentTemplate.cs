@@ -3,13 +3,19 @@ namespace Pico.Kubernetes.Injecting;
 /// <summary>What the agents are like that the controller and the injector make, unless a pod's annotations say otherwise.</summary>
 public sealed class AgentTemplate
 {
+    /// <summary>The user of the agent's image.</summary>
+    internal const int ImageUser = 1654;
+
+    /// <summary>How an agent is added to a pod. Default <see cref="SidecarMode.Auto"/>.</summary>
+    public SidecarMode SidecarMode { get; set; }
+
     /// <summary>The agent's image. Default <c>pico-agent:dev</c>.</summary>
     public string Image { get; set; } = "pico-agent:dev";
 
     /// <summary><c>Always</c>, <c>IfNotPresent</c> or <c>Never</c>. Default <c>IfNotPresent</c>.</summary>
     public string ImagePullPolicy { get; set; } = "IfNotPresent";
 
-    /// <summary>Secrets for pulling it, for agents that stand alone (serviceRef), in the namespace of each; beside a pod it uses the pod's. Default: none.</summary>
+    /// <summary>Secrets for pulling it, in the namespace of each agent. The injector adds them to the pod's own. Default: none.</summary>
     public IReadOnlyList<string> ImagePullSecrets { get; set; } = [];
 
     /// <summary>The servers' upstream port. Default <c>ws://pico-upstream.pico.svc:8001</c>.</summary>
@@ -31,7 +37,7 @@ public sealed class AgentTemplate
     public int Port { get; set; } = 8004;
 
     /// <summary>The agent's user ID; 0: the image's, or what the platform gives. Default 1654, the user of .NET's images.</summary>
-    public int RunAsUser { get; set; } = 1654;
+    public int RunAsUser { get; set; } = ImageUser;
 
     /// <summary>What is requested for it; empty: nothing. Default 10m.</summary>
     public string CpuRequest { get; set; } = "10m";

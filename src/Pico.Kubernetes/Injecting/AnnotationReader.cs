@@ -12,34 +12,45 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
 {
     private static readonly HashSet<string> NotSettings = new(StringComparer.Ordinal)
     {
-        PicoNames.Inject, PicoNames.Agent, PicoNames.Problems, PicoNames.ConfigHash, PicoNames.Component, PicoNames.EndpointUid,
+        PicoNames.Inject, PicoNames.Agent, PicoNames.Problems, PicoNames.ConfigHash, PicoNames.Component, PicoNames.EndpointUid, InjectionWish.Skipped,
     };
 
     private static readonly HashSet<string> OfThePod = new(StringComparer.Ordinal)
     {
-        "image", "image-pull-policy", "port", "run-as-user", "token-secret", "server-ca", "hold-stop", "cpu-request", "cpu-limit", "memory-request", "memory-limit",
+        "image", "image-pull-policy", "agent-port", "port", "run-as-user", "token-secret", "server-ca", "hold-stop", "cpu-request", "cpu-limit", "memory-request", "memory-limit",
     };
 
     /// <summary>Every annotation that a user may write.</summary>
     public static IEnumerable<string> NamesOf(AgentOptionRules rules) =>
         OfThePod.Concat(rules.Names.Where(n => !AgentOptionRules.IsReserved(n))).Select(n => PicoNames.Prefix + n).Append(PicoNames.Inject);
 
+    /// <summary>True for an annotation by which a user means to set something, known or not.</summary>
+    public static bool IsSetting(string key) => key.StartsWith(PicoNames.Prefix, StringComparison.Ordinal) && !NotSettings.Contains(key);
+
     /// <summary>The settings, and what is wrong, one message for each.</summary>
-    public SidecarSettings Read(IEnumerable<KeyValuePair<string, string>> annotations, List<string> problems)
+    public SidecarSettings Read(IDictionary<string, string> annotations, List<string> problems)
     {
         var options = new Dictionary<string, string>(StringComparer.Ordinal) { ["server"] = template.Server };
         var settings = SidecarSettings.Of(template) with { Options = options };
         foreach (var (key, value) in annotations.OrderBy(a => a.Key, StringComparer.Ordinal))
         {
-            if (!key.StartsWith(PicoNames.Prefix, StringComparison.Ordinal) || NotSettings.Contains(key))
+            if (!IsSetting(key) || (key == AgentPort.ShortAnnotation && annotations.ContainsKey(AgentPort.Annotation)))
                 continue;
             var name = key[PicoNames.Prefix.Length..];
             if (Apply(ref settings, options, name, value.Trim()) is { } problem)
-                problems.Add($"{key}: {problem}");
+                problems.Add($"{key}: {problem}{Advice(key, value, annotations)}");
         }
 
         return Consistent(settings, problems);
     }
+
+    private static string Advice(string key, string value, IDictionary<string, string> annotations) => key switch
+    {
+        AgentPort.ShortAnnotation => $" (it is the agent's own port: for the service's, write {AnnotationAdvice.RightLine(annotations)})",
+        AnnotationAdvice.Endpoint => $" (write {AnnotationAdvice.RightLine(annotations)})",
+        PicoNames.Endpoints when !value.Contains('/', StringComparison.Ordinal) => $" (write {AnnotationAdvice.RightLine(annotations)})",
+        _ => "",
+    };
 
     private string? Apply(ref SidecarSettings settings, Dictionary<string, string> options, string name, string value)
     {
@@ -51,7 +62,7 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
                 return Set(value.Length is > 0 and <= 500 && !value.Any(char.IsWhiteSpace), "an image such as registry.example.com/pico-agent:1.0", ref settings, s => s with { Image = value });
             case "image-pull-policy":
                 return Set(value is "Always" or "IfNotPresent" or "Never", "Always, IfNotPresent or Never", ref settings, s => s with { ImagePullPolicy = value });
-            case "port":
+            case "agent-port" or "port":
                 var isPort = int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port is >= 1024 and <= 65535;
                 return Set(isPort, "a port from 1024 to 65535", ref settings, s => s with { Port = port });
             case "run-as-user":

@@ -13,9 +13,10 @@ internal sealed class InjectionPolicy(IReadOnlyList<string> excludedNamespaces)
             return new(SkipReason.ExcludedNamespace, $"the namespace {@namespace} is excluded from injection");
         if (wish.Obstacle is { } obstacle)
             return obstacle;
-        return isOfJob && !version.HasNativeSidecars
-            ? new(SkipReason.Job, $"it is a Job's, and an agent beside it would keep the Job from completing: Kubernetes {version} has no sidecar containers ({ServerVersion.NativeSidecars} has)")
-            : null;
+        if (!isOfJob || version.HasNativeSidecars)
+            return null;
+        var cause = version == ApiVersion.Oldest ? "native sidecars are not in use" : $"Kubernetes {version} has no sidecar containers ({ServerVersion.NativeSidecars} has)";
+        return new(SkipReason.Job, $"it is a Job's, and an agent beside it would keep the Job from completing: {cause}");
     }
 
     /// <summary>True if the pod is one of Pico's own, or has its agent already.</summary>

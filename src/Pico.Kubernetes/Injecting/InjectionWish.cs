@@ -4,10 +4,15 @@ using Pico.Kubernetes.Resources;
 namespace Pico.Kubernetes.Injecting;
 
 /// <summary>Whether a pod asks for the agent, and whether it is one that can have it, whatever the API server's version.</summary>
-/// <param name="Asks">By <see cref="PicoNames.Inject"/> as label or annotation, or by <see cref="PicoNames.Endpoints"/>.</param>
+/// <param name="Asks">By <see cref="PicoNames.Inject"/> as label or annotation, by <see cref="PicoNames.Endpoints"/>, or by a misspelt attempt at either.</param>
 /// <param name="Obstacle">Why it cannot have it; null if it can.</param>
 internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
 {
+    /// <summary>The annotation in which the injector tells the controller that the namespace had no room for the pod's agent.</summary>
+    public const string Skipped = PicoNames.Prefix + "skipped";
+
+    private const string OsLabel = "kubernetes.io/os";
+
     public static readonly InjectionWish None = new(false, null);
 
     public bool CanBeGranted => Asks && Obstacle is null;
@@ -21,7 +26,9 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
             "true" => true,
             _ => inject is not null || Value(pod.Metadata.Annotations, PicoNames.Endpoints) is not null,
         };
-        return asks ? new(true, ObstacleOf(pod, inject)) : None;
+        if (asks)
+            return new(true, ObstacleOf(pod, inject));
+        return inject is null && AnnotationAdvice.FailedAttempt(pod.Metadata.Annotations, pod.Metadata.Labels) is { } advice ? new(true, new(SkipReason.UnclearWish, advice)) : None;
     }
 
     private static Obstacle? ObstacleOf(V1Pod pod, string? inject)
@@ -30,10 +37,25 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
             return new(SkipReason.UnclearWish, $"{PicoNames.Inject} is \"{inject}\": give \"true\" or \"false\"");
         if (pod.Spec.HostNetwork == true)
             return new(SkipReason.HostNetwork, "it uses the host's network, where its agent could be mistaken for another's: expose it by a PicoEndpoint with serviceRef");
+        if (IsForWindows(pod.Spec))
+            return new(SkipReason.Windows, "it runs on Windows, and the agent's image is for Linux: expose it by a PicoEndpoint with serviceRef");
+        if (pod.Spec.Volumes?.FirstOrDefault(v => PodInjector.IsAgentVolume(v.Name)) is { } volume)
+            return new(SkipReason.NameTaken, $"its volume {volume.Name} has a name that the agent needs: rename the volume");
+        if (Value(pod.Metadata.Annotations, Skipped) is { } shortage)
+            return new(SkipReason.NoRoom, shortage);
         return Value(pod.Metadata.Annotations, "kubernetes.io/config.mirror") is not null
             ? new(SkipReason.MirrorPod, "it is the mirror of a static pod, which the kubelet makes without asking")
             : null;
     }
+
+    private static bool IsForWindows(V1PodSpec pod) =>
+        pod.Os?.Name == "windows"
+        || (pod.NodeSelector?.Any(s => s is { Key: OsLabel or "beta." + OsLabel, Value: "windows" } or { Key: "node.kubernetes.io/windows-build" }) ?? false)
+        || (pod.Affinity?.NodeAffinity?.RequiredDuringSchedulingIgnoredDuringExecution?.NodeSelectorTerms is { Count: > 0 } terms
+            && terms.All(t => (t.MatchExpressions ?? []).Any(ExcludesLinux)));
+
+    private static bool ExcludesLinux(V1NodeSelectorRequirement requirement) =>
+        requirement is { Key: OsLabel or "beta." + OsLabel, Values: { } systems } && requirement.OperatorProperty == (systems.Contains("linux") ? "NotIn" : "In");
 
     private static string? Value(IDictionary<string, string>? values, string key) => values is not null && values.TryGetValue(key, out var value) ? value : null;
 }

@@ -56,7 +56,7 @@ internal sealed class JsonPatch(JsonObject document)
     }
 
     // RFC 6901 section 3.
-    private void Append(IEnumerable<string> path, JsonNode value) => Operations.Add(new JsonObject
+    private void Append(IEnumerable<string> path, JsonNode value) => Operations.Add((JsonNode)new JsonObject
     {
         ["op"] = "add",
         ["path"] = string.Concat(path.Select(p => "/" + p.Replace("~", "~0", StringComparison.Ordinal).Replace("/", "~1", StringComparison.Ordinal))),

@@ -17,6 +17,15 @@ internal enum SkipReason
 
     /// <summary>It is a Job's, which would never complete beside a container of that Kubernetes.</summary>
     Job,
+
+    /// <summary>It runs on Windows, and the agent's image is for Linux.</summary>
+    Windows,
+
+    /// <summary>It has a volume with the name of one of the agent's.</summary>
+    NameTaken,
+
+    /// <summary>A ResourceQuota or LimitRange admits it only without an agent.</summary>
+    NoRoom,
 }
 
 /// <summary>The same in words for people.</summary>

@@ -7,7 +7,8 @@ using Pico.Kubernetes.Resources;
 namespace Pico.Kubernetes.Injecting;
 
 /// <summary>
-/// Pod in, JSON Patch out: no clock, no API server. (1) Leave alone what does not ask, is settled or cannot be granted. (2) Read the annotations. (3) Add
+/// Pod in, JSON Patch out: no clock, no API server. (1) Leave alone what does not ask, is settled or cannot be granted. (2) Read the annotations,
+/// and fit the agent to the pod and its namespace. (3) Add
 /// the volumes: credential, the namespace's endpoints, the pod's labels. (4) Add the agent: a sidecar container where the API server has them, else one
 /// container more. (5) Let the application's containers wait at their end until the agent has drained. (6) Mark the pod.
 /// </summary>
@@ -31,11 +32,15 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
     // Until the kubelet ends what is left.
     private static readonly TimeSpan DefaultTermination = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Reserve = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxHold = TimeSpan.FromSeconds(10);
 
     private readonly AnnotationReader _annotations = new(template, rules);
 
+    /// <summary>True if an injected agent may have a volume of that name.</summary>
+    public static bool IsAgentVolume(string name) => name is EndpointsVolume or PodVolume or AgentContainer.TokenVolume or ServerAuthorities.VolumeName;
+
     /// <summary>What to do with a pod that is being created.</summary>
-    public InjectionResult Inject(JsonObject document, string @namespace, ServerVersion version)
+    public InjectionResult Inject(JsonObject document, string @namespace, ServerVersion version, NamespaceFacts? facts = null)
     {
         var pod = KubernetesJson.Deserialize<V1Pod>(document.ToJsonString());
         var wish = InjectionWish.Of(pod);
@@ -46,17 +51,52 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
 
         var problems = new List<string>();
         var settings = _annotations.Read(pod.Metadata.Annotations ?? new Dictionary<string, string>(), problems); // 2.
-        if (pod.Metadata.Annotations?.ContainsKey(PicoNames.Prefix + "port") != true)
-            settings = settings with { Port = FreePort(pod, settings.Port) };
-
+        facts ??= NamespaceFacts.None;
+        settings = Fit(settings, pod, facts, problems);
         var patch = new JsonPatch((JsonObject)document.DeepClone());
+        if (AgentResources.Shortage(settings, pod.Spec, facts) is { } shortage)
+        {
+            patch.AddMember(["metadata", "annotations"], InjectionWish.Skipped, shortage.Text);
+            return new InjectionResult(InjectionOutcome.Skipped, patch.Operations, [shortage.Text], shortage.Reason);
+        }
+
         AddVolumes(patch, settings); // 3.
         var key = newKey();
         AddAgent(patch, pod, settings, key, version.HasNativeSidecars); // 4.
+        AddPullSecrets(patch, pod);
         if (settings.HoldsStop)
             HoldStop(patch, pod, settings.Port, key); // 5.
         Mark(patch, pod, problems); // 6.
         return new InjectionResult(InjectionOutcome.Injected, patch.Operations, problems);
+    }
+
+    private SidecarSettings Fit(SidecarSettings settings, V1Pod pod, NamespaceFacts facts, List<string> problems) => AgentResources.Fit(settings, pod.Spec, facts) with
+    {
+        Port = AgentPort.Choose(pod, settings.Port, template.Port, facts, problems),
+        RunAsUser = User(pod, settings.RunAsUser),
+    };
+
+    private static int User(V1Pod pod, int wanted)
+    {
+        // OpenShift has marked the pod by now, and refuses IDs outside the namespace's range.
+        if (pod.Metadata.Annotations is { } annotations && annotations.ContainsKey("openshift.io/scc") && !annotations.ContainsKey(PicoNames.Prefix + "run-as-user"))
+            wanted = 0;
+        // Without an ID the agent inherits the pod's, and the kubelet does not start it as root.
+        return wanted == 0 && pod.Spec.SecurityContext?.RunAsUser == 0 ? AgentTemplate.ImageUser : wanted;
+    }
+
+    // A drain that holds back the application's SIGTERM uses up the application's time, so it gets a quarter of that at most.
+    private static long GraceSeconds(V1PodSpec pod, SidecarSettings settings)
+    {
+        var termination = pod.TerminationGracePeriodSeconds ?? DefaultTermination.TotalSeconds;
+        var holds = settings.HoldsStop && pod.Containers.Any(c => c.Lifecycle?.PreStop is null);
+        return (long)Math.Max(1, holds ? Math.Min(termination / 4, MaxHold.TotalSeconds) : termination - Reserve.TotalSeconds);
+    }
+
+    private void AddPullSecrets(JsonPatch patch, V1Pod pod)
+    {
+        foreach (var name in template.ImagePullSecrets.Except((pod.Spec.ImagePullSecrets ?? []).Select(s => s.Name), StringComparer.Ordinal))
+            patch.AddItem(["spec", "imagePullSecrets"], new V1LocalObjectReference { Name = name });
     }
 
     private void AddVolumes(JsonPatch patch, SidecarSettings settings)
@@ -80,8 +120,6 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
 
     private static void AddAgent(JsonPatch patch, V1Pod pod, SidecarSettings settings, string key, bool isNative)
     {
-        var termination = pod.Spec.TerminationGracePeriodSeconds is { } seconds ? TimeSpan.FromSeconds(seconds) : DefaultTermination;
-        var grace = TimeSpan.FromSeconds(Math.Max(1, (termination - Reserve).TotalSeconds));
         var options = new Dictionary<string, string>(StringComparer.Ordinal)
         {
             ["endpoints-file"] = $"{EndpointsFolder}/{PicoNames.ConfigMapKey}",
@@ -89,7 +127,7 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
             ["drain-key"] = key,
         };
         if (!settings.Options.ContainsKey("grace-period"))
-            options["grace-period"] = string.Create(CultureInfo.InvariantCulture, $"{(int)grace.TotalSeconds}s");
+            options["grace-period"] = string.Create(CultureInfo.InvariantCulture, $"{GraceSeconds(pod.Spec, settings)}s");
         var agent = AgentContainer.Create(settings, options);
         agent.VolumeMounts.Add(new V1VolumeMount { Name = EndpointsVolume, MountPath = EndpointsFolder, ReadOnlyProperty = true });
         agent.VolumeMounts.Add(new V1VolumeMount { Name = PodVolume, MountPath = PodFolder, ReadOnlyProperty = true });
@@ -118,13 +156,5 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
             return;
         var all = string.Join("; ", problems);
         patch.AddMember(["metadata", "annotations"], PicoNames.Problems, all.Length > MaxProblems ? all[..MaxProblems] + " …" : all);
-    }
-
-    private static int FreePort(V1Pod pod, int port)
-    {
-        var taken = pod.Spec.Containers.Concat(pod.Spec.InitContainers ?? []).SelectMany(c => c.Ports ?? []).Select(p => p.ContainerPort).ToHashSet();
-        while (taken.Contains(port) && port < ushort.MaxValue)
-            port++;
-        return port;
     }
 }

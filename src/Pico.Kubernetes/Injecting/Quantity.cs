@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 using k8s.Models;
 
@@ -12,8 +13,18 @@ public static partial class Quantity
     /// <summary>True if the API server takes it.</summary>
     public static bool IsValid(string text) => Shape().IsMatch(text);
 
-    internal static bool IsMore(string text, string than) =>
-        text.Length > 0 && than.Length > 0 && new ResourceQuantity(text).ToDecimal() > new ResourceQuantity(than).ToDecimal();
+    internal static bool IsMore(string text, string than) => Parse(text) > Parse(than);
+
+    /// <summary>The amount in cores or bytes; null for an empty text.</summary>
+    internal static decimal? Parse(string text) => text.Length == 0 ? null : new ResourceQuantity(text).ToDecimal();
+
+    /// <summary>Writes an amount of cores or bytes, rounded up to thousandths.</summary>
+    internal static string Write(decimal amount)
+    {
+        const decimal Mebibyte = 1024 * 1024;
+        var (number, unit) = amount % 1 != 0 ? (Math.Ceiling(amount * 1000), "m") : amount > 0 && amount % Mebibyte == 0 ? (amount / Mebibyte, "Mi") : (amount, "");
+        return number.ToString("0", CultureInfo.InvariantCulture) + unit;
+    }
 
     [GeneratedRegex(@"^[0-9]{1,15}(\.[0-9]{1,9})?(m|k|M|G|T|Ki|Mi|Gi|Ti)?$(?!\n)")]
     private static partial Regex Shape();

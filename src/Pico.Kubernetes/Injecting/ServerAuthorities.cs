@@ -14,9 +14,11 @@ public static class ServerAuthorities
     /// <summary>Where the agent finds them.</summary>
     internal const string File = Folder + "/" + Key;
 
+    /// <summary>The volume that holds them.</summary>
+    internal const string VolumeName = "pico-server-ca";
+
     private const string Folder = "/etc/pico/server-ca";
     private const string Key = "ca.crt";
-    private const string VolumeName = "pico-server-ca";
     private const string ConfigMap = "configmap/";
     private const string Secret = "secret/";
 

@@ -27,6 +27,9 @@ internal sealed partial class WebhookHost(
     private WebApplication? _app;
     private volatile bool _draining;
 
+    /// <summary>Reads a pod's namespace; null: agents are fitted to their pods alone.</summary>
+    public NamespaceReader? Namespaces { get; init; }
+
     /// <summary>Where it listens, once started.</summary>
     public IPEndPoint Address => HostPort.AddressOf(_app!);
 
@@ -81,7 +84,7 @@ internal sealed partial class WebhookHost(
             review = await JsonNode.ParseAsync(context.Request.Body, cancellationToken: context.RequestAborted);
             if (AdmissionReviewer.Pod(review) is var (pod, @namespace))
             {
-                result = injector.Inject(pod, @namespace, version.Current);
+                result = await InjectAsync(pod, @namespace, context.RequestAborted);
                 if (result.Problems.Count > 0)
                     LogProblems(@namespace, NameOf(pod), string.Join("; ", result.Problems));
             }
@@ -97,6 +100,15 @@ internal sealed partial class WebhookHost(
 
         context.Response.ContentType = "application/json";
         await context.Response.WriteAsync(AdmissionReviewer.Answer(review, result).ToJsonString(), context.RequestAborted);
+    }
+
+    // Only a pod that gets an agent waits for its namespace to be read.
+    private async Task<InjectionResult> InjectAsync(JsonObject pod, string @namespace, CancellationToken cancellationToken)
+    {
+        var result = injector.Inject(pod, @namespace, version.ForSidecars);
+        return result.Outcome == InjectionOutcome.Injected && Namespaces is not null
+            ? injector.Inject(pod, @namespace, version.ForSidecars, await Namespaces.ReadAsync(@namespace, cancellationToken))
+            : result;
     }
 
     private static string NameOf(JsonObject pod) => (string?)pod["metadata"]?["name"] ?? (string?)pod["metadata"]?["generateName"] ?? "";

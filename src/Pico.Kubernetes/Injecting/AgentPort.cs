@@ -1,0 +1,64 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using k8s.Models;
+using Pico.Kubernetes.Resources;
+
+namespace Pico.Kubernetes.Injecting;
+
+/// <summary>Chooses the agent's own port. The agent often starts first, so a port that it shares with the application would crash the application.</summary>
+internal static partial class AgentPort
+{
+    /// <summary>The annotation that sets it.</summary>
+    public const string Annotation = PicoNames.Prefix + "agent-port";
+
+    /// <summary>The annotation's other name, which is easily taken for the service's port.</summary>
+    public const string ShortAnnotation = PicoNames.Prefix + "port";
+
+    private const int FirstUnprivileged = 1024;
+
+    /// <summary>Returns <paramref name="wanted"/> if it is free, else the first free port from <paramref name="usual"/> on. An annotation that is not followed is added to <paramref name="problems"/>.</summary>
+    public static int Choose(V1Pod pod, int wanted, int usual, NamespaceFacts facts, List<string> problems)
+    {
+        var annotations = pod.Metadata.Annotations ?? new Dictionary<string, string>();
+        var taken = OfContainers(pod).Concat(OfEndpoints(annotations, facts, pod.Metadata.Labels)).OfType<string>().ToHashSet(StringComparer.Ordinal);
+        if (!taken.Contains(Text(wanted)))
+            return wanted;
+        var port = Enumerable.Range(usual, ushort.MaxValue - usual + 1).Concat(Enumerable.Range(FirstUnprivileged, usual - FirstUnprivileged)).First(p => !taken.Contains(Text(p)));
+        if (Array.Find([Annotation, ShortAnnotation], annotations.ContainsKey) is { } key)
+        {
+            problems.Add($"{key}: it sets the agent's own port, but {wanted} is the application's, so the agent listens on {port} "
+                + $"(the service's port belongs in {PicoNames.Endpoints}: \"NAME/{wanted}\")");
+        }
+
+        return port;
+    }
+
+    private static IEnumerable<string?> OfContainers(V1Pod pod)
+    {
+        foreach (var container in PodResources.Containers(pod.Spec))
+        {
+            foreach (var port in container.Ports ?? [])
+                yield return Text(port.ContainerPort);
+            foreach (var probe in (V1Probe?[])[container.StartupProbe, container.LivenessProbe, container.ReadinessProbe])
+                yield return probe?.Grpc is { } grpc ? Text(grpc.Port) : (probe?.HttpGet?.Port ?? probe?.TcpSocket?.Port)?.Value;
+        }
+    }
+
+    private static IEnumerable<string> OfEndpoints(IDictionary<string, string> annotations, NamespaceFacts facts, IDictionary<string, string>? labels)
+    {
+        var endpoints = AnnotationAdvice.MeantEndpoints(annotations) ?? "";
+        foreach (var port in EndpointPort().Matches(endpoints).Select(m => m.Groups[1].Value))
+            yield return port;
+        var podLabels = (labels ?? new Dictionary<string, string>()).AsReadOnly();
+        foreach (var endpoint in facts.Endpoints)
+        {
+            if (endpoint.Spec is { Selector: { } selector, Port: { } port } && LabelSelectors.Matches(selector, podLabels))
+                yield return Text(port);
+        }
+    }
+
+    private static string Text(int port) => port.ToString(CultureInfo.InvariantCulture);
+
+    [GeneratedRegex(@"[/:]([0-9]{1,5})(?=$|[/?,\s])")]
+    private static partial Regex EndpointPort();
+}

@@ -1,0 +1,41 @@
+using System.Text.RegularExpressions;
+using Pico.Kubernetes.Resources;
+
+namespace Pico.Kubernetes.Injecting;
+
+/// <summary>Finds the line that the author of a misspelt or incomplete annotation meant.</summary>
+internal static partial class AnnotationAdvice
+{
+    /// <summary>The commonest misspelling of <see cref="PicoNames.Endpoints"/>.</summary>
+    public const string Endpoint = PicoNames.Prefix + "endpoint";
+
+    private const int MaxQuoted = 200;
+
+    /// <summary>The endpoints that the annotations describe, rightly written or not; null if they name none.</summary>
+    public static string? MeantEndpoints(IDictionary<string, string> annotations)
+    {
+        if (!annotations.TryGetValue(PicoNames.Endpoints, out var endpoints) && !annotations.TryGetValue(Endpoint, out endpoints))
+            return null;
+        return endpoints.Contains('/', StringComparison.Ordinal)
+            ? endpoints
+            : $"{endpoints.Trim()}/{(annotations.TryGetValue(AgentPort.ShortAnnotation, out var port) ? port.Trim() : "PORT")}";
+    }
+
+    /// <summary>The annotation to write, such as <c>pico.dev/endpoints: "web/8080"</c>.</summary>
+    public static string RightLine(IDictionary<string, string> annotations) =>
+        $"{PicoNames.Endpoints}: \"{(MeantEndpoints(annotations) is { Length: <= MaxQuoted } meant ? meant : "NAME/PORT")}\"";
+
+    /// <summary>For a pod that does not ask for an agent: tells what looks like an attempt to ask; null if nothing does.</summary>
+    public static string? FailedAttempt(IDictionary<string, string>? annotations, IDictionary<string, string>? labels)
+    {
+        var found = annotations?.Keys.Where(k => AnnotationReader.IsSetting(k) || NearMiss().IsMatch(k)).Min(StringComparer.Ordinal) is { } annotation ? $"the annotation {annotation}"
+            : labels?.Keys.FirstOrDefault(k => NearMiss().IsMatch(k)) is { } label ? $"the label {label}"
+            : null;
+        return found is null
+            ? null
+            : $"{found} does not switch injection on: write the annotation {RightLine(annotations ?? new Dictionary<string, string>())}, or {PicoNames.Inject}: \"true\" for a PicoEndpoint";
+    }
+
+    [GeneratedRegex(@"^pico(\.[a-z]+)?[-./](inject(ion)?|endpoints?)$", RegexOptions.IgnoreCase)]
+    private static partial Regex NearMiss();
+}

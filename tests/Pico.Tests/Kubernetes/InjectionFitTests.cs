@@ -1,0 +1,177 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using k8s;
+using k8s.Models;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
+using Pico.Cli.Verbs;
+using Pico.Kubernetes.Injecting;
+
+namespace Pico.Tests.Kubernetes;
+
+/// <summary>An injected agent never keeps its application from running.</summary>
+public sealed class InjectionFitTests : IDisposable
+{
+    private const string Asks = "pico.dev/inject: 'true'";
+    private const string App = "containers: [{name: a}]";
+    private const string Limited = "containers: [{name: a, resources: {requests: {cpu: 100m}, limits: {cpu: '2'}}}]";
+
+    private readonly FakeApiServer _api = new();
+    private readonly AgentTemplate _template = new();
+    private readonly Dictionary<string, JsonObject> _answers = [];
+
+    public InjectionFitTests() => _api.Intercept = request => _answers.TryGetValue(request.RequestUri!.AbsolutePath, out var answer) ? FakeApiServer.Json(answer) : null;
+
+    public void Dispose() => _api.Dispose();
+
+    [Theory]
+    [InlineData(App, "", "", "10m/ 32Mi/128Mi")]
+    [InlineData(Limited, "", "", "10m/2 32Mi/128Mi")]
+    [InlineData(Limited, "resourcequotas", "spec: {hard: {limits.cpu: '8'}}", "10m/250m 32Mi/128Mi")]
+    [InlineData(Limited, "resourcequotas", "spec: {hard: {limits.cpu: '3'}}, status: {used: {limits.cpu: 900m}}", "10m/100m 32Mi/128Mi")]
+    [InlineData(Limited, "limitranges", "spec: {limits: [{type: Container, min: {cpu: 50m, memory: 256Mi}}]}", "50m/2 256Mi/256Mi")]
+    [InlineData(App, "limitranges", "spec: {limits: [{type: Container, max: {cpu: 200m, memory: 64Mi}}]}", "10m/200m 32Mi/64Mi")]
+    [InlineData(App, "limitranges", "spec: {limits: [{type: Container, maxLimitRequestRatio: {cpu: '3', memory: '2'}}]}", "84m/250m 64Mi/128Mi")]
+    [InlineData("containers: [{name: a, resources: {limits: {cpu: '4', memory: 1Gi}}}]", "", "", "250m/250m 128Mi/128Mi")]
+    [InlineData("resources: {limits: {memory: 100Mi}}, " + App, "", "", "/ /")]
+    public async Task Resources_FitThePodAndItsNamespace(string spec, string kind, string rule, string expected)
+    {
+        if (kind.Length > 0)
+            Put($"/api/v1/namespaces/shop/{kind}", rule);
+
+        var resources = Agent((await InjectAsync(Asks, spec)).Pod)["resources"]!;
+
+        Assert.Equal(expected, $"{resources["requests"]?["cpu"]}/{resources["limits"]?["cpu"]} {resources["requests"]?["memory"]}/{resources["limits"]?["memory"]}");
+    }
+
+    [Theory]
+    [InlineData("resourcequotas", "spec: {hard: {limits.cpu: '2'}}", "the ResourceQuota rule leaves 0 of limits.cpu")]
+    [InlineData("resourcequotas", "spec: {hard: {memory: 16Mi}}", "the ResourceQuota rule leaves 16Mi of requests.memory")]
+    [InlineData("limitranges", "spec: {limits: [{type: Pod, max: {cpu: '2'}}]}", "the LimitRange's maximum")]
+    public async Task Pod_ThatFitsOnlyAlone_RunsAlone_AndKeepsTheReason(string kind, string rule, string reason)
+    {
+        Put($"/api/v1/namespaces/shop/{kind}", rule);
+
+        var (pod, result) = await InjectAsync(Asks, Limited);
+
+        Assert.Equal(SkipReason.NoRoom, result.Reason);
+        Assert.Null(pod["spec"]!["initContainers"]);
+        Assert.StartsWith(reason, InjectionWish.Of(KubernetesJson.Deserialize<V1Pod>(pod.ToJsonString())).Obstacle!.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Namespace_ThatCannotBeRead_StillGetsAgents()
+    {
+        _api.Intercept = _ => FakeApiServer.Fail(HttpStatusCode.Forbidden, "Forbidden");
+
+        Assert.Equal(InjectionOutcome.Injected, (await InjectAsync(Asks, Limited)).Result.Outcome);
+    }
+
+    [Theory]
+    [InlineData(Asks, "os: {name: windows}, ", "runs on Windows")]
+    [InlineData(Asks, "nodeSelector: {kubernetes.io/os: windows}, ", "runs on Windows")]
+    [InlineData(
+        Asks, "affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/os, operator: In, values: [windows]}]}]}}}, ",
+        "runs on Windows")]
+    [InlineData(Asks, "volumes: [{name: pico-token}], ", "rename the volume")]
+    [InlineData("pico.dev/endpoint: web, pico.dev/port: '8080'", "", "pico.dev/endpoints: \"web/8080\"")]
+    [InlineData("pico.dev/injct: 'true'", "", "pico.dev/inject: \"true\"")]
+    [InlineData("pico.io/inject: 'true'", "", "the annotation pico.io/inject does not")]
+    public async Task Pod_ThatCannotHaveAnAgent_IsUntouched_AndToldWhatToDo(string annotations, string spec, string advice)
+    {
+        var (_, result) = await InjectAsync(annotations, spec + App);
+
+        Assert.Null(result.Patch);
+        Assert.Contains(advice, Assert.Single(result.Problems), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("pico.dev/port: '9000'", App, 9000, false)]
+    [InlineData("pico.dev/port: '8080', pico.dev/agent-port: '9000'", App, 9000, false)]
+    [InlineData("pico.dev/endpoints: 'a/8004,b/tcp://localhost:8005?health=tcp'", App, 8006, false)]
+    [InlineData("pico.dev/port: '8080', pico.dev/endpoints: web/8080", App, 8004, true)]
+    [InlineData("pico.dev/port: '8080', pico.dev/endpoint: web", App, 8004, true)]
+    [InlineData("pico.dev/port: '8080'", "containers: [{name: a, ports: [{containerPort: 8080}]}]", 8004, true)]
+    [InlineData("pico.dev/agent-port: '8080'", "containers: [{name: a, readinessProbe: {tcpSocket: {port: 8080}}}]", 8004, true)]
+    [InlineData("pico.dev/port: '7000'", App, 8004, true)]
+    public async Task Agent_NeverTakesAPortOfTheApplication(string annotations, string spec, int port, bool isTold)
+    {
+        Put("/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints", "spec: {endpointId: web, selector: {matchLabels: {app: web}}, port: 7000}");
+
+        var (pod, result) = await InjectAsync($"{Asks}, {annotations}", spec);
+
+        Assert.Equal(port, (int)Agent(pod)["ports"]![0]!["containerPort"]!);
+        Assert.Equal(isTold, result.Problems.Any(p => p.Contains($"the agent listens on {port}", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData("", 30, "7s")]
+    [InlineData("", 600, "10s")]
+    [InlineData("", 0, "1s")]
+    [InlineData(", pico.dev/hold-stop: 'false'", 30, "25s")]
+    [InlineData(", pico.dev/grace-period: 20s", 30, "20s")]
+    public async Task Drain_ThatHoldsTheApplication_IsShort(string annotations, int termination, string grace)
+    {
+        var (pod, _) = await InjectAsync(Asks + annotations, $"terminationGracePeriodSeconds: {termination}, {App}");
+
+        Assert.Equal(grace, (string?)Agent(pod)["env"]!.AsArray().Single(v => (string?)v!["name"] == "PICO_GRACE_PERIOD")!["value"]);
+    }
+
+    [Theory]
+    [InlineData(0, "", "", null)]
+    [InlineData(1654, ", openshift.io/scc: restricted-v2", "", null)]
+    [InlineData(0, "", "securityContext: {runAsUser: 0}, ", 1654)]
+    public async Task UserId_IsLeftToThePlatform_ButIsNeverRoot(int configured, string annotations, string spec, int? expected)
+    {
+        _template.RunAsUser = configured;
+
+        var security = Agent((await InjectAsync(Asks + annotations, spec + App)).Pod)["securityContext"]!;
+
+        Assert.Equal((expected, expected), ((int?)security["runAsUser"], (int?)security["runAsGroup"]));
+    }
+
+    [Fact]
+    public async Task PullSecrets_AreAddedToThePodsOwn()
+    {
+        _template.ImagePullSecrets = ["shared", "pico"];
+
+        var (pod, _) = await InjectAsync(Asks, "imagePullSecrets: [{name: own}, {name: shared}], " + App);
+
+        Assert.Equal(["own", "shared", "pico"], pod["spec"]!["imagePullSecrets"]!.AsArray().Select(s => (string?)s!["name"]));
+    }
+
+    [Theory]
+    [InlineData(SidecarMode.Auto, "30", "v1.28.15-eks-aeac579", false)]
+    [InlineData(SidecarMode.Auto, "30", "v1.29.1+k3s1", true)]
+    [InlineData(SidecarMode.Native, "30", "v1.28.0", true)]
+    [InlineData(SidecarMode.Native, "27", "v1.27.0", false)]
+    [InlineData(SidecarMode.Container, "34", "v1.34.0", false)]
+    public async Task NativeSidecars_DependOnTheModeAndTheOldestKubelet(SidecarMode mode, string minor, string kubelet, bool isNative)
+    {
+        Put("/api/v1/nodes", $"status: {{nodeInfo: {{kubeletVersion: {kubelet} }} }}");
+        _answers["/version"] = new JsonObject { ["major"] = "1", ["minor"] = minor };
+        using var client = _api.Connect(TimeProvider.System);
+        using var stop = new CancellationTokenSource();
+        var version = new ApiVersion(client, TimeProvider.System, NullLogger.Instance) { Mode = mode };
+
+        var running = version.RunAsync(stop.Token);
+        await version.Known.WaitAsync(TimeSpan.FromSeconds(30), TimeProvider.System, TestContext.Current.CancellationToken);
+        await stop.CancelAsync();
+        await running;
+
+        Assert.Equal(isNative, version.ForSidecars.HasNativeSidecars);
+    }
+
+    private static JsonNode Agent(JsonObject pod) => pod["spec"]!["initContainers"]![0]!;
+
+    private void Put(string path, string content) => _answers[path] = Manifests.Parse($"metadata: {{resourceVersion: a}}\nitems: [{{metadata: {{name: rule}}, {content} }}]");
+
+    private async Task<(JsonObject Pod, InjectionResult Result)> InjectAsync(string annotations, string spec)
+    {
+        using var client = _api.Connect(TimeProvider.System);
+        var facts = await new NamespaceReader(client, new FakeTimeProvider(), NullLogger.Instance).ReadAsync("shop", TestContext.Current.CancellationToken);
+        var pod = Manifests.Parse($"metadata: {{labels: {{app: web}}, annotations: {{ {annotations} }} }}\nspec: {{ {spec} }}");
+        var result = new PodInjector(_template, new InjectionPolicy([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef").Inject(pod, "shop", new(1, 34), facts);
+        return (result.Patch is null ? pod : Rfc6902.Apply(pod, result.Patch), result);
+    }
+}
