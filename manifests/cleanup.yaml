@@ -49,6 +49,30 @@ rules:
     verbs:
     - list
     - delete
+  - apiGroups:
+    - pico.dev
+    resources:
+    - picoendpoints
+    verbs:
+    - list
+  - apiGroups:
+    - pico.dev
+    resources:
+    - picoendpoints/status
+    verbs:
+    - patch
+  - apiGroups:
+    - admissionregistration.k8s.io
+    resources:
+    - mutatingwebhookconfigurations
+    verbs:
+    - list
+  - apiGroups:
+    - rbac.authorization.k8s.io
+    resources:
+    - clusterroles
+    verbs:
+    - list
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -65,7 +89,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-cle
 subjects:
   - {kind: ServiceAccount, name: pico-cleanup, namespace: pico}
 ---
-# In the release's own namespace: to stop the controllers, and what was theirs alone.
+# In the release's own namespace: the controller's Lease and Secrets.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -79,11 +103,9 @@ metadata:
     app.kubernetes.io/part-of: pico
     pico.dev/component: cleanup
 rules:
-  - {apiGroups: [apps], resources: [deployments], resourceNames: [pico-controller], verbs: [get]}
-  - {apiGroups: [apps], resources: [deployments/scale], resourceNames: [pico-controller], verbs: [patch]}
-  - {apiGroups: [""], resources: [pods], verbs: [list]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [pico-controller], verbs: [list, delete]}
   - {apiGroups: [""], resources: [secrets], resourceNames: [pico-webhook-certificate], verbs: [list, delete]}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [pico-gossip], verbs: [list, delete]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -115,8 +137,8 @@ metadata:
     pico.dev/component: cleanup
 spec:
   backoffLimit: 2
-  # Less than the five minutes that a removal waits for it by default.
-  activeDeadlineSeconds: 270
+  # The longest that a removal waits for a pod that cannot start.
+  activeDeadlineSeconds: 90
   template:
     metadata:
       labels:
@@ -130,22 +152,26 @@ spec:
       automountServiceAccountToken: true
       enableServiceLinks: false
       securityContext:
+        fsGroup: 1654
+        runAsGroup: 1654
         runAsNonRoot: true
         runAsUser: 1654
-        runAsGroup: 1654
-        fsGroup: 1654
-        seccompProfile: {type: RuntimeDefault}
-      
+        seccompProfile:
+          type: RuntimeDefault
+      nodeSelector:
+        kubernetes.io/os: linux
       containers:
         - name: cleanup
           image: pico-server:0.1.0
           imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
           args:
             - cleanup
-            - --controller-deployment=pico-controller
+            - --release=pico
+            - --gossip-key.secret-name=pico-gossip
             - --leadership.lease-name=pico-controller
             - --webhook.secret-name=pico-webhook-certificate
-            - --timeout=80s
+            - --timeout=60s
             - --log.format=json
           resources:
             limits:
@@ -155,9 +181,12 @@ spec:
               memory: 96Mi
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
+            runAsGroup: 1654
             runAsNonRoot: true
             runAsUser: 1654
-            runAsGroup: 1654
-            capabilities: {drop: [ALL]}
-            seccompProfile: {type: RuntimeDefault}
+            seccompProfile:
+              type: RuntimeDefault

@@ -49,13 +49,6 @@ rules:
     - patch
   - apiGroups:
     - ""
-    resources:
-    - services
-    verbs:
-    - list
-    - watch
-  - apiGroups:
-    - ""
     resourceNames:
     - pico-agent-endpoints
     resources:
@@ -72,6 +65,39 @@ rules:
     verbs:
     - create
   - apiGroups:
+    - apps
+    resources:
+    - deployments
+    - statefulsets
+    - daemonsets
+    verbs:
+    - list
+    - watch
+  - apiGroups:
+    - ""
+    resources:
+    - events
+    verbs:
+    - list
+    - watch
+    - create
+    - patch
+  - apiGroups:
+    - ""
+    resources:
+    - resourcequotas
+    - limitranges
+    verbs:
+    - list
+  - apiGroups:
+    - ""
+    resources:
+    - services
+    - endpoints
+    verbs:
+    - list
+    - watch
+  - apiGroups:
     - ""
     resources:
     - serviceaccounts
@@ -86,18 +112,49 @@ rules:
     - deployments
     verbs:
     - get
-    - list
-    - watch
     - create
     - patch
     - delete
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: pico-cluster-view
+  labels:
+    app.kubernetes.io/name: pico
+    app.kubernetes.io/instance: pico
+    app.kubernetes.io/component: controller
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/part-of: pico
+    pico.dev/component: controller
+rules:
   - apiGroups:
     - ""
     resources:
-    - events
+    - namespaces
     verbs:
-    - create
-    - patch
+    - list
+    - watch
+  - apiGroups:
+    - admissionregistration.k8s.io
+    resources:
+    - mutatingwebhookconfigurations
+    verbs:
+    - list
+    - watch
+  - apiGroups:
+    - rbac.authorization.k8s.io
+    resources:
+    - clusterroles
+    verbs:
+    - list
+    - watch
+  - apiGroups:
+    - ""
+    resources:
+    - nodes
+    verbs:
+    - list
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -141,6 +198,21 @@ subjects:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
+  name: pico-cluster-view
+  labels:
+    app.kubernetes.io/name: pico
+    app.kubernetes.io/instance: pico
+    app.kubernetes.io/component: controller
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/part-of: pico
+    pico.dev/component: controller
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-cluster-view}
+subjects:
+  - {kind: ServiceAccount, name: pico-controller, namespace: pico}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
   name: pico-injector
   labels:
     app.kubernetes.io/name: pico
@@ -153,7 +225,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-inj
 subjects:
   - {kind: ServiceAccount, name: pico-controller, namespace: pico}
 ---
-# In the release's own namespace: the lease by which one controller leads, and the webhook's certificate.
+# In the release's own namespace: the Lease by which one controller leads, its conditions, and the Secrets that it makes.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -169,6 +241,9 @@ metadata:
 rules:
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [pico-controller], verbs: [get, update]}
+  - {apiGroups: [apps], resources: [deployments], resourceNames: [pico-controller], verbs: [get]}
+  - {apiGroups: [apps], resources: [deployments/status], resourceNames: [pico-controller], verbs: [patch]}
+  - {apiGroups: [""], resources: [events], verbs: [create, patch]}
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
   - {apiGroups: [""], resources: [secrets], resourceNames: [pico-webhook-certificate], verbs: [get, list, watch, update]}
 ---
@@ -226,12 +301,12 @@ spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30
       securityContext:
+        fsGroup: 1654
+        runAsGroup: 1654
         runAsNonRoot: true
         runAsUser: 1654
-        runAsGroup: 1654
-        fsGroup: 1654
-        seccompProfile: {type: RuntimeDefault}
-      
+        seccompProfile:
+          type: RuntimeDefault
       topologySpreadConstraints:
         -
           labelSelector:
@@ -244,10 +319,13 @@ spec:
           maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
+      nodeSelector:
+        kubernetes.io/os: linux
       containers:
         - name: controller
           image: pico-server:0.1.0
           imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
           args:
             - controller
             - --bind-addr=:8005
@@ -256,10 +334,17 @@ spec:
             - --webhook.configuration-name=pico-injector
             - --webhook.secret-name=pico-webhook-certificate
             - --leadership.lease-name=pico-controller
+            - --release=pico
+            - --gossip-key.secret-name=pico-gossip
+            - --gossip-key.entry=keys
+            - --controller-deployment=pico-controller
+            - --service-refs=true
+            - --check-agents=true
             - --touch-pods=true
             - --agent.image=pico-agent:0.1.0
             - --agent.image-pull-policy=IfNotPresent
             - --agent.server=ws://pico-upstream.pico.svc.cluster.local:8001
+            - --agent.sidecar-mode=auto
             - --agent.token-audience=pico
             - --agent.cpu-request
             - "10m"
@@ -298,14 +383,15 @@ spec:
               memory: 96Mi
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
+            runAsGroup: 1654
             runAsNonRoot: true
             runAsUser: 1654
-            runAsGroup: 1654
-            capabilities: {drop: [ALL]}
-            seccompProfile: {type: RuntimeDefault}
-          volumeMounts:
-      volumes:
+            seccompProfile:
+              type: RuntimeDefault
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,4 +1,4 @@
-# kubectl apply -k manifests; README.md says what to do before. cleanup.yaml is for the end and so not here.
+# kubectl apply -k manifests. cleanup.yaml is for the end and so not here.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -322,12 +322,12 @@ spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: 75
       securityContext:
+        fsGroup: 1654
+        runAsGroup: 1654
         runAsNonRoot: true
         runAsUser: 1654
-        runAsGroup: 1654
-        fsGroup: 1654
-        seccompProfile: {type: RuntimeDefault}
-      
+        seccompProfile:
+          type: RuntimeDefault
       topologySpreadConstraints:
         -
           labelSelector:
@@ -351,6 +351,8 @@ spec:
           maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
+      nodeSelector:
+        kubernetes.io/os: linux
       tolerations:
         - effect: NoExecute
           key: node.kubernetes.io/unreachable
@@ -364,6 +366,7 @@ spec:
         - name: server
           image: pico-server:0.1.0
           imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
           args: [server, --config, /etc/pico/server.yaml]
           env:
             - {name: PICO_NODE_ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
@@ -399,12 +402,15 @@ spec:
               memory: 128Mi
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
+            runAsGroup: 1654
             runAsNonRoot: true
             runAsUser: 1654
-            runAsGroup: 1654
-            capabilities: {drop: [ALL]}
-            seccompProfile: {type: RuntimeDefault}
+            seccompProfile:
+              type: RuntimeDefault
           volumeMounts:
             - {name: config, mountPath: /etc/pico/server.yaml, subPath: server.yaml, readOnly: true}
             - {name: gossip, mountPath: /etc/pico/gossip, readOnly: true}

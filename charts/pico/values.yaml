@@ -1,5 +1,7 @@
 # Every value of the chart, with its default. `helm show values charts/pico` prints this file.
 
+# -- For `condition: pico.enabled` in an umbrella chart. It switches nothing off by itself.
+enabled: true
 # -- Replaces the chart's name in the names of all objects.
 nameOverride: ""
 # -- The whole prefix of all objects' names.
@@ -7,14 +9,24 @@ fullnameOverride: ""
 # -- Labels and annotations for every object.
 commonLabels: {}
 commonAnnotations: {}
+# -- When the clean-up Job and the test pods are rendered. auto: only when Helm talks to a cluster, so that the output of helm template can be applied as it is.
+# always: for tools that only render but understand Helm's hooks, such as Argo CD.
+hooks: auto
+
+# -- The security contexts of Pico's pods and containers, on top of the restricted Pod Security Standard. null removes an ID, as OpenShift requires
+# (ci/openshift-values.yaml). securityContext.runAsUser is also the agents' user.
+podSecurityContext: {runAsUser: 1654, runAsGroup: 1654, fsGroup: 1654}
+securityContext: {runAsUser: 1654, runAsGroup: 1654}
 
 images:
   # -- Put before every repository, such as registry.example.com/team.
   registry: ""
-  # -- Secrets of the release's namespace for pulling, as a list of names. They are for Pico's own pods; injected agents use those of their pod.
+  # -- Secrets of the release's namespace for pulling, as a list of names. They are for Pico's own pods.
   pullSecrets: []
-  # -- The same for the agents that the controller runs for Services (serviceRef): Secrets of those names in the namespaces of the PicoEndpoints.
+  # -- The same for agents: Secrets of those names in each agent's namespace. The injector adds them to a pod's own.
   agentPullSecrets: []
+  # -- Copy those Secrets from the release's namespace to every namespace with an agent. Whoever can create a pod there can then read them.
+  copyAgentPullSecrets: false
   server:
     repository: pico-server
     # -- Default: the chart's appVersion.
@@ -53,6 +65,8 @@ server:
     proxySecret: ""
     upstreamSecret: ""
     adminSecret: ""
+    # -- The name that Prometheus and helm test expect in the admin certificate. Default: RELEASE-admin for Prometheus, RELEASE-admin.NAMESPACE.svc.DOMAIN for helm test.
+    adminServerName: ""
   services:
     proxy:
       type: ClusterIP
@@ -84,6 +98,8 @@ server:
     enabled: false
     minReplicas: 3
     maxReplicas: 10
+    # -- Where Helm only renders, the Deployment gets minReplicas as its replicas, because removing the field means 1. true leaves the field out.
+    omitReplicas: false
     targetCPUUtilizationPercentage: 70
     # -- More metrics, as in autoscaling/v2.
     metrics: []
@@ -97,6 +113,8 @@ server:
     maxUnavailable: 1
     # -- Instead of maxUnavailable.
     minAvailable: null
+    # -- IfHealthyBudget or AlwaysAllow; rendered from Kubernetes 1.27 on.
+    unhealthyPodEvictionPolicy: null
   # -- Spread over nodes and zones as far as that goes. [] switches it off; or give constraints of your own (a missing labelSelector is filled in, and
   # from Kubernetes 1.27 on, so that a roll ends spread, matchLabelKeys).
   topologySpreadConstraints:
@@ -130,8 +148,8 @@ cluster:
   domain: cluster.local
   gossipKey:
     # -- A Secret of your own with the gossip's keys. Without it the chart makes one, RELEASE-gossip, at the first install, keeps it over upgrades, and removes it when
-    # the release goes. Where Helm only renders (helm template, most GitOps tools) it makes none, since the key would be another each time: the servers wait
-    # until you have made that Secret, or name yours here.
+    # the release goes. Where Helm only renders (helm template, most GitOps tools) the controller makes it. A rendered release without a controller
+    # needs a Secret of your own.
     existingSecret: ""
     # -- Its entries, each with keys (32 bytes in base64), one a line. The first key encrypts, all decrypt.
     entries: [keys]
@@ -146,7 +164,8 @@ auth:
     policy: open
   # -- Further issuers of agents' tokens, such as other clusters; a token is its issuer's whose key verifies it:
   #   - name: eu                        # what it is called here
-  #     configMap: eu-keys              # or secret: with its JSON Web Key Set (kubectl get --raw /openid/v1/jwks); or jwksUrl
+  #     jwksUrl: https://eu.example.com/keys   # the issuer's own keys; the servers follow their rotation
+  #     configMap: eu-keys              # instead, or secret: a copy (kubectl get --raw /openid/v1/jwks), only where keys never rotate: not on EKS
   #     entry: jwks.json                # which entry of it
   #     issuer: https://eu.example.com  # the token's iss, if it is to be judged
   #     audience: pico                  # default: injector.agent.tokenAudience
@@ -185,12 +204,19 @@ controller:
   log:
     level: info
     format: json
-  # -- Namespaces whose PicoEndpoints are served. Empty: all. With a list, Roles in those namespaces are all it gets.
+  # -- Namespaces whose PicoEndpoints are served. Empty: all. With a list, it may read and change workloads only in those.
   watchNamespaces: []
   # -- Let running pods take a changed configuration within seconds, by an annotation on them (needs to patch pods). Otherwise it takes about a minute.
   refreshPods: true
   # -- What endpoints' URLs look like in a PicoEndpoint's status, such as https://{endpoint}.example.com. Default: none is shown.
   urlTemplate: ""
+  # -- Run agents for PicoEndpoints with a serviceRef. With false, the controller may not create Deployments or ServiceAccounts.
+  serviceRefs: true
+  # -- Ask agents at their own port whether a request would be answered, for the condition Ready.
+  checkAgents: true
+  # -- For an API server that cannot reach pod addresses, as on EKS with an overlay CNI. The ports below must be free on the nodes, and the namespace must allow
+  # privileged pods.
+  hostNetwork: false
   ports:
     webhook: 8443
     admin: 8005
@@ -202,6 +228,8 @@ controller:
     maxUnavailable: 1
     # -- Instead of maxUnavailable.
     minAvailable: null
+    # -- IfHealthyBudget or AlwaysAllow; rendered from Kubernetes 1.27 on.
+    unhealthyPodEvictionPolicy: null
   topologySpreadConstraints:
     - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway}
   affinity: {}
@@ -218,7 +246,7 @@ controller:
   extraVolumes: []
   extraVolumeMounts: []
 
-# What helm uninstall does first: stop the controller and remove what it has made (agents of Services, ConfigMaps, its Lease, its certificate).
+# What helm uninstall does last: remove what the controller has made (agents of Services, ConfigMaps, its Lease, its Secrets).
 cleanup:
   enabled: true
   serviceAccount:
@@ -232,6 +260,10 @@ injector:
   # -- Namespaces whose pods are looked at, as a label selector, beside the fixed exclusion of kube-system.
   namespaceSelector: {}
   timeoutSeconds: 5
+  # -- Annotations of the MutatingWebhookConfiguration alone (ci/aks-values.yaml).
+  annotations: {}
+  # -- auto: native sidecars if the API server and all kubelets are 1.29 or later. native: if the API server is. container: plain containers.
+  sidecarMode: auto
   # -- The injected container. Every value can be overridden by an annotation of the pod (docs/kubernetes.md).
   agent:
     # -- Where agents connect. Default: the upstream Service of this release.
@@ -250,10 +282,11 @@ injector:
     # -- given: the Secret, valid for the webhook Service's name, and the authority (PEM) that signed it.
     existingSecret: ""
     caBundle: ""
-    # -- cert-manager: an issuer of your own. Default: a self-signed one.
+    # -- cert-manager: an issuer of your own. Default: an authority of this release.
     issuerRef: {}
 
-# The PicoEndpoint resource definition. It is kept when the release is uninstalled.
+# The PicoEndpoint resource definition. It is kept when the release is uninstalled. A later release with another name adopts it by
+# helm install --take-ownership (Helm 3.17). A second release beside the first sets install to false.
 crd:
   install: true
 
@@ -280,6 +313,8 @@ ingress:
     tls: []
 
 gateway:
+  # -- Whether routes switch the request time-out off. Gateway API 1.1 lacks that field. null: yes, unless Helm finds that the cluster lacks it (needs crd.install).
+  timeouts: null
   # Routes of the Gateway API (HTTPRoute).
   proxy:
     enabled: false
@@ -302,6 +337,8 @@ networkPolicy:
 monitoring:
   podMonitor:
     enabled: false
+    # -- A PodMonitor for the agents in all watched namespaces. null: as enabled. true also works beside serviceMonitor.
+    agents: null
     interval: 30s
     labels: {}
     # -- How the servers' admin port is asked where auth.operators wants a token, such as {credentials: {name: my-token, key: pico-token}}.
@@ -337,3 +374,5 @@ tests:
   operatorTokenSecret: ""
   # -- Whom the test trusts where the ports have TLS, as injector.agent.serverCa, which is the default.
   ca: ""
+  # -- The name that the test expects in the certificates of the proxy and upstream ports. Default: the full name of each Service.
+  serverName: ""

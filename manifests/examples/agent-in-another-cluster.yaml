@@ -1,8 +1,9 @@
-# An agent in a cluster without Pico, known by its ServiceAccount. Pico's servers need that cluster's keys, as a ConfigMap beside them:
+# An agent in a cluster without Pico, known by its ServiceAccount. Pico's servers need the URL of that cluster's keys: the jwks_uri in
+# ISSUER/.well-known/openid-configuration, on EKS ISSUER/keys. Give it in the chart's values, with what the cluster's namespaces may register:
+#   auth: {issuers: [{name: other, jwksUrl: "https://issuer.example.com/keys", namespaces: {shop: [shop-orders]}}]}
+# Only where the keys never rotate (EKS rotates them every seven days), a copy will do, as configMap: other-keys:
 #   kubectl --context other get --raw /openid/v1/jwks > jwks.json
 #   kubectl --context pico -n pico create configmap other-keys --from-file=jwks.json
-# and what its namespaces may register, in the chart's values:
-#   auth: {issuers: [{name: other, configMap: other-keys, namespaces: {shop: [shop-orders]}}]}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -29,6 +30,7 @@ spec:
       containers:
         - name: pico-agent
           image: pico-agent:0.1.0
+          terminationMessagePolicy: FallbackToLogsOnError
           args:
             - agent
             - --server=wss://tunnel.pico.example.com

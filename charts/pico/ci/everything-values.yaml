@@ -1,6 +1,6 @@
 # Every switch on.
-commonLabels: {team: edge}
-commonAnnotations: {example.com/owner: edge}
+commonLabels: {team: edge, audited: true}
+commonAnnotations: {example.com/owner: edge, example.com/account: 123456789012}
 images:
   registry: registry.example.com/pico
   pullSecrets: [registry]
@@ -12,11 +12,12 @@ server:
     upstream: {type: NodePort, nodePort: 30001}
   autoscaling: {enabled: true, metrics: [{type: Resource, resource: {name: memory, target: {type: Utilization, averageUtilization: 80}}}]}
   affinity: {nodeAffinity: {}}
-  nodeSelector: {kubernetes.io/os: linux}
+  nodeSelector: {edge: true}
+  podDisruptionBudget: {unhealthyPodEvictionPolicy: AlwaysAllow}
   tolerations: [{key: edge, operator: Exists}]
   priorityClassName: system-cluster-critical
-  podLabels: {tier: edge}
-  podAnnotations: {example.com/scrape: "yes"}
+  podLabels: {tier: edge, canary: false}
+  podAnnotations: {example.com/scrape: true}
   extraEnv: [{name: TZ, value: UTC}]
   extraVolumes: [{name: extra, emptyDir: {}}]
   extraVolumeMounts: [{name: extra, mountPath: /extra}]
@@ -32,7 +33,7 @@ auth:
 controller:
   urlTemplate: https://{endpoint}.example.com
 injector:
-  namespaceSelector: {matchLabels: {pico: "yes"}}
+  namespaceSelector: {matchLabels: {pico: true}}
 ingress:
   proxy: {enabled: true, className: nginx, hosts: ["*.example.com"], tls: [{hosts: ["*.example.com"], secretName: wildcard}]}
   upstream: {enabled: true, className: nginx, hosts: [tunnel.example.com], annotations: {nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"}}

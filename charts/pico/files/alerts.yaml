@@ -217,3 +217,12 @@ groups:
           summary: 'The webhook''s certificate expires in less than three days'
           description: 'When it has expired pods start without agents.'
           runbook_url: 'runbook.md#picowebhookcertificateexpires'
+      - alert: PicoControllerProblem
+        expr: >-
+          max by (job, kind) (pico_controller_problems{kind!="other_release"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The controller has found a problem with agents ({{ $labels.kind }})'
+          description: 'The conditions of the controller''s Deployment and the Events say where.'
+          runbook_url: 'runbook.md#picocontrollerproblem'

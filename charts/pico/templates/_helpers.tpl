@@ -38,7 +38,7 @@ pico.dev/component: {{ .component }}
 app.kubernetes.io/managed-by: {{ .root.Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .root.Chart.Name .root.Chart.Version | replace "+" "_" }}
 {{- with .root.Values.commonLabels }}
-{{ toYaml . }}
+{{ include "pico.strings" . }}
 {{- end }}
 {{- end -}}
 
@@ -51,9 +51,9 @@ namespace: {{ default .root.Release.Namespace .namespace }}
 labels:
   {{- include "pico.labels" . | nindent 2 }}
   {{- with .labels }}
-  {{- toYaml . | nindent 2 }}
+  {{- include "pico.strings" . | nindent 2 }}
   {{- end }}
-{{- with merge (dict) (default (dict) .annotations) .root.Values.commonAnnotations }}
+{{- with merge (include "pico.strings" (default dict .annotations) | fromYaml) (include "pico.strings" (default dict .root.Values.commonAnnotations) | fromYaml) }}
 annotations:
   {{- toYaml . | nindent 2 }}
 {{- end }}
@@ -149,31 +149,43 @@ up otherwise. The release's namespace is one that whoever installs can read; it 
 {{- end -}}
 {{- end -}}
 
-{{/* Restricted Pod Security, for every container of Pico. */}}
-{{- define "pico.containerSecurityContext" -}}
-allowPrivilegeEscalation: false
-readOnlyRootFilesystem: true
-runAsNonRoot: true
-runAsUser: 1654
-runAsGroup: 1654
-capabilities: {drop: [ALL]}
-seccompProfile: {type: RuntimeDefault}
+{{/* "true" if hooks are rendered. A tool that only renders would apply them at once, as ordinary objects. */}}
+{{- define "pico.hasHooks" -}}
+{{- if eq (toString .Values.hooks) "always" }}true{{ else }}{{ include "pico.hasCluster" . }}{{ end -}}
 {{- end -}}
 
-{{- define "pico.podSecurityContext" -}}
-runAsNonRoot: true
-runAsUser: 1654
-runAsGroup: 1654
-fsGroup: 1654
-seccompProfile: {type: RuntimeDefault}
+{{/* "true" if the controller has permissions beyond single namespaces. */}}
+{{- define "pico.controller.isClusterWide" -}}
+{{- if or .Values.injector.enabled (not .Values.controller.watchNamespaces) }}true{{ end -}}
 {{- end -}}
 
-{{/* How many pods may be missing at a time: minAvailable if it is set, else maxUnavailable. */}}
+{{/* The flags by which the controller and the clean-up know what belongs to this release. */}}
+{{- define "pico.releaseFlags" -}}
+- --release={{ include "pico.clusterName" . }}
+{{- if not .Values.cluster.gossipKey.existingSecret }}
+- --gossip-key.secret-name={{ include "pico.gossipSecret" . }}
+{{- end }}
+{{- if .Values.images.copyAgentPullSecrets }}
+- --copy-pull-secrets={{ join "," .Values.images.agentPullSecrets }}
+{{- end }}
+{{- end -}}
+
+{{/* Labels, annotations or a node selector. The API takes only strings there, also for true or 8003. */}}
+{{- define "pico.strings" -}}
+{{- $strings := dict -}}
+{{- range $key, $value := . }}{{ $_ := set $strings $key (ternary $value (toJson $value) (kindIs "string" $value)) }}{{ end -}}
+{{- toYaml $strings -}}
+{{- end -}}
+
+{{/* How many pods may be missing at a time: minAvailable if it is set, else maxUnavailable. dict root, budget. */}}
 {{- define "pico.disruption" -}}
-{{- if not (kindIs "invalid" .minAvailable) -}}
-minAvailable: {{ .minAvailable }}
+{{- if not (kindIs "invalid" .budget.minAvailable) -}}
+minAvailable: {{ .budget.minAvailable }}
 {{- else -}}
-maxUnavailable: {{ .maxUnavailable }}
+maxUnavailable: {{ .budget.maxUnavailable }}
+{{- end -}}
+{{- if and .budget.unhealthyPodEvictionPolicy (semverCompare ">=1.27-0" .root.Capabilities.KubeVersion.Version) }}
+unhealthyPodEvictionPolicy: {{ .budget.unhealthyPodEvictionPolicy }}
 {{- end -}}
 {{- end -}}
 
@@ -197,10 +209,8 @@ topologySpreadConstraints:
 affinity:
   {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- with .values.nodeSelector }}
 nodeSelector:
-  {{- toYaml . | nindent 2 }}
-{{- end }}
+  {{- include "pico.strings" (merge (deepCopy (default dict .values.nodeSelector)) (dict "kubernetes.io/os" "linux")) | nindent 2 }}
 {{- with .values.tolerations }}
 tolerations:
   {{- toYaml . | nindent 2 }}
@@ -265,4 +275,17 @@ subjects:
 {{- else -}}
 {{- printf "%s-webhook-certificate" (include "pico.fullname" .) -}}
 {{- end -}}
+{{- end -}}
+
+{{/* "true" unless the cluster's HTTPRoute is known to lack timeouts, as in Gateway API 1.1. Only a release that installs a CRD is sure to be allowed to read one. */}}
+{{- define "pico.gateway.hasTimeouts" -}}
+{{- $has := true -}}
+{{- if kindIs "bool" .Values.gateway.timeouts -}}
+{{- $has = .Values.gateway.timeouts -}}
+{{- else if .Values.crd.install -}}
+{{- range dig "spec" "versions" list (lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" "httproutes.gateway.networking.k8s.io") -}}
+{{- if eq .name "v1" }}{{ $has = hasKey (dig "schema" "openAPIV3Schema" "properties" "spec" "properties" "rules" "items" "properties" dict .) "timeouts" }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- if $has }}true{{ end -}}
 {{- end -}}

@@ -1,13 +1,13 @@
-{{- if and .Values.controller.enabled .Values.cleanup.enabled }}
+{{- if and .Values.controller.enabled .Values.cleanup.enabled (include "pico.hasHooks" .) }}
 {{- /*
-helm uninstall, before anything else goes: the controllers are stopped, and what they have made is removed. With an account of its own, so that nothing that runs
-has these permissions; it needs neither the webhook nor a controller.
+Removes what the controller has made. It runs after Helm has deleted the release's objects, and Helm removes the release even if it fails. It has an account of
+its own, so that no running pod has these permissions.
 */ -}}
 {{- $controller := .Values.controller }}
 {{- $fullname := include "pico.fullname" . }}
 {{- $name := printf "%s-cleanup" $fullname }}
 {{- $account := include "pico.cleanup.serviceAccount" . }}
-{{- $hook := dict "helm.sh/hook" "pre-delete" "helm.sh/hook-weight" "-5" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+{{- $hook := dict "helm.sh/hook" "post-delete" "helm.sh/hook-weight" "-5" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded,hook-failed" }}
 {{- if .Values.cleanup.serviceAccount.create }}
 ---
 apiVersion: v1
@@ -21,20 +21,32 @@ automountServiceAccountToken: false
   (dict "apiGroups" (list "apps") "resources" (list "deployments") "verbs" (list "list" "delete"))
   (dict "apiGroups" (list "") "resources" (list "serviceaccounts") "verbs" (list "list" "delete"))
   (dict "apiGroups" (list "") "resources" (list "configmaps") "resourceNames" (list "pico-agent-endpoints") "verbs" (list "list" "delete"))
+  (dict "apiGroups" (list "pico.dev") "resources" (list "picoendpoints") "verbs" (list "list"))
+  (dict "apiGroups" (list "pico.dev") "resources" (list "picoendpoints/status") "verbs" (list "patch"))
 }}
-{{- include "pico.grant" (dict "root" . "component" "cleanup" "suffix" "cleanup" "name" $name "serviceAccount" $account "namespaces" $controller.watchNamespaces "rules" $rules "annotations" $hook) }}
+{{- if .Values.images.copyAgentPullSecrets }}
+{{- $rules = append $rules (dict "apiGroups" (list "") "resources" (list "secrets") "resourceNames" .Values.images.agentPullSecrets "verbs" (list "list" "delete")) }}
+{{- end }}
+{{- $namespaces := $controller.watchNamespaces }}
+{{- if include "pico.controller.isClusterWide" . }}
+{{- $rules = append $rules (dict "apiGroups" (list "admissionregistration.k8s.io") "resources" (list "mutatingwebhookconfigurations") "verbs" (list "list")) }}
+{{- $rules = append $rules (dict "apiGroups" (list "rbac.authorization.k8s.io") "resources" (list "clusterroles") "verbs" (list "list")) }}
+{{- /* A Role cannot be created in a watched namespace that has been deleted. */}}
+{{- $namespaces = list }}
+{{- end }}
+{{- include "pico.grant" (dict "root" . "component" "cleanup" "suffix" "cleanup" "name" $name "serviceAccount" $account "namespaces" $namespaces "rules" $rules "annotations" $hook) }}
 ---
-# In the release's own namespace: to stop the controllers, and what was theirs alone.
+# In the release's own namespace: the controller's Lease and Secrets.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   {{- include "pico.metadata" (dict "root" . "component" "cleanup" "name" (printf "%s-own" $name) "annotations" $hook) | nindent 2 }}
 rules:
-  - {apiGroups: [apps], resources: [deployments], resourceNames: [{{ $fullname }}-controller], verbs: [get]}
-  - {apiGroups: [apps], resources: [deployments/scale], resourceNames: [{{ $fullname }}-controller], verbs: [patch]}
-  - {apiGroups: [""], resources: [pods], verbs: [list]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [{{ $fullname }}-controller], verbs: [list, delete]}
   - {apiGroups: [""], resources: [secrets], resourceNames: [{{ $fullname }}-webhook-certificate], verbs: [list, delete]}
+  {{- if not .Values.cluster.gossipKey.existingSecret }}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [{{ include "pico.gossipSecret" . }}], verbs: [list, delete]}
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -51,8 +63,8 @@ metadata:
   {{- include "pico.metadata" (dict "root" . "component" "cleanup" "name" $name "annotations" (merge (dict "helm.sh/hook-weight" "0") $hook)) | nindent 2 }}
 spec:
   backoffLimit: 2
-  # Less than the five minutes that a removal waits for it by default.
-  activeDeadlineSeconds: 270
+  # The longest that a removal waits for a pod that cannot start.
+  activeDeadlineSeconds: 90
   template:
     metadata:
       labels:
@@ -65,20 +77,22 @@ spec:
       enableServiceLinks: false
       securityContext:
         {{- include "pico.podSecurityContext" . | nindent 8 }}
-      {{- include "pico.scheduling" (dict "root" . "component" "cleanup" "values" (pick $controller "affinity" "nodeSelector" "tolerations" "priorityClassName")) | nindent 6 }}
+      {{- include "pico.scheduling" (dict "root" . "component" "cleanup" "values" (pick $controller "affinity" "nodeSelector" "tolerations" "priorityClassName")) | trim | nindent 6 }}
       containers:
         - name: cleanup
           image: {{ include "pico.image" (dict "root" . "image" .Values.images.server) }}
           imagePullPolicy: {{ .Values.images.server.pullPolicy }}
+          terminationMessagePolicy: FallbackToLogsOnError
           args:
             - cleanup
-            - --controller-deployment={{ $fullname }}-controller
+            - --best-effort
+            {{- include "pico.releaseFlags" . | nindent 12 }}
             - --leadership.lease-name={{ $fullname }}-controller
             - --webhook.secret-name={{ $fullname }}-webhook-certificate
             {{- with $controller.watchNamespaces }}
             - --watch-namespaces={{ join "," . }}
             {{- end }}
-            - --timeout=80s
+            - --timeout=60s
             - --log.format={{ $controller.log.format }}
           resources:
             {{- toYaml $controller.resources | nindent 12 }}

@@ -1,4 +1,6 @@
+{{- /* honorLabels: the operator labels each target with `endpoint`, and Prometheus would rename Pico's own label of that name. */ -}}
 {{- $name := include "pico.fullname" . }}
+{{- $serverName := default (printf "%s-admin" $name) .Values.server.tls.adminServerName }}
 {{- with .Values.monitoring.podMonitor }}
 {{- if .enabled }}
 {{- range $component := list "server" "controller" }}
@@ -15,10 +17,11 @@ spec:
   podMetricsEndpoints:
     - port: admin
       path: /metrics
+      honorLabels: true
       interval: {{ $.Values.monitoring.podMonitor.interval }}
       {{- if and (eq $component "server") $.Values.server.tls.adminSecret }}
       scheme: https
-      tlsConfig: {ca: {secret: {name: {{ $.Values.server.tls.adminSecret }}, key: ca.crt}}, serverName: {{ $name }}-admin}
+      tlsConfig: {ca: {secret: {name: {{ $.Values.server.tls.adminSecret }}, key: ca.crt}}, serverName: {{ $serverName }}}
       {{- end }}
       {{- if eq $component "server" }}
       {{- with $.Values.monitoring.podMonitor.authorization }}
@@ -32,6 +35,30 @@ spec:
       {{- end }}
 {{- end }}
 {{- end }}
+{{- end }}
+{{- if and $.Values.controller.enabled (ternary .enabled .agents (kindIs "invalid" .agents)) }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  {{- include "pico.metadata" (dict "root" $ "component" "agent" "name" (printf "%s-agent" $name) "labels" .labels) | nindent 2 }}
+spec:
+  namespaceSelector:
+    {{- with $.Values.controller.watchNamespaces }}
+    matchNames: {{ toJson . }}
+    {{- else }}
+    any: true
+    {{- end }}
+  selector:
+    matchExpressions: [{key: pico.dev/agent, operator: Exists}]
+  podMetricsEndpoints:
+    - port: pico-agent
+      path: /metrics
+      interval: {{ .interval }}
+      {{- with .relabelings }}
+      relabelings:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
 {{- end }}
 {{- end }}
 {{- with .Values.monitoring.serviceMonitor }}
@@ -48,10 +75,11 @@ spec:
   endpoints:
     - port: admin
       path: /metrics
+      honorLabels: true
       interval: {{ .interval }}
       {{- if $.Values.server.tls.adminSecret }}
       scheme: https
-      tlsConfig: {ca: {secret: {name: {{ $.Values.server.tls.adminSecret }}, key: ca.crt}}, serverName: {{ $name }}-admin}
+      tlsConfig: {ca: {secret: {name: {{ $.Values.server.tls.adminSecret }}, key: ca.crt}}, serverName: {{ $serverName }}}
       {{- end }}
       {{- with .authorization }}
       authorization:
@@ -84,6 +112,7 @@ spec:
   endpoints:
     - port: admin
       path: /metrics
+      honorLabels: true
       interval: {{ .interval }}
       {{- with .relabelings }}
       relabelings:

@@ -46,8 +46,10 @@ spec:
   {{- end }}
   rules:
     - matches: [{path: {type: PathPrefix, value: {{ ternary "/" "/pico/v1/tunnel" (eq $port "proxy") }}}}]
+      {{- if include "pico.gateway.hasTimeouts" $ }}
       # Streams have no limit of duration.
       timeouts: {request: 0s}
+      {{- end }}
       backendRefs: [{name: {{ $name }}, port: {{ $service.port }}}]
 {{- end }}
 {{- end }}

@@ -10,7 +10,7 @@ public sealed class DryRunTests(PicoRelease release)
     /// <summary>What no plain cluster serves: those are checked on the rendered objects alone.</summary>
     private static readonly string[] Foreign = ["HTTPRoute", "PodMonitor", "ServiceMonitor", "PrometheusRule", "Certificate", "Issuer"];
 
-    public static IEnumerable<TheoryDataRow<string>> Sets => LintTests.Sets;
+    public static IEnumerable<TheoryDataRow<string>> Sets => ValueSets.Names.Except(ValueSets.Platforms).Append("openshift").Select(n => new TheoryDataRow<string>(n));
 
     [Theory]
     [MemberData(nameof(Sets))]
@@ -24,7 +24,7 @@ public sealed class DryRunTests(PicoRelease release)
         {
             var text = (await Helm.RunAsync(
             [
-                "template", Helm.Release, Helm.Chart, "--namespace", @namespace, "--kube-version", (string)version["gitVersion"]!, "--values", ValueSets.File(values),
+                "template", Helm.Release, Helm.Chart, "--namespace", @namespace, "--kube-version", (string)version["gitVersion"]!, "--set", "hooks=always", "--values", ValueSets.File(values),
                 .. values == ValueSets.Namespaced ? (string[])["--set", $"controller.watchNamespaces={{{@namespace}}}"] : [],
             ])).Succeeded().Text;
             await AssertAcceptedAsync(kubectl, @namespace, text);

@@ -44,14 +44,14 @@ public sealed partial class ManifestTests
     }
 
     [Fact]
-    public void Readme_SaysHowEachSecretIsMade()
+    public void Secrets_ThatPodsMount_AreMadeByTheController()
     {
-        var readme = File.ReadAllText(Path.Combine(Folder, "README.md"));
+        var controller = File.ReadAllText(Path.Combine(Folder, "controller.yaml"));
         var needed = Files("*.yaml").Where(f => !f.EndsWith("kustomization.yaml", StringComparison.Ordinal)).SelectMany(f => Rendering.Parse(File.ReadAllText(f)).Pods())
             .SelectMany(p => p.Spec["volumes"]?.AsArray() ?? []).Select(v => (string?)v!["secret"]?["secretName"]).OfType<string>().Distinct().ToArray();
 
         Assert.Equal(["pico-gossip"], needed);
-        Assert.All(needed, name => Assert.Contains($"create secret generic {name} ", readme, StringComparison.Ordinal));
+        Assert.All(needed, name => Assert.Contains($"--gossip-key.secret-name={name}\n", controller, StringComparison.Ordinal));
     }
 
     private static IEnumerable<string> Files(string pattern) => Directory.GetFiles(Folder, pattern);

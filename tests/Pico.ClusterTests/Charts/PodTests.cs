@@ -27,7 +27,7 @@ public sealed class PodTests
                 Assert.False((bool)security["allowPrivilegeEscalation"]!);
                 Assert.True((bool)security["readOnlyRootFilesystem"]!);
                 Assert.True((bool)(security["runAsNonRoot"] ?? ofPod!["runAsNonRoot"])!);
-                Assert.NotEqual(0, (int)(security["runAsUser"] ?? ofPod!["runAsUser"])!);
+                Assert.NotEqual(0, (int?)(security["runAsUser"] ?? ofPod!["runAsUser"]));
                 Assert.Equal(["ALL"], security["capabilities"]!["drop"]!.AsArray().Select(c => (string?)c));
                 Assert.Null(security["capabilities"]!["add"]);
                 Assert.Null(security["privileged"]);
@@ -36,6 +36,14 @@ public sealed class PodTests
             });
         }
     }
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public async Task Pods_StayOffWindowsNodes_AndTellWhyTheyFailed(string values, string kubernetes) => Assert.All((await Helm.RenderAsync(values, kubernetes)).Pods(), pod =>
+    {
+        Assert.Equal("linux", (string?)pod.Spec["nodeSelector"]!["kubernetes.io/os"]);
+        Assert.All(pod.Containers, c => Assert.Equal("FallbackToLogsOnError", (string?)c["terminationMessagePolicy"]));
+    });
 
     /// <summary>The images have no shell: only <c>pico</c> can be run in them.</summary>
     [Theory]

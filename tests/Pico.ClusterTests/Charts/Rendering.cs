@@ -54,7 +54,7 @@ internal sealed record KubeObject(JsonObject Json)
 
     public string Namespace => (string?)Json["metadata"]!["namespace"] ?? "";
 
-    /// <summary>The hook that it is: <c>test</c>, <c>pre-delete</c>; empty for an object of the release.</summary>
+    /// <summary>The hook that it is: <c>test</c>, <c>post-delete</c>; empty for an object of the release.</summary>
     public string Hook => (string?)Json["metadata"]!["annotations"]?["helm.sh/hook"] ?? "";
 
     public JsonNode Spec => Json["spec"]!;

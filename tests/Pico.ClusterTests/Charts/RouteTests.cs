@@ -47,7 +47,7 @@ public sealed class RouteTests
 
     [Theory]
     [MemberData(nameof(Versions))]
-    public async Task Autoscaler_WhereItIsOn_IsTheOnlyOneWhoSaysHowMany(string kubernetes)
+    public async Task Autoscaler_InARendering_StartsFromItsMinimum(string kubernetes)
     {
         var rendering = await Helm.RenderAsync(ValueSets.Everything, kubernetes);
         var autoscaler = Assert.Single(rendering.Of("HorizontalPodAutoscaler"));
@@ -56,7 +56,7 @@ public sealed class RouteTests
         Assert.Equal(("apps/v1", "Deployment", "pico-server"), ((string?)autoscaler.Spec["scaleTargetRef"]!["apiVersion"], (string?)autoscaler.Spec["scaleTargetRef"]!["kind"], (string?)autoscaler.Spec["scaleTargetRef"]!["name"]));
         Assert.Equal(["cpu", "memory"], autoscaler.Spec["metrics"]!.AsArray().Select(m => (string?)m!["resource"]!["name"]));
         Assert.Equal(300, (int?)autoscaler.Spec["behavior"]!["scaleDown"]!["stabilizationWindowSeconds"]);
-        Assert.False(rendering.Get("Deployment", "pico-server").Spec.AsObject().ContainsKey("replicas"));
+        Assert.Equal((int)autoscaler.Spec["minReplicas"]!, (int?)rendering.Get("Deployment", "pico-server").Spec["replicas"]);
         // A metric of a share needs a request to be a share of.
         Assert.All(rendering.Get("Deployment", "pico-server").Spec["template"]!["spec"]!["containers"]!.AsArray(), c =>
             Assert.All((string[])["cpu", "memory"], r => Assert.NotNull(c!["resources"]!["requests"]![r])));

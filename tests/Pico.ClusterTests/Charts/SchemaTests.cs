@@ -44,6 +44,14 @@ public sealed class SchemaTests
     [InlineData("ingress: {proxy: {enabled: true}}", "ingress.proxy.hosts")]
     [InlineData("gateway: {upstream: {enabled: true}}", "gateway.upstream.parentRefs")]
     [InlineData("injector: {agent: {serverCa: configmap/ca}}", "server.tls.upstreamSecret")]
+    [InlineData("server: {gracePeriod: 1m15.5s}", "server.gracePeriod (1m15.5s) is longer than server.terminationGracePeriodSeconds (75)")]
+    [InlineData("server: {drainDelay: 2m}", "server.drainDelay (2m) is longer than server.gracePeriod (60s)")]
+    [InlineData("server: {ports: {admin: 8000}}", "server.ports.admin and server.ports.proxy")]
+    [InlineData("controller: {ports: {admin: 8443}}", "controller.ports.admin and controller.ports.webhook")]
+    [InlineData("server: {replicas: 0}", "server.replicas is 0")]
+    [InlineData("server: {autoscaling: {enabled: true, minReplicas: 11}}", "server.autoscaling.maxReplicas")]
+    [InlineData("server: {services: {proxy: {nodePort: 30000}}}", "server.services.proxy.type")]
+    [InlineData("images: {copyAgentPullSecrets: true}", "images.agentPullSecrets")]
     public async Task Values_ThatDoNotFitTogether_AreRefused_WithWhatToDo(string values, string advice)
     {
         var render = await Helm.TryAsync(values);

@@ -32,7 +32,7 @@ public sealed class SecretTests
         Assert.All(variables, v => Assert.DoesNotContain(SecretWords, w => ((string)v!["name"]!).Contains(w, StringComparison.OrdinalIgnoreCase)));
     }
 
-    /// <summary>Without a cluster to look into, a key would be another in each rendering, and split the servers: then it is the user's to make.</summary>
+    /// <summary>Without a cluster to look into, a key would be another in each rendering, and split the servers: then the controller makes it.</summary>
     [Theory]
     [MemberData(nameof(All))]
     public async Task Rendering_MakesNoSecretUp_AndIsTheSameEachTime(string values, string kubernetes)

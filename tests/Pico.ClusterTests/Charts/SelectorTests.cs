@@ -71,7 +71,7 @@ public sealed class SelectorTests
     public async Task Monitors_AskAPortThatTellsMetrics(string values, string kubernetes)
     {
         var rendering = await Helm.RenderAsync(values, kubernetes);
-        Assert.All(rendering.Of("PodMonitor"), monitor =>
+        Assert.All(rendering.Of("PodMonitor").Where(m => m.Name != "pico-agent"), monitor =>
         {
             var pod = Assert.Single(Selected(rendering, Labels(monitor.Spec["selector"])));
             Assert.All(monitor.Spec["podMetricsEndpoints"]!.AsArray(), e => Assert.Contains((string?)e!["port"], pod.Ports.Select(p => p.Name)));
@@ -81,7 +81,9 @@ public sealed class SelectorTests
             s => s.Spec["ports"]!.AsArray().Any(p => (string?)p!["name"] == (string?)e!["port"]))));
         if (values == ValueSets.Everything)
         {
-            Assert.Equal(["pico-controller", "pico-server"], rendering.Of("PodMonitor").Select(m => m.Name).Order());
+            Assert.Equal(["pico-agent", "pico-controller", "pico-server"], rendering.Of("PodMonitor").Select(m => m.Name).Order());
+            var agents = rendering.Get("PodMonitor", "pico-agent").Spec;
+            Assert.Equal(("pico.dev/agent", "pico-agent"), ((string?)agents["selector"]!["matchExpressions"]![0]!["key"], (string?)agents["podMetricsEndpoints"]![0]!["port"]));
             Assert.Equal(["pico-controller", "pico-server"], rendering.Of("ServiceMonitor").Select(m => m.Name).Order());
         }
     }

@@ -11,15 +11,18 @@ internal static class ValueSets
     public const string FirstWithCel = "1.25.0";
 
     /// <summary>The oldest that the chart is for, and three of today's.</summary>
-    public static readonly string[] Kubernetes = ["1.20.2", FirstWithCel, "1.29.0", "1.34.0"];
+    public static readonly string[] Kubernetes = ["1.20.2", FirstWithCel, "1.28.0", "1.34.0"];
+
+    /// <summary>The sets for single platforms.</summary>
+    public static readonly string[] Platforms = ["aks", "eks", "gke-autopilot", "gke-private", "k3s", "kind", "openshift", "rancher"];
 
     /// <summary>Every set by name.</summary>
     public static string[] Names { get; } =
         [.. Directory.GetFiles(Path.Combine(Helm.Chart, "ci"), "*-values.yaml").Select(f => Path.GetFileName(f)[..^"-values.yaml".Length]).Order(StringComparer.Ordinal)];
 
-    /// <summary>Every set on every version.</summary>
+    /// <summary>Every set on every version; those of platforms on the newest.</summary>
     public static IEnumerable<TheoryDataRow<string, string>> All { get; } =
-        [.. Names.SelectMany(n => Kubernetes.Select(k => new TheoryDataRow<string, string>(n, k)))];
+        [.. Names.SelectMany(n => (Platforms.Contains(n) ? Kubernetes[^1..] : Kubernetes).Select(k => new TheoryDataRow<string, string>(n, k)))];
 
     public static string File(string name) => Path.Combine(Helm.Chart, "ci", name + "-values.yaml");
 

@@ -23,8 +23,8 @@ public sealed class WebhookTests
             Assert.Equal("pico.dev/component", (string?)webhook["objectSelector"]!["matchExpressions"]![0]!["key"]);
             Assert.Contains("kube-system", webhook["namespaceSelector"]!["matchExpressions"]![0]!["values"]!.AsArray().Select(v => (string?)v));
             Assert.All(rendering.Pods(), p => Assert.Contains("pico.dev/component", p.Labels.Keys));
-            // Where the API server can (since 1.30; before that it would refuse or drop it), it sends only pods that ask.
-            Assert.Equal(kubernetes == "1.34.0", webhook["matchConditions"] is not null);
+            // Where the API server can (since 1.28; before that it would refuse or drop it), it sends only pods that ask.
+            Assert.Equal(Version.Parse(kubernetes) >= new Version(1, 28), webhook["matchConditions"] is not null);
         }
     }
 
@@ -44,10 +44,12 @@ public sealed class WebhookTests
         Assert.Equal(!hasBundle && !isInjected, arguments.Any(a => a.StartsWith("--webhook.secret-name=", StringComparison.Ordinal)));
         if (!isInjected)
             return;
-        var certificate = Assert.Single(rendering.Of("Certificate"));
+        var certificate = rendering.Get("Certificate", "pico-webhook-certificate");
         Assert.Equal($"{Helm.Namespace}/{certificate.Name}", (string?)configuration.Json["metadata"]!["annotations"]!["cert-manager.io/inject-ca-from"]);
         Assert.Equal([$"pico-webhook.{Helm.Namespace}.svc"], certificate.Spec["dnsNames"]!.AsArray().Select(n => (string?)n));
-        Assert.Contains(rendering.Of("Issuer"), i => i.Name == (string?)certificate.Spec["issuerRef"]!["name"]);
+        var authority = Assert.Single(rendering.Of("Certificate"), c => (bool?)c.Spec["isCA"] == true);
+        Assert.Equal((string?)authority.Spec["secretName"], (string?)rendering.Get("Issuer", (string)certificate.Spec["issuerRef"]!["name"]!).Spec["ca"]!["secretName"]);
+        Assert.NotNull(rendering.Get("Issuer", (string)authority.Spec["issuerRef"]!["name"]!).Spec["selfSigned"]);
         Assert.Contains(rendering.Get("Deployment", "pico-controller").Spec["template"]!["spec"]!["volumes"]!.AsArray(), v => (string?)v!["secret"]?["secretName"] == (string?)certificate.Spec["secretName"]);
     }
 }

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
 using Pico.IntegrationTests.Fixtures;
@@ -16,33 +15,35 @@ public sealed class AppliedManifestsTests(PicoRelease pico)
     private static readonly string[] Removed = ["controller.yaml", "server.yaml", "users.yaml"];
 
     [Fact]
-    public async Task Manifests_AppliedWithTheirSecret_ServeAnAnnotatedPod_AndAreRemoved()
+    public async Task Manifests_AppliedTwiceWithoutADifference_ServeAnAnnotatedPod_AndAreRemoved()
     {
         await pico.ClusterWithoutItAsync();
         await using var scene = await TestNamespace.CreateAsync(pico);
         using var folder = new TempFolder();
         await RenderAsync(folder);
-        await KubectlAsync("create", "secret", "generic", "pico-gossip", $"--from-literal=keys={Convert.ToBase64String(RandomNumberGenerator.GetBytes(32))}");
         try
         {
             await KubectlAsync("apply", "--kustomize", folder.Path);
             await KubectlAsync("rollout", "status", "deployment/pico-server", "--timeout=120s");
             await KubectlAsync("rollout", "status", "deployment/pico-controller", "--timeout=120s");
             await pico.UntilJoinedAsync(3, InAMinute);
+            var difference = await pico.Kubectl.TryAsync("diff", "--kustomize", folder.Path);
+            Assert.True(difference.ExitCode == 0, difference.Text + difference.Error);
+            await KubectlAsync("apply", "--kustomize", folder.Path);
 
             await scene.DeployAsync(Manifests.Service("web", $"pico.dev/inject: \"true\", pico.dev/endpoints: {scene.Endpoint("web")}/8080"), "web");
             await scene.UntilAllServeAsync(scene.Endpoint("web"), InAMinute);
         }
         finally
         {
+            foreach (var file in Removed)
+                await KubectlAsync("delete", "--filename", folder.File(file));
             await KubectlAsync("apply", "--filename", folder.File("cleanup.yaml"));
             await KubectlAsync("wait", "--for=condition=complete", "job/pico-cleanup", "--timeout=180s");
             await KubectlAsync("delete", "--filename", folder.File("cleanup.yaml"));
-            foreach (var file in Removed)
-                await KubectlAsync("delete", "--filename", folder.File(file));
-            await KubectlAsync("delete", "secret", "pico-gossip");
         }
 
+        Assert.Null(await scene.Kubectl.FindAsync(PicoRelease.Namespace, "secret/pico-gossip"));
         Assert.Empty(await scene.Kubectl.ListAsync(PicoRelease.Namespace, "deployments,services,configmaps -l app.kubernetes.io/name=pico"));
     }
 

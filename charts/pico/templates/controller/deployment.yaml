@@ -4,6 +4,7 @@
 {{- $fullname := include "pico.fullname" . }}
 {{- $name := printf "%s-controller" $fullname }}
 {{- $certificate := .Values.injector.certificate }}
+{{- $mountsCertificate := and .Values.injector.enabled (ne $certificate.source "self") }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -16,32 +17,38 @@ spec:
   # The webhook answers throughout.
   strategy:
     type: RollingUpdate
-    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
+    {{- /* On the host's network, a new pod may need the ports of an old one. */}}
+    rollingUpdate: {maxSurge: 1, maxUnavailable: {{ if $controller.hostNetwork }}1{{ else }}0{{ end }}}
   template:
     metadata:
       labels:
         {{- include "pico.selectorLabels" (dict "root" . "component" "controller") | nindent 8 }}
         pico.dev/component: controller
         {{- with $controller.podLabels }}
-        {{- toYaml . | nindent 8 }}
+        {{- include "pico.strings" . | nindent 8 }}
         {{- end }}
       annotations:
         kubectl.kubernetes.io/default-container: controller
         {{- with $controller.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
+        {{- include "pico.strings" . | nindent 8 }}
         {{- end }}
     spec:
       serviceAccountName: {{ include "pico.controller.serviceAccount" . }}
       automountServiceAccountToken: true
       enableServiceLinks: false
+      {{- if $controller.hostNetwork }}
+      hostNetwork: true
+      dnsPolicy: ClusterFirstWithHostNet
+      {{- end }}
       terminationGracePeriodSeconds: 30
       securityContext:
         {{- include "pico.podSecurityContext" . | nindent 8 }}
-      {{- include "pico.scheduling" (dict "root" . "component" "controller" "values" $controller) | nindent 6 }}
+      {{- include "pico.scheduling" (dict "root" . "component" "controller" "values" $controller) | trim | nindent 6 }}
       containers:
         - name: controller
           image: {{ include "pico.image" (dict "root" . "image" .Values.images.server) }}
           imagePullPolicy: {{ .Values.images.server.pullPolicy }}
+          terminationMessagePolicy: FallbackToLogsOnError
           args:
             - controller
             - --bind-addr=:{{ $controller.ports.admin }}
@@ -63,6 +70,13 @@ spec:
             {{- with $controller.watchNamespaces }}
             - --watch-namespaces={{ join "," . }}
             {{- end }}
+            {{- include "pico.releaseFlags" . | nindent 12 }}
+            {{- if not .Values.cluster.gossipKey.existingSecret }}
+            - --gossip-key.entry={{ first .Values.cluster.gossipKey.entries }}
+            {{- end }}
+            - --controller-deployment={{ $name }}
+            - --service-refs={{ dig "serviceRefs" true $controller }}
+            - --check-agents={{ dig "checkAgents" true $controller }}
             - --touch-pods={{ $controller.refreshPods }}
             {{- with $controller.urlTemplate }}
             - --url-template={{ . }}
@@ -75,6 +89,12 @@ spec:
             {{- end }}
             {{- with .Values.images.agentPullSecrets }}
             - --agent.image-pull-secrets={{ join "," . }}
+            {{- end }}
+            - --agent.sidecar-mode={{ default "auto" .Values.injector.sidecarMode }}
+            {{- /* The default is left out, so that PICO_AGENT_RUN_AS_USER in extraEnv still counts. */}}
+            {{- $user := (include "pico.containerSecurityContext" . | fromYaml).runAsUser | int64 }}
+            {{- if ne $user 1654 }}
+            - --agent.run-as-user={{ $user }}
             {{- end }}
             - --agent.token-audience={{ $agent.tokenAudience }}
             - --agent.cpu-request
@@ -115,19 +135,23 @@ spec:
             {{- toYaml $controller.resources | nindent 12 }}
           securityContext:
             {{- include "pico.containerSecurityContext" . | nindent 12 }}
+          {{- if or $mountsCertificate $controller.extraVolumeMounts }}
           volumeMounts:
-            {{- if and .Values.injector.enabled (ne $certificate.source "self") }}
+          {{- end }}
+            {{- if $mountsCertificate }}
             - {name: webhook, mountPath: /etc/pico/webhook, readOnly: true}
             {{- end }}
             {{- with $controller.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+      {{- if or $mountsCertificate $controller.extraVolumes }}
       volumes:
-        {{- if and .Values.injector.enabled (ne $certificate.source "self") }}
+      {{- end }}
+        {{- if $mountsCertificate }}
         - name: webhook
           secret:
             secretName: {{ include "pico.webhookSecret" . }}
-            defaultMode: 0440
+            defaultMode: {{ include "pico.secretMode" $ }}
         {{- end }}
         {{- with $controller.extraVolumes }}
         {{- toYaml . | nindent 8 }}

@@ -6,7 +6,7 @@ kind: PodDisruptionBudget
 metadata:
   {{- include "pico.metadata" (dict "root" $ "component" "controller" "name" (printf "%s-controller" (include "pico.fullname" $))) | nindent 2 }}
 spec:
-  {{- include "pico.disruption" . | nindent 2 }}
+  {{- include "pico.disruption" (dict "root" $ "budget" .) | nindent 2 }}
   selector:
     matchLabels:
       {{- include "pico.selectorLabels" (dict "root" $ "component" "controller") | nindent 6 }}

@@ -11,22 +11,30 @@ metadata:
 automountServiceAccountToken: false
 {{- end }}
 {{- if .Values.rbac.create }}
+{{- $makesCertificate := and .Values.injector.enabled (eq .Values.injector.certificate.source "self") }}
 {{- $podVerbs := list "list" "watch" }}
 {{- if $controller.refreshPods }}{{ $podVerbs = append $podVerbs "patch" }}{{ end }}
 {{- $rules := list
   (dict "apiGroups" (list "pico.dev") "resources" (list "picoendpoints") "verbs" (list "list" "watch"))
   (dict "apiGroups" (list "pico.dev") "resources" (list "picoendpoints/status") "verbs" (list "patch"))
   (dict "apiGroups" (list "") "resources" (list "pods") "verbs" $podVerbs)
-  (dict "apiGroups" (list "") "resources" (list "services") "verbs" (list "list" "watch"))
   (dict "apiGroups" (list "") "resources" (list "configmaps") "resourceNames" (list "pico-agent-endpoints") "verbs" (list "list" "watch" "patch" "delete"))
   (dict "apiGroups" (list "") "resources" (list "configmaps") "verbs" (list "create"))
-  (dict "apiGroups" (list "") "resources" (list "serviceaccounts") "verbs" (list "get" "create" "patch" "delete"))
-  (dict "apiGroups" (list "apps") "resources" (list "deployments") "verbs" (list "get" "list" "watch" "create" "patch" "delete"))
-  (dict "apiGroups" (list "") "resources" (list "events") "verbs" (list "create" "patch"))
+  (dict "apiGroups" (list "apps") "resources" (list "deployments" "statefulsets" "daemonsets") "verbs" (list "list" "watch"))
+  (dict "apiGroups" (list "") "resources" (list "events") "verbs" (list "list" "watch" "create" "patch"))
+  (dict "apiGroups" (list "") "resources" (list "resourcequotas" "limitranges") "verbs" (list "list"))
 }}
+{{- if dig "serviceRefs" true $controller }}
+{{- $rules = append $rules (dict "apiGroups" (list "") "resources" (list "services" "endpoints") "verbs" (list "list" "watch")) }}
+{{- $rules = append $rules (dict "apiGroups" (list "") "resources" (list "serviceaccounts") "verbs" (list "get" "create" "patch" "delete")) }}
+{{- $rules = append $rules (dict "apiGroups" (list "apps") "resources" (list "deployments") "verbs" (list "get" "create" "patch" "delete")) }}
+{{- end }}
+{{- if .Values.images.copyAgentPullSecrets }}
+{{- $rules = append $rules (dict "apiGroups" (list "") "resources" (list "secrets") "resourceNames" .Values.images.agentPullSecrets "verbs" (list "get" "create" "patch" "delete")) }}
+{{- end }}
 {{- include "pico.grant" (dict "root" . "component" "controller" "suffix" "controller" "name" $name "serviceAccount" $account "namespaces" $controller.watchNamespaces "rules" $rules) }}
 ---
-# In the release's own namespace: the lease by which one controller leads{{ if and .Values.injector.enabled (eq .Values.injector.certificate.source "self") }}, and the webhook's certificate{{ end }}.
+# In the release's own namespace: the Lease by which one controller leads, its conditions, and the Secrets that it makes.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -34,8 +42,16 @@ metadata:
 rules:
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [{{ $name }}], verbs: [get, update]}
-  {{- if and .Values.injector.enabled (eq .Values.injector.certificate.source "self") }}
+  - {apiGroups: [apps], resources: [deployments], resourceNames: [{{ $name }}], verbs: [get]}
+  - {apiGroups: [apps], resources: [deployments/status], resourceNames: [{{ $name }}], verbs: [patch]}
+  - {apiGroups: [""], resources: [events], verbs: [create, patch]}
+  {{- if .Values.images.copyAgentPullSecrets }}
+  - {apiGroups: [""], resources: [secrets], resourceNames: {{ toJson .Values.images.agentPullSecrets }}, verbs: [get]}
+  {{- end }}
+  {{- if or $makesCertificate (not .Values.cluster.gossipKey.existingSecret) }}
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
+  {{- end }}
+  {{- if $makesCertificate }}
   - {apiGroups: [""], resources: [secrets], resourceNames: [{{ include "pico.fullname" . }}-webhook-certificate], verbs: [get, list, watch, update]}
   {{- end }}
 ---
@@ -46,7 +62,18 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-own}
 subjects:
   - {kind: ServiceAccount, name: {{ $account }}, namespace: {{ .Release.Namespace }}}
-{{- if and .Values.injector.enabled (eq .Values.injector.certificate.source "self") }}
+{{- if include "pico.controller.isClusterWide" . }}
+{{- $view := list
+  (dict "apiGroups" (list "") "resources" (list "namespaces") "verbs" (list "list" "watch"))
+  (dict "apiGroups" (list "admissionregistration.k8s.io") "resources" (list "mutatingwebhookconfigurations") "verbs" (list "list" "watch"))
+  (dict "apiGroups" (list "rbac.authorization.k8s.io") "resources" (list "clusterroles") "verbs" (list "list" "watch"))
+}}
+{{- if and .Values.injector.enabled (eq (default "auto" .Values.injector.sidecarMode) "auto") }}
+{{- $view = append $view (dict "apiGroups" (list "") "resources" (list "nodes") "verbs" (list "list")) }}
+{{- end }}
+{{- include "pico.grant" (dict "root" . "component" "controller" "suffix" "cluster-view" "serviceAccount" $account "namespaces" list "rules" $view) }}
+{{- end }}
+{{- if $makesCertificate }}
 {{- include "pico.grant" (dict "root" . "component" "controller" "suffix" "injector" "serviceAccount" $account "namespaces" list
   "rules" (list (dict "apiGroups" (list "admissionregistration.k8s.io") "resources" (list "mutatingwebhookconfigurations") "resourceNames" (list (printf "%s-injector" (include "pico.clusterName" .))) "verbs" (list "get" "list" "watch" "update")))) }}
 {{- end }}

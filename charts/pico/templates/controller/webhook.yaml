@@ -16,9 +16,14 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
-  {{- $annotations := dict }}
+  {{- $annotations := deepCopy (default dict .Values.injector.annotations) }}
+  {{- /* Namespaces have their name as a label from 1.21 on. Before, the webhook is called for all and ignores those that are not watched. */}}
+  {{- $selectsByName := semverCompare ">=1.21-0" .Capabilities.KubeVersion.Version }}
+  {{- if and .Values.controller.watchNamespaces (not $selectsByName) }}
+  {{- $_ := set $annotations "pico.dev/watch-namespaces" (join "," .Values.controller.watchNamespaces) }}
+  {{- end }}
   {{- if eq $certificate.source "cert-manager" }}
-  {{- $annotations = dict "cert-manager.io/inject-ca-from" (printf "%s/%s" .Release.Namespace (include "pico.webhookSecret" .)) }}
+  {{- $_ := set $annotations "cert-manager.io/inject-ca-from" (printf "%s/%s" .Release.Namespace (include "pico.webhookSecret" .)) }}
   {{- end }}
   {{- include "pico.metadata" (dict "root" . "component" "controller" "name" (printf "%s-injector" (include "pico.clusterName" .)) "annotations" $annotations "clusterScoped" true) | nindent 2 }}
 webhooks:
@@ -39,15 +44,16 @@ webhooks:
     namespaceSelector:
       {{- $selector := deepCopy .Values.injector.namespaceSelector }}
       {{- $expressions := list (dict "key" "kubernetes.io/metadata.name" "operator" "NotIn" "values" (list "kube-system" "kube-node-lease")) }}
-      {{- with .Values.controller.watchNamespaces }}
+      {{- with and $selectsByName .Values.controller.watchNamespaces }}
       {{- $expressions = append $expressions (dict "key" "kubernetes.io/metadata.name" "operator" "In" "values" .) }}
       {{- end }}
       {{- $_ := set $selector "matchExpressions" (concat $expressions (default list $selector.matchExpressions)) }}
+      {{- with $selector.matchLabels }}{{ $_ := set $selector "matchLabels" (include "pico.strings" . | fromYaml) }}{{ end }}
       {{- toYaml $selector | nindent 6 }}
     objectSelector:
       matchExpressions:
         - {key: pico.dev/component, operator: DoesNotExist}
-    {{- if semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version }}
+    {{- if semverCompare ">=1.28-0" .Capabilities.KubeVersion.Version }}
     # Only pods that ask for an agent are sent at all.
     matchConditions:
       - name: asks-for-an-agent
@@ -56,6 +62,7 @@ webhooks:
           || (has(object.metadata.labels) && 'pico.dev/inject' in object.metadata.labels)
     {{- end }}
 {{- if eq $certificate.source "cert-manager" }}
+{{- $authority := printf "%s-ca" $service }}
 {{- if not $certificate.issuerRef }}
 ---
 apiVersion: cert-manager.io/v1
@@ -64,6 +71,26 @@ metadata:
   {{- include "pico.metadata" (dict "root" . "component" "controller" "name" $service) | nindent 2 }}
 spec:
   selfSigned: {}
+---
+# The API server trusts this authority, so a renewed certificate is trusted at once.
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  {{- include "pico.metadata" (dict "root" . "component" "controller" "name" $authority) | nindent 2 }}
+spec:
+  isCA: true
+  commonName: {{ $authority }}
+  secretName: {{ $authority }}
+  duration: 87600h0m0s
+  privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Never}
+  issuerRef: {kind: Issuer, name: {{ $service }}}
+---
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata:
+  {{- include "pico.metadata" (dict "root" . "component" "controller" "name" $authority) | nindent 2 }}
+spec:
+  ca: {secretName: {{ $authority }}}
 {{- end }}
 ---
 apiVersion: cert-manager.io/v1
@@ -75,6 +102,6 @@ spec:
   dnsNames:
     - {{ $service }}.{{ .Release.Namespace }}.svc
   issuerRef:
-    {{- toYaml (default (dict "kind" "Issuer" "name" $service) $certificate.issuerRef) | nindent 4 }}
+    {{- toYaml (default (dict "kind" "Issuer" "name" $authority) $certificate.issuerRef) | nindent 4 }}
 {{- end }}
 {{- end }}

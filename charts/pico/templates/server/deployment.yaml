@@ -1,11 +1,14 @@
+{{- include "pico.checkValues" . }}
 {{- $name := printf "%s-server" (include "pico.fullname" .) }}
 {{- $server := .Values.server }}
 {{- $authSecrets := dict "agents" .Values.auth.agents.keysSecret "clients" .Values.auth.clients.keysSecret "operators" .Values.auth.operators.keysSecret }}
 {{- $tlsSecrets := dict "proxy" $server.tls.proxySecret "upstream" $server.tls.upstreamSecret "admin" $server.tls.adminSecret }}
 {{- $replicas := toString $server.replicas }}
 {{- if $server.autoscaling.enabled }}
-{{- /* The autoscaler's number is nobody else's business. But where one stood in the manifest before, Kubernetes would take 1 when it goes: there it stays, as it is now. */}}
+{{- /* The autoscaler's number is nobody else's business. But where one stood in the manifest before, Kubernetes would take 1 when it goes: there it stays, as it is now.
+A tool that only renders cannot look it up, and gets the minimum. */}}
 {{- $replicas = "" }}
+{{- if not (or $server.autoscaling.omitReplicas (include "pico.hasCluster" .)) }}{{ $replicas = toString $server.autoscaling.minReplicas }}{{ end }}
 {{- with lookup "apps/v1" "Deployment" .Release.Namespace $name }}
 {{- if not (hasKey (default dict .metadata.annotations) "pico.dev/autoscaled") }}{{ $replicas = toString (int .spec.replicas) }}{{ end }}
 {{- end }}
@@ -31,14 +34,14 @@ spec:
         {{- include "pico.selectorLabels" (dict "root" . "component" "server") | nindent 8 }}
         pico.dev/component: server
         {{- with $server.podLabels }}
-        {{- toYaml . | nindent 8 }}
+        {{- include "pico.strings" . | nindent 8 }}
         {{- end }}
       annotations:
         # Another configuration is taken up by new servers, one at a time.
         checksum/config: {{ include "pico.server.config" . | sha256sum }}
         kubectl.kubernetes.io/default-container: server
         {{- with $server.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
+        {{- include "pico.strings" . | nindent 8 }}
         {{- end }}
     spec:
       serviceAccountName: {{ include "pico.server.serviceAccount" . }}
@@ -47,11 +50,12 @@ spec:
       terminationGracePeriodSeconds: {{ $server.terminationGracePeriodSeconds }}
       securityContext:
         {{- include "pico.podSecurityContext" . | nindent 8 }}
-      {{- include "pico.scheduling" (dict "root" . "component" "server" "values" $server) | nindent 6 }}
+      {{- include "pico.scheduling" (dict "root" . "component" "server" "values" $server) | trim | nindent 6 }}
       containers:
         - name: server
           image: {{ include "pico.image" (dict "root" . "image" .Values.images.server) }}
           imagePullPolicy: {{ .Values.images.server.pullPolicy }}
+          terminationMessagePolicy: FallbackToLogsOnError
           args: [server, --config, /etc/pico/server.yaml]
           env:
             - {name: PICO_NODE_ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
@@ -112,20 +116,20 @@ spec:
             {{- end }}
       volumes:
         - {name: config, configMap: {name: {{ $name }}}}
-        - {name: gossip, secret: {secretName: {{ include "pico.gossipSecret" . }}, defaultMode: 0440}}
+        - {name: gossip, secret: {secretName: {{ include "pico.gossipSecret" . }}, defaultMode: {{ include "pico.secretMode" $ }}}}
         {{- range $port, $secret := $tlsSecrets }}
         {{- if $secret }}
-        - {name: tls-{{ $port }}, secret: {secretName: {{ $secret }}, defaultMode: 0440}}
+        - {name: tls-{{ $port }}, secret: {secretName: {{ $secret }}, defaultMode: {{ include "pico.secretMode" $ }}}}
         {{- end }}
         {{- end }}
         {{- range $who, $secret := $authSecrets }}
         {{- if $secret }}
-        - {name: auth-{{ $who }}, secret: {secretName: {{ $secret }}, defaultMode: 0440}}
+        - {name: auth-{{ $who }}, secret: {secretName: {{ $secret }}, defaultMode: {{ include "pico.secretMode" $ }}}}
         {{- end }}
         {{- end }}
         {{- range .Values.auth.issuers }}
         {{- if .secret }}
-        - {name: issuer-{{ .name }}, secret: {secretName: {{ .secret }}, defaultMode: 0440}}
+        - {name: issuer-{{ .name }}, secret: {secretName: {{ .secret }}, defaultMode: {{ include "pico.secretMode" $ }}}}
         {{- else if .configMap }}
         - {name: issuer-{{ .name }}, configMap: {name: {{ .configMap }}}}
         {{- else if not .jwksUrl }}

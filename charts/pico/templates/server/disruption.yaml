@@ -7,7 +7,7 @@ kind: PodDisruptionBudget
 metadata:
   {{- include "pico.metadata" (dict "root" $ "component" "server" "name" $name) | nindent 2 }}
 spec:
-  {{- include "pico.disruption" . | nindent 2 }}
+  {{- include "pico.disruption" (dict "root" $ "budget" .) | nindent 2 }}
   selector:
     matchLabels:
       {{- include "pico.selectorLabels" (dict "root" $ "component" "server") | nindent 6 }}

@@ -1,8 +1,9 @@
 {{- if not .Values.cluster.gossipKey.existingSecret }}
 {{- $name := include "pico.gossipSecret" . }}
 {{- $existing := lookup "v1" "Secret" .Release.Namespace $name }}
-{{- /* Made once. Where there is no cluster to look into, it is the user's to make; docs/kubernetes.md says how. */}}
-{{- if or $existing (include "pico.hasCluster" .) }}
+{{- /* Made once. Where Helm only renders, the controller makes it, and then it stays the controller's. */}}
+{{- $isOfController := eq (dig "metadata" "labels" "app.kubernetes.io/managed-by" "" $existing) "pico-controller" }}
+{{- if and (not $isOfController) (or $existing (include "pico.hasCluster" .)) }}
 apiVersion: v1
 kind: Secret
 metadata:

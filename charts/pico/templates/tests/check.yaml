@@ -1,4 +1,4 @@
-{{- if .Values.tests.enabled }}
+{{- if and .Values.tests.enabled (include "pico.hasHooks" .) }}
 {{- /*
 helm test: (1) a request goes the whole way, as a user's would: an agent beside a small service registers at the upstream Service, and a client asks through the proxy
 Service, each time on a connection of its own; (2) the admin Service tells of it.
@@ -22,11 +22,12 @@ spec:
   enableServiceLinks: false
   securityContext:
     {{- include "pico.podSecurityContext" . | nindent 4 }}
-  {{- include "pico.scheduling" (dict "root" . "component" "test" "values" (pick $server "nodeSelector" "tolerations")) | nindent 2 }}
+  {{- include "pico.scheduling" (dict "root" . "component" "test" "values" (pick $server "nodeSelector" "tolerations")) | trim | nindent 2 }}
   containers:
     - name: {{ $test }}
       image: {{ include "pico.image" (dict "root" . "image" .Values.images.server) }}
       imagePullPolicy: {{ .Values.images.server.pullPolicy }}
+      terminationMessagePolicy: FallbackToLogsOnError
       args:
         {{- if eq $test "request" }}
         - check
@@ -39,6 +40,9 @@ spec:
         - --client-token-file=/var/run/secrets/pico/client/token
         {{- end }}
         - --timeout=60s
+        {{- if and $tests.serverName (or $tls.upstreamSecret $tls.proxySecret) }}
+        - --server-tls.server-name={{ $tests.serverName }}
+        {{- end }}
         {{- if and $ca (or $tls.upstreamSecret $tls.proxySecret) }}
         - --server-tls.ca-file=/etc/pico/ca/ca.crt
         {{- end }}
@@ -49,11 +53,14 @@ spec:
         {{- if $tests.operatorTokenSecret }}
         - --token-file=/var/run/secrets/pico/operator/token
         {{- end }}
+        {{- if and $tls.adminSecret $tls.adminServerName }}
+        - --server-tls.server-name={{ $tls.adminServerName }}
+        {{- end }}
         {{- if and $ca $tls.adminSecret }}
         - --server-tls.ca-file=/etc/pico/ca/ca.crt
         {{- end }}
         {{- end }}
-      resources: {requests: {cpu: 10m, memory: 64Mi}, limits: {memory: 256Mi}}
+      resources: {requests: {cpu: 10m, memory: 64Mi}, limits: {{ toJson (merge (dict "memory" "256Mi") (pick (default dict (default dict $server.resources).limits) "cpu")) }}}
       securityContext:
         {{- include "pico.containerSecurityContext" . | nindent 8 }}
       volumeMounts:
@@ -64,7 +71,7 @@ spec:
   volumes:
     - name: tokens
       projected:
-        defaultMode: 0440
+        defaultMode: {{ include "pico.secretMode" $ }}
         sources:
           {{- if $tests.agentTokenSecret }}
           - secret: {name: {{ $tests.agentTokenSecret }}, items: [{key: pico-token, path: agent/token}]}

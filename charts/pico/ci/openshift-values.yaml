@@ -1,0 +1,3 @@
+# OpenShift gives each namespace a range of IDs and refuses all others.
+podSecurityContext: {runAsUser: null, runAsGroup: null, fsGroup: null}
+securityContext: {runAsUser: null, runAsGroup: null}

@@ -1,0 +1,54 @@
+{{/* Refuses values that contradict each other. The schema checks each value alone. */}}
+
+{{/* A duration such as 1m30s, in milliseconds. */}}
+{{- define "pico.milliseconds" -}}
+{{- $units := dict "ms" 1 "s" 1000 "m" 60000 "h" 3600000 "d" 86400000 -}}
+{{- $sum := 0.0 -}}
+{{- range regexFindAll "[0-9.]+[a-z]+" . -1 -}}
+{{- $sum = addf $sum (mulf (float64 (regexFind "[0-9.]+" .)) (get $units (regexFind "[a-z]+" .))) -}}
+{{- end -}}
+{{- int64 $sum -}}
+{{- end -}}
+
+{{/* Fails if two ports are equal: dict name (a format for the value's name), ports. */}}
+{{- define "pico.checkPorts" -}}
+{{- $seen := dict -}}
+{{- range $purpose, $port := .ports -}}
+{{- if and $port (hasKey $seen (toString $port)) -}}
+{{- fail (printf "%s and %s are both %v: give each a port of its own" (printf $.name (get $seen (toString $port))) (printf $.name $purpose) $port) -}}
+{{- end -}}
+{{- $_ := set $seen (toString $port) $purpose -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "pico.checkValues" -}}
+{{- $server := .Values.server -}}
+{{- $grace := include "pico.milliseconds" $server.gracePeriod | int64 -}}
+{{- if gt $grace (mul $server.terminationGracePeriodSeconds 1000) -}}
+{{- fail (printf "server.gracePeriod (%s) is longer than server.terminationGracePeriodSeconds (%v), so the kubelet would kill a draining server: raise the second" $server.gracePeriod $server.terminationGracePeriodSeconds) -}}
+{{- end -}}
+{{- if gt (include "pico.milliseconds" $server.drainDelay | int64) $grace -}}
+{{- fail (printf "server.drainDelay (%s) is longer than server.gracePeriod (%s), which includes it: lower the first" $server.drainDelay $server.gracePeriod) -}}
+{{- end -}}
+{{- with $server.autoscaling -}}
+{{- if and (not .enabled) (eq (int $server.replicas) 0) -}}
+{{- fail "server.replicas is 0 and server.autoscaling.enabled is false, so no server would run: give 1 or more" -}}
+{{- end -}}
+{{- if and .enabled (gt (int .minReplicas) (int .maxReplicas)) -}}
+{{- fail (printf "server.autoscaling.minReplicas (%v) is more than server.autoscaling.maxReplicas (%v): lower the first" .minReplicas .maxReplicas) -}}
+{{- end -}}
+{{- end -}}
+{{- include "pico.checkPorts" (dict "name" "server.ports.%s" "ports" $server.ports) -}}
+{{- include "pico.checkPorts" (dict "name" "server.services.%s.nodePort" "ports" (dict "proxy" $server.services.proxy.nodePort "upstream" $server.services.upstream.nodePort)) -}}
+{{- if and .Values.controller.enabled .Values.injector.enabled -}}
+{{- include "pico.checkPorts" (dict "name" "controller.ports.%s" "ports" .Values.controller.ports) -}}
+{{- end -}}
+{{- range $name, $service := pick $server.services "proxy" "upstream" -}}
+{{- if and $service.nodePort (eq $service.type "ClusterIP") -}}
+{{- fail (printf "server.services.%s.nodePort is set, but server.services.%s.type is ClusterIP: give NodePort or LoadBalancer" $name $name) -}}
+{{- end -}}
+{{- end -}}
+{{- if and .Values.images.copyAgentPullSecrets (not .Values.images.agentPullSecrets) -}}
+{{- fail "images.copyAgentPullSecrets is true, but images.agentPullSecrets is empty: name the Secrets to copy" -}}
+{{- end -}}
+{{- end -}}

@@ -1,0 +1,46 @@
+using Pico.IntegrationTests.Fixtures;
+using Pico.Tests;
+
+namespace Pico.ClusterTests.Charts;
+
+/// <summary>Rendered objects against the published schemas of Kubernetes and of the operators (<c>kubernetes-models</c>).</summary>
+public sealed class ObjectSchemaTests
+{
+    private static readonly string Peers = Path.Combine(Repository.Root, "tests", "Pico.IntegrationTests");
+
+    [Theory]
+    [InlineData("1.28.0")]
+    [InlineData("1.34.0")]
+    public async Task Objects_OfEverySetOfValues_AreValid_AndHaveNoFieldNewerThan128(string kubernetes)
+    {
+        var objects = new List<KubeObject>();
+        foreach (var values in ValueSets.Names)
+            objects.AddRange((await Helm.RenderAsync(values, kubernetes)).Objects);
+
+        var faults = await ValidateAsync(objects);
+
+        Assert.True(faults.Length == 0, faults);
+    }
+
+    [Fact]
+    public async Task Validation_FindsANewerField_AndALabelThatIsNoString()
+    {
+        var faults = await ValidateAsync(Rendering.Parse("""
+            {apiVersion: v1, kind: Service, metadata: {name: newer}, spec: {trafficDistribution: PreferClose}}
+            ---
+            {apiVersion: v1, kind: Service, metadata: {name: unquoted, labels: {a: true}}}
+            """).Objects);
+
+        Assert.Contains("Service newer: unknown field trafficDistribution", faults, StringComparison.Ordinal);
+        Assert.Contains("labels/a must be string", faults, StringComparison.Ordinal);
+    }
+
+    private static async Task<string> ValidateAsync(IEnumerable<KubeObject> objects)
+    {
+        if (!Directory.Exists(Path.Combine(Peers, "node_modules", "kubernetes-models")))
+            throw Tool.Lacking("The package kubernetes-models is not installed: npm ci --prefix tests/Pico.IntegrationTests");
+        using var folder = new TempFolder();
+        var file = folder.Write("objects.json", $"[{string.Join(',', objects.Select(o => o.Json.ToJsonString()).Distinct())}]");
+        return (await Command.RunAsync(Tool.Node, Path.Combine(Peers, "Peers", "validate_objects.js"), file)).Succeeded().Text;
+    }
+}

@@ -1,0 +1,112 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Pico.ClusterTests.Fixtures;
+using Pico.IntegrationTests.Fixtures;
+
+namespace Pico.ClusterTests.Scenarios;
+
+/// <summary>Annotated applications start and stop as they would without an agent.</summary>
+public sealed partial class AdmissionTests(PicoRelease pico)
+{
+    private const string Burstable = "{requests: {cpu: 100m, memory: 128Mi}, limits: {cpu: 500m, memory: 256Mi}}";
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    [Theory]
+    [InlineData(Burstable, "Burstable")]
+    [InlineData("{limits: {cpu: 300m, memory: 256Mi}}", "Guaranteed")]
+    public async Task Application_UnderAQuotaAndALimitRange_Serves_AndKeepsItsClass(string resources, string qos)
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+        await LimitCpuAsync(scene, "1");
+        await scene.ApplyAsync("kind: LimitRange\napiVersion: v1\nmetadata: {name: least}\nspec: {limits: [{type: Container, min: {cpu: 50m, memory: 64Mi}}]}");
+
+        await scene.DeployAsync(Application(scene, resources), "web");
+
+        await scene.UntilAllServeAsync(scene.Endpoint("web"), Patience);
+        Assert.Equal(qos, (string?)Assert.Single(await scene.Kubectl.ListAsync(scene.Name, "pods"))["status"]!["qosClass"]);
+    }
+
+    [Fact]
+    public async Task Application_ThatFillsItsQuota_RunsAlone_AndAnEventSaysWhy()
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+        await LimitCpuAsync(scene, "500m");
+
+        await scene.DeployAsync(Application(scene, Burstable), "web");
+
+        await UntilEventAsync(scene, "the ResourceQuota cpu leaves 0 of limits.cpu");
+    }
+
+    [Fact]
+    public async Task Application_WhosePortIsGivenToTheAgent_Serves_AndAnEventSaysSo()
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+
+        await scene.DeployAsync(Manifests.Service("web", $"pico.dev/endpoints: {scene.Endpoint("web")}/8081, pico.dev/port: \"8081\""), "web");
+
+        await scene.UntilAllServeAsync(scene.Endpoint("web"), Patience);
+        await UntilEventAsync(scene, "the agent listens on 8004");
+    }
+
+    [Theory]
+    [InlineData("pico.dev/inject: \"true\"", "runs on Windows")]
+    [InlineData("pico.dev/endpoint: web, pico.dev/port: \"8080\"", "pico.dev/endpoints: \"web/8080\"")]
+    public async Task Pod_ForWindowsOrMisspelt_IsUntouched_AndAnEventSaysWhy(string annotations, string advice)
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+
+        await scene.ApplyAsync(Manifests.Service("web", annotations) + "\n      nodeSelector: {kubernetes.io/os: windows}");
+
+        await UntilEventAsync(scene, advice);
+        Assert.DoesNotContain("pico-agent", Assert.Single(await scene.Kubectl.ListAsync(scene.Name, "pods"))["spec"]!.ToJsonString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Application_WithAnIdleForwardedConnection_HasTwoThirdsOfItsGracePeriodAfterSigterm()
+    {
+        // Long, so that a busy kubelet does not decide the result. The test does not wait for its end.
+        var grace = int.Parse(Environment.GetEnvironmentVariable("PICO_TEST_POD_GRACE") ?? "90", CultureInfo.InvariantCulture);
+        await using var scene = await pico.CreateNamespaceAsync();
+        var annotations = $"pico.dev/endpoints: \"{scene.Endpoint("db")}/tcp://localhost:8080,{scene.Endpoint("web")}/8080\"";
+        await scene.DeployAsync(Manifests.Service("db", annotations) + $"\n      terminationGracePeriodSeconds: {grace}", "db");
+        await scene.UntilAllServeAsync(scene.Endpoint("web"), Patience);
+        var pod = $"{Assert.Single(await scene.Kubectl.ListAsync(scene.Name, "pods"))["metadata"]!["name"]}";
+        await using var log = scene.Kubectl.Start("logs", pod, "--follow", "--container=service", "--namespace", scene.Name);
+        await using var proxy = await PodPort.ForwardAsync(scene.Kubectl, PicoRelease.Namespace, "service/pico-proxy", 8000);
+        await using var forward = PicoProgram.Start("forward", "127.0.0.2:0", scene.Endpoint("db"), "--server", proxy.Address.ToString());
+        await forward.WaitUntilAsync("it listens", () => Listening().IsMatch(forward.Log));
+        using var deadline = Deadline.After(Patience);
+        using var idle = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await idle.ConnectAsync(IPEndPoint.Parse(Listening().Match(forward.Log).Value), deadline.Token);
+        await idle.SendAsync("GET / HTTP/1.1\r\nHost: db\r\n\r\n"u8.ToArray(), deadline.Token);
+        Assert.NotEqual(0, await idle.ReceiveAsync(new byte[1024], deadline.Token));
+
+        var deleted = JsonNode.Parse(await scene.Kubectl.RunAsync("delete", "--raw", $"/api/v1/namespaces/{scene.Name}/pods/{pod}"))!;
+        await Deadline.UntilAsync("the application gets SIGTERM", Patience, () => Sigterm().IsMatch(log.Log));
+
+        var left = (DateTimeOffset)deleted["metadata"]!["deletionTimestamp"]! - DateTimeOffset.Parse(Sigterm().Match(log.Log).Groups[1].Value, CultureInfo.InvariantCulture);
+        TestContext.Current.SendDiagnosticMessage($"After SIGTERM the application had {left.TotalSeconds:F1} s of {grace} s");
+        Assert.InRange(left.TotalSeconds, grace * 2.0 / 3, grace);
+    }
+
+    private static string Application(TestNamespace scene, string resources) =>
+        Manifests.Service("web", $"pico.dev/endpoints: {scene.Endpoint("web")}/8080").Replace("{requests: {cpu: 100m}}", resources, StringComparison.Ordinal);
+
+    private static async Task LimitCpuAsync(TestNamespace scene, string limit)
+    {
+        await scene.Kubectl.RunAsync("create", "quota", "cpu", $"--hard=limits.cpu={limit}", "--namespace", scene.Name);
+        await scene.Kubectl.UntilAsync("the quota is enforced", scene.Name, "resourcequota/cpu", Patience, (JsonNode quota) => quota["status"]?["used"] is not null);
+    }
+
+    private static async Task UntilEventAsync(TestNamespace scene, string text) => await scene.Kubectl.UntilAsync(
+        $"an Event says \"{text}\"", scene.Name, "events", Patience, events => events.Any(e => $"{e["message"]}".Contains(text, StringComparison.Ordinal)));
+
+    [GeneratedRegex(@"127\.0\.0\.2:[1-9]\d*")]
+    private static partial Regex Listening();
+
+    [GeneratedRegex(@"SIGTERM (\S+)")]
+    private static partial Regex Sigterm();
+}
