@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Text.Json;
+using Pico.Kubernetes.Auditing;
 using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Reconciling;
 
@@ -31,6 +32,9 @@ internal sealed class ControllerMetrics
         meter.CreateObservableGauge("pico.controller.queue.depth", () => QueueDepth(), "{object}", "Objects that wait to be looked at.");
         meter.CreateObservableGauge("pico.controller.pods.missed", () => MissedPods(), "{pod}", "Pods that ask for an agent and were made without one.");
         meter.CreateObservableGauge(
+            "pico.controller.problems", () => Enum.GetValues<ProblemKind>().Select(kind => new Measurement<int>(Problems.Count(p => p.Kind == kind), Label("kind", kind))),
+            "{problem}", "Problems that the leading controller finds in the cluster. The Events of its Deployment describe them.");
+        meter.CreateObservableGauge(
             "pico.controller.certificate.remaining", () => CertificateRemaining() is { } left ? [new Measurement<double>(left.TotalSeconds)] : Array.Empty<Measurement<double>>(),
             "s", "How long the webhook's certificate is still valid.");
     }
@@ -46,6 +50,9 @@ internal sealed class ControllerMetrics
 
     /// <inheritdoc cref="IsLeader"/>
     public Func<TimeSpan?> CertificateRemaining { get; set; } = static () => null;
+
+    /// <inheritdoc cref="IsLeader"/>
+    public IReadOnlyList<Problem> Problems { get; set; } = [];
 
     /// <summary>A pod was reviewed, in that time.</summary>
     public void Reviewed(InjectionResult result, TimeSpan duration)

@@ -18,6 +18,27 @@ public sealed class ControllerOptions
     /// <summary>The namespaces whose PicoEndpoints and pods are looked after; Roles in them are enough then. Default: all.</summary>
     public IReadOnlyList<string> WatchNamespaces { get; set; } = [];
 
+    /// <summary>The name of this installation, unique in the cluster. Default: made of the namespace and the Lease's name, and other releases are not looked for.</summary>
+    public string Release { get; set; } = "";
+
+    /// <summary>The controller's own Deployment, which gets conditions and Events about the installation. Default: none.</summary>
+    public string Deployment { get; set; } = "";
+
+    /// <summary>Whether agents are run for PicoEndpoints with a <c>serviceRef</c>. Default true.</summary>
+    public bool ServiceRefs { get; set; } = true;
+
+    /// <summary>Whether agents are asked if they are registered and reach their services. Default true.</summary>
+    public bool CheckAgents { get; set; } = true;
+
+    /// <summary>The Secret of the servers' gossip key, which is made if it is missing. Default: none is made.</summary>
+    public string GossipKeySecret { get; set; } = "";
+
+    /// <summary>The entry of that Secret. Default <c>keys</c>.</summary>
+    public string GossipKeyEntry { get; set; } = "keys";
+
+    /// <summary>Pull secrets of the own namespace that are copied to the namespaces with agents. Default: none.</summary>
+    public IReadOnlyList<string> CopiedPullSecrets { get; set; } = [];
+
     /// <summary>How many objects are reconciled at a time; 1 to 64. Default 4.</summary>
     public int Workers { get; set; } = 4;
 

@@ -10,6 +10,7 @@ using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Injecting.Certificates;
 using Pico.Kubernetes.Leading;
 using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Releases;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
@@ -17,8 +18,8 @@ using Pico.Kubernetes.Watching;
 namespace Pico.Kubernetes;
 
 /// <summary>
-/// A controller: on every replica (1) the own port, (2) the webhook; on the one that leads (3) the reconciliation. Replicas that do not lead keep nothing of the
-/// cluster in memory.
+/// A controller: on every replica (1) the own port, (2) the webhook; on the one that leads (3) the reconciliation. Replicas that do not lead keep only the
+/// releases and the labels of namespaces in memory.
 /// </summary>
 public sealed partial class PicoController : IAsyncDisposable
 {
@@ -30,6 +31,7 @@ public sealed partial class PicoController : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly string _identity;
+    private readonly ReleaseDirectory _releases;
     private readonly AdminHost _admin;
     private readonly WebhookHost? _webhook;
     private readonly ServingCertificate _certificate;
@@ -56,12 +58,13 @@ public sealed partial class PicoController : IAsyncDisposable
         _identity = $"{Environment.MachineName}-{RandomHex(4)}";
         _version = new ApiVersion(_client, time, _logger) { Mode = options.Agent.SidecarMode };
         _certificate = new ServingCertificate(_logger);
+        _releases = new ReleaseDirectory(_client, options, time, _logger);
         _admin = new AdminHost(options.BindAddress, WhatIsMissing, loggers);
         _admin.Metrics.CertificateRemaining = () => _certificate.NotAfter - time.GetUtcNow();
         if (options.Webhook.BindAddress.Length > 0)
         {
             var injector = new PodInjector(options.Agent, new InjectionPolicy(options.Webhook.ExcludedNamespaces), rules, static () => RandomHex(16));
-            _webhook = new WebhookHost(options.Webhook, injector, _version, _certificate, _admin.Metrics, time, loggers) { Namespaces = new(_client, time, _logger) };
+            _webhook = new WebhookHost(options.Webhook, injector, _version, _certificate, _admin.Metrics, time, loggers) { Namespaces = new(_client, time, _logger), Serves = _releases.Serves };
         }
     }
 
@@ -97,7 +100,7 @@ public sealed partial class PicoController : IAsyncDisposable
         LogStarted(_identity, _options.Namespace, _options.WatchNamespaces.Count > 0 ? string.Join(", ", _options.WatchNamespaces) : "all");
         var elector = new LeaderElector(_client, _options.Namespace, _identity, _options.Leadership, _time, _logger);
         _admin.Metrics.IsLeader = () => elector.IsLeader;
-        var running = new List<Task> { _version.RunAsync(stop) };
+        var running = new List<Task> { _version.RunAsync(stop), _releases.RunAsync(stop) };
         if (_webhook is not null)
         {
             await _webhook.StartAsync(stop); // 2.
@@ -105,7 +108,7 @@ public sealed partial class PicoController : IAsyncDisposable
         }
 
         running.Add(elector.RunAsync( // 3.
-            lost => new LeaderTerm(_client, _options, _identity, _version, _admin.Metrics, _time, _logger).RunAsync(lost), stop));
+            lost => new LeaderTerm(_client, _options, _identity, _version, _admin.Metrics, _time, _logger).RunAsync(_releases, lost), stop));
         await EndAsync(Task.WhenAll(running), stop);
         LogStopped();
     }
@@ -158,7 +161,7 @@ public sealed partial class PicoController : IAsyncDisposable
     }
 
     private string? WhatIsMissing() =>
-        !_version.Known.IsCompletedSuccessfully ? "the API server has not answered yet"
+        !_version.Known.IsCompletedSuccessfully || !_releases.Synced.IsCompletedSuccessfully ? "the API server has not answered yet"
         : _webhook is not null && _certificate.Current is null ? "the webhook has no certificate yet"
         : null;
 

@@ -13,15 +13,24 @@ internal sealed class AgentPages(
     Func<CancellationToken, Task> drain)
 {
     private const string DrainPath = "/drain";
+    private const string CheckPath = "/check";
 
     /// <summary>All of them.</summary>
-    public static IReadOnlyList<string> Paths { get; } = ["/health", "/ready", "/metrics", "/status", DrainPath];
+    public static IReadOnlyList<string> Paths { get; } = ["/health", "/ready", "/metrics", "/status", CheckPath, DrainPath];
 
+    private readonly ServiceProbes _probes = new(traffic, options.ServiceConnectTimeout, time);
     private readonly AgentMetrics _metrics = new(options, table, tunnels, traffic, () => IsReady(options, table, tunnels, readiness), time);
 
     /// <summary>Null if there is no such page.</summary>
     public async Task<LocalResponse?> AnswerAsync(LocalRequest request, CancellationToken cancellationToken)
     {
+        if (request.Path == CheckPath || request.Path.StartsWith(CheckPath + "/", StringComparison.Ordinal))
+        {
+            var endpoints = table.Endpoints.Values;
+            await _probes.RunAsync(endpoints, request.Path, cancellationToken);
+            return Json(Status(endpoints, _probes));
+        }
+
         if (!request.Path.StartsWith(DrainPath, StringComparison.Ordinal))
             return Answer(request.Path);
         if (!MayDrain(request))
@@ -35,9 +44,11 @@ internal sealed class AgentPages(
         "/health" => LocalServer.Text(200, "ok"),
         "/ready" => Ready ? LocalServer.Text(200, "ready") : LocalServer.Text(503, readiness.IsDraining ? "draining" : "not registered"),
         "/metrics" => new LocalResponse(200, "text/plain; version=0.0.4; charset=utf-8", _metrics.Write()),
-        "/status" => new LocalResponse(200, "application/json", JsonSerializer.Serialize(Status(), AgentStatusJson.Default.AgentStatus) + "\n"),
+        "/status" => Json(Status(table.Endpoints.Values, null)),
         _ => null,
     };
+
+    private static LocalResponse Json(AgentStatus status) => new(200, "application/json", JsonSerializer.Serialize(status, AgentStatusJson.Default.AgentStatus) + "\n");
 
     private bool Ready => IsReady(options, table, tunnels, readiness);
 
@@ -49,13 +60,13 @@ internal sealed class AgentPages(
         : options.DrainKey.Length > 0 && CryptographicOperations.FixedTimeEquals(
             Encoding.UTF8.GetBytes(request.Path), Encoding.UTF8.GetBytes($"{DrainPath}/{options.DrainKey}"));
 
-    private AgentStatus Status() => new(
+    private AgentStatus Status(IEnumerable<Endpoint> endpoints, ServiceProbes? probes) => new(
         options.Name,
         AgentVersion.Software,
         Ready,
         readiness.IsDraining,
-        [.. table.Endpoints.Values.OrderBy(e => e.Spec.Id, StringComparer.Ordinal)
-            .Select(e => new AgentEndpointStatus(e.Spec.Id, e.Spec.Protocol.ToString(), e.Spec.Target, e.IsHealthy))],
+        [.. endpoints.OrderBy(e => e.Spec.Id, StringComparer.Ordinal)
+            .Select(e => new AgentEndpointStatus(e.Spec.Id, e.Spec.Protocol.ToString(), e.Spec.Target, e.IsHealthy, probes?.FailureOf(e)))],
         [.. tunnels.Sessions.Select(s => new AgentTunnelStatus(
             s.Tunnel.Remote.Id, s.Tunnel.Remote.Zone, s.Tunnel.RemoteAddress, s.Since, !s.Tunnel.IsOpen, s.Tunnel.StreamCount,
             s.Tunnel.RoundTripTime.TotalMilliseconds, s.Registrar.Count, s.Registrar.Refusals))],

@@ -12,7 +12,9 @@ internal sealed record AgentStatus(
     IReadOnlyList<AgentTunnelStatus> Tunnels,
     TrafficStatus Traffic);
 
-internal sealed record AgentEndpointStatus(string Id, string Protocol, string Target, bool Healthy);
+/// <summary>Only <c>/check</c> says why a service is unreachable.</summary>
+internal sealed record AgentEndpointStatus(
+    string Id, string Protocol, string Target, bool Healthy, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Unreachable);
 
 /// <summary>Streams are those open now; the round trip is the shortest recent one.</summary>
 internal sealed record AgentTunnelStatus(

@@ -141,7 +141,7 @@ internal sealed partial class LocalServer : IDisposable
             return Text(405, "only GET, and POST for /drain");
         var isOrder = isLocal && line[0] == "POST" && !HasField(head, "Origin") && !HasField(head, "Sec-Fetch-Site");
         return await _answer(new LocalRequest(path, isOrder), stop)
-            ?? Text(404, "there are /health, /ready, /metrics, /status and /drain");
+            ?? Text(404, "there are /health, /ready, /metrics, /status, /check and /drain");
     }
 
     private static bool HasField(string head, string name) => head.Contains($"\r\n{name}:", StringComparison.OrdinalIgnoreCase);

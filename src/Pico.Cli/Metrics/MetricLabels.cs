@@ -34,6 +34,7 @@ internal static class MetricLabels
         ["pico.gossip.dropped"] = ["reason"],
         ["pico.controller.admissions"] = ["outcome", "reason"],
         ["pico.controller.events"] = ["reason"],
+        ["pico.controller.problems"] = ["kind"],
         ["pico.controller.reconcile.duration"] = ["kind", "result"],
     };
 

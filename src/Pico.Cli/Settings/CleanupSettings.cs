@@ -18,6 +18,9 @@ internal sealed class CleanupSettings
         .Add(
             "timeout", OptionTypes.Duration(TimeSpan.FromSeconds(1)), s => s.Timeout, (s, v) => s.Timeout = v,
             "How long all of it may take.")
+        .Add(
+            "best-effort", OptionTypes.Switch, s => s.IsBestEffort, (s, v) => s.IsBestEffort = v,
+            "Say what could not be removed, but exit with 0, so that an uninstallation goes on.")
         .Include(LogOptions.Definitions, s => s.Log);
 
     public ControllerOptions Controller { get; } = new();
@@ -25,6 +28,8 @@ internal sealed class CleanupSettings
     public string Deployment { get; set; } = "";
 
     public TimeSpan Timeout { get; set; } = TimeSpan.FromMinutes(3);
+
+    public bool IsBestEffort { get; set; }
 
     public LogOptions Log { get; } = new();
 }

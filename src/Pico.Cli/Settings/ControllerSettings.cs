@@ -43,6 +43,16 @@ internal sealed class ControllerSettings
             "watch-namespaces", OptionTypes.List(Name), o => o.WatchNamespaces, (o, v) => o.WatchNamespaces = v,
             "The namespaces to look after; Roles in them are enough then.", defaultText: "all")
         .Add(
+            "release", Name, o => o.Release, (o, v) => o.Release = v,
+            "The name of this installation, unique in the cluster. What the controller makes has it in the label pico.dev/release, and what has another name there is left alone.",
+            defaultText: "made of the namespace and the Lease's name")
+        .Add(
+            "gossip-key.secret-name", Name, o => o.GossipKeySecret, (o, v) => o.GossipKeySecret = v,
+            "The Secret of the servers' gossip key, which the controller makes if it is missing.")
+        .Add(
+            "copy-pull-secrets", OptionTypes.List(Name), o => o.CopiedPullSecrets, (o, v) => o.CopiedPullSecrets = v,
+            "Pull secrets that the controller copies from its own namespace to the namespaces with agents, whose users can then read them.")
+        .Add(
             "kube-config", OptionTypes.ExistingFile, o => o.KubeConfigFile, (o, v) => o.KubeConfigFile = v,
             "A kubeconfig file. Without it: the pod's ServiceAccount, else $KUBECONFIG or ~/.kube/config.");
 
@@ -58,6 +68,18 @@ internal sealed class ControllerSettings
         .Add(
             "bind-addr", OptionTypes.Address, o => o.BindAddress, (o, v) => o.BindAddress = v,
             "Where /health, /ready and /metrics are served.")
+        .Add(
+            "controller-deployment", Name, o => o.Deployment, (o, v) => o.Deployment = v,
+            "The controller's own Deployment. It gets conditions and Events about the problems of the installation.")
+        .Add(
+            "service-refs", OptionTypes.Switch, o => o.ServiceRefs, (o, v) => o.ServiceRefs = v,
+            "Run agents for PicoEndpoints with a serviceRef. Needs the permission to make Deployments and ServiceAccounts.")
+        .Add(
+            "check-agents", OptionTypes.Switch, o => o.CheckAgents, (o, v) => o.CheckAgents = v,
+            "Ask agents whether they are registered and reach their services. Without it a PicoEndpoint is Ready as soon as an agent's container is.")
+        .Add(
+            "gossip-key.entry", OptionTypes.Matching("name", "a key of a Secret: letters, digits, '-', '_' and '.'", t => t.Length > 0 && t.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.')),
+            o => o.GossipKeyEntry, (o, v) => o.GossipKeyEntry = v, "The entry that holds the gossip key in a Secret that the controller makes.")
         .Add(
             "workers", OptionTypes.Number(1, MaxWorkers), o => o.Workers, (o, v) => o.Workers = v,
             "How many objects are reconciled at a time.")

@@ -15,7 +15,8 @@ internal static class CleanupVerb
             Summary = "Remove what the Kubernetes controller has made, before it is uninstalled.",
             Details =
                 "Deletes the agent Deployments with their ServiceAccounts, the ConfigMaps of agents, the Lease and the webhook's certificate: everything that has the label "
-                + "app.kubernetes.io/managed-by=pico-controller. PicoEndpoints stay. Stop the controller first, or name its Deployment, or it makes them anew. helm uninstall does all of it.",
+                + "app.kubernetes.io/managed-by=pico-controller and belongs to no other release. PicoEndpoints stay. "
+                + "Stop the controller first, or name its Deployment, or it makes them anew. helm uninstall does all of it.",
             Examples =
             [
                 ("Before Pico is uninstalled without Helm", "pico cleanup --namespace pico --controller-deployment pico-controller"),
@@ -40,7 +41,17 @@ internal static class CleanupVerb
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
-            return context.Fail($"not done within {settings.Timeout.TotalSeconds} s; run it again, or give --timeout");
+            return Fail($"not done within {settings.Timeout.TotalSeconds} s; run it again, or give --timeout");
+        }
+        catch (Exception e) when (e is IOException or HttpRequestException or TimeoutException)
+        {
+            return Fail(e.Message);
+        }
+
+        int Fail(string message)
+        {
+            var code = context.Fail(message);
+            return settings.IsBestEffort ? ExitCode.Clean : code;
         }
     }
 }

@@ -33,6 +33,9 @@ internal sealed partial class WebhookHost(
     /// <summary>Where it listens, once started.</summary>
     public IPEndPoint Address => HostPort.AddressOf(_app!);
 
+    /// <summary>Whether the pods of a namespace are this release's. Others are left as they are.</summary>
+    public Func<string, bool> Serves { get; init; } = static _ => true;
+
     /// <summary>Listens; handshakes fail until there is a certificate.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -82,7 +85,7 @@ internal sealed partial class WebhookHost(
         try
         {
             review = await JsonNode.ParseAsync(context.Request.Body, cancellationToken: context.RequestAborted);
-            if (AdmissionReviewer.Pod(review) is var (pod, @namespace))
+            if (AdmissionReviewer.Pod(review) is var (pod, @namespace) && Serves(@namespace))
             {
                 result = await InjectAsync(pod, @namespace, context.RequestAborted);
                 if (result.Problems.Count > 0)

@@ -1,3 +1,4 @@
+using System.Net;
 using k8s.Models;
 using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
@@ -20,6 +21,27 @@ internal sealed record AgentPod(
     ObjectKey Key, string Uid, IReadOnlyDictionary<string, string> Labels, string Agent, bool IsLive, bool IsReady, string Trouble, string ConfigHash,
     string Problems, InjectionWish Wish, bool IsOfJob)
 {
+    /// <summary>When it was made.</summary>
+    public DateTime Created { get; private init; }
+
+    /// <summary>Its resource version.</summary>
+    public string Version { get; private init; } = "";
+
+    /// <summary>The agent's own port; null while the agent does not run.</summary>
+    public IPEndPoint? Address { get; private init; }
+
+    /// <summary>The agent's image if it cannot be pulled, else empty.</summary>
+    public string UnpulledImage { get; private init; } = "";
+
+    /// <summary>The endpoints that its sidecar has from the annotation <see cref="PicoNames.Endpoints"/>.</summary>
+    public IReadOnlyList<string> EndpointIds { get; private init; } = [];
+
+    /// <summary>The server that an annotation names; empty: the release's own.</summary>
+    public string Server { get; private init; } = "";
+
+    /// <summary>True if its agent has a token from a Secret.</summary>
+    public bool HasOwnToken { get; private init; }
+
     /// <summary>Null if the pod is of no concern.</summary>
     public static AgentPod? Of(V1Pod pod)
     {
@@ -30,7 +52,8 @@ internal sealed record AgentPod(
             return null;
         var statuses = (pod.Status?.ContainerStatuses ?? []).Concat(pod.Status?.InitContainerStatuses ?? []);
         var container = statuses.FirstOrDefault(s => s.Name == PicoNames.AgentContainer);
-        var isReady = container?.Ready == true;
+        var isReady = container?.Ready == true && !IsOnLostNode(pod);
+        var spec = (pod.Spec?.Containers ?? []).Concat(pod.Spec?.InitContainers ?? []).FirstOrDefault(c => c.Name == PicoNames.AgentContainer);
         return new AgentPod(
             ObjectKey.Of(pod.Metadata),
             pod.Metadata.Uid ?? "",
@@ -42,14 +65,41 @@ internal sealed record AgentPod(
             Annotation(pod, PicoNames.ConfigHash),
             Annotation(pod, PicoNames.Problems),
             wish,
-            (pod.Metadata.OwnerReferences ?? []).Any(o => o.Kind == "Job"));
+            (pod.Metadata.OwnerReferences ?? []).Any(o => o.Kind == "Job"))
+        {
+            Created = pod.Metadata.CreationTimestamp ?? default,
+            Version = pod.Metadata.ResourceVersion ?? "",
+            Address = agent.Length > 0 && container?.State?.Running is not null ? AddressOf(pod, spec) : null,
+            UnpulledImage = container?.State?.Waiting?.Reason is "ErrImagePull" or "ImagePullBackOff" or "ErrImageNeverPull" or "InvalidImageName" ? spec?.Image ?? "" : "",
+            EndpointIds = agent == PicoNames.Sidecar ? IdsOf(Annotation(pod, PicoNames.Endpoints)) : [],
+            Server = Annotation(pod, PicoNames.Prefix + "server"),
+            HasOwnToken = Annotation(pod, PicoNames.Prefix + "token-secret").Length > 0,
+        };
     }
+
+    /// <summary>True if its agent is one of those of a PicoEndpoint of its namespace.</summary>
+    public bool Serves(PicoEndpoint endpoint) => endpoint.IsForService
+        ? Agent == PicoNames.Gateway && Labels.GetValueOrDefault(PicoNames.EndpointUid) == endpoint.Metadata.Uid
+        : Agent == PicoNames.Sidecar && endpoint.Spec.Selector is { } selector && LabelSelectors.Matches(selector, Labels);
+
+    private static string[] IdsOf(string endpoints) =>
+        [.. endpoints.Split(',', StringSplitOptions.TrimEntries).Select(e => e.Split('/')).Where(parts => parts.Length > 1).Select(parts => parts[0].ToLowerInvariant())];
+
+    // A pod in the host's network could send the controller to a port of the node.
+    private static IPEndPoint? AddressOf(V1Pod pod, V1Container? agent) =>
+        agent?.Ports is [var port, ..] && pod.Spec.HostNetwork != true && IPAddress.TryParse(pod.Status.PodIP, out var address) ? new(address, port.ContainerPort) : null;
+
+    // Kubernetes then turns only the condition Ready. The containers stay as the kubelet reported them last.
+    private static bool IsOnLostNode(V1Pod pod) => pod.Status?.Conditions is { } conditions
+        && conditions.Any(c => c is { Type: "ContainersReady", Status: "True" }) && conditions.Any(c => c is { Type: "Ready", Status: "False", Reason: not "ReadinessGatesNotReady" });
 
     private static string Annotation(V1Pod pod, string name) =>
         pod.Metadata.Annotations is { } annotations && annotations.TryGetValue(name, out var value) ? value : "";
 
     private static string TroubleOf(V1Pod pod, V1ContainerStatus? container)
     {
+        if (IsOnLostNode(pod))
+            return "its node does not answer";
         if (container?.State?.Waiting?.Reason is { Length: > 0 } waiting)
             return waiting;
         if (container?.State?.Terminated is { } terminated)

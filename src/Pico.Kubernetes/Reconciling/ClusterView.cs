@@ -1,5 +1,9 @@
+using k8s;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Auditing;
+using Pico.Kubernetes.Checking;
+using Pico.Kubernetes.Releases;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
@@ -11,21 +15,67 @@ internal sealed class ClusterView
 {
     private readonly List<IInformer> _informers = [];
 
-    public ClusterView(KubeClient client, IReadOnlyList<string> namespaces, TimeProvider time, ILogger logger)
+    // By namespace; the empty name stands for all. Closed: its PicoEndpoints may not be read, as when it was deleted together with its Role.
+    private readonly Dictionary<string, Task> _synced = [];
+    private readonly Dictionary<string, TaskCompletionSource> _closed = [];
+
+    public ClusterView(KubeClient client, ControllerOptions options, ReleaseDirectory releases, TimeProvider time, ILogger logger)
     {
+        Releases = releases;
+        ObjectStore<Workload> deployments = new(), statefulSets = new(), daemonSets = new();
+        Workloads = [deployments, statefulSets, daemonSets];
         Endpoints.Changed += (_, before, after) => Claims.Note(before, after);
-        foreach (var @namespace in namespaces.Count > 0 ? namespaces : (IReadOnlyList<string?>)[null])
+        foreach (var @namespace in options.WatchNamespaces.Count > 0 ? options.WatchNamespaces : (IReadOnlyList<string?>)[null])
         {
             var everything = new ListQuery(@namespace);
-            var managed = new ListQuery(@namespace, LabelSelector: PicoNames.ManagedSelector);
-            _informers.Add(new Informer<PicoEndpoint, PicoEndpoint>(client, ResourceTypes.PicoEndpoints, everything, Trim, Endpoints, time, logger));
-            _informers.Add(new Informer<V1Pod, AgentPod>(client, ResourceTypes.Pods, everything, AgentPod.Of, Pods, time, logger));
-            _informers.Add(new Informer<V1Service, ServicePorts>(client, ResourceTypes.Services, everything, ServicePorts.Of, Services, time, logger));
-            _informers.Add(new Informer<V1Deployment, GatewayState>(client, ResourceTypes.Deployments, managed, GatewayState.Of, Gateways, time, logger));
-            _informers.Add(new Informer<V1ConfigMap, V1ConfigMap>(
-                client, ResourceTypes.ConfigMaps, ListQuery.ForName(@namespace, PicoNames.ConfigMap), Trim, ConfigMaps, time, logger));
+            var first = _informers.Count;
+            Watch(ResourceTypes.PicoEndpoints, everything, Trim, Endpoints);
+            Watch(ResourceTypes.Pods, everything, AgentPod.Of, Pods);
+            Watch(ResourceTypes.ConfigMaps, ListQuery.ForName(@namespace, PicoNames.ConfigMap), Trim, ConfigMaps);
+            Watch(ResourceTypes.Deployments, everything with { LabelSelector = PicoNames.ManagedSelector }, GatewayState.Of, Gateways, isOptional: !options.ServiceRefs);
+            if (options.ServiceRefs)
+            {
+                Watch(ResourceTypes.Services, everything, ServicePorts.Of, Services);
+                Watch(ResourceTypes.Endpoints, everything, ServiceBackends.Of, Backends, isOptional: true);
+            }
+
+            _synced[@namespace ?? ""] = Task.WhenAll(_informers.Skip(first).Select(i => i.Synced));
+            // Only audits read these, so nothing waits for them.
+            Watch(ResourceTypes.Deployments, everything, Workload.Of, deployments);
+            Watch(ResourceTypes.StatefulSets, everything, Workload.Of, statefulSets);
+            Watch(ResourceTypes.DaemonSets, everything, Workload.Of, daemonSets);
+            Watch(ResourceTypes.Events, everything with { FieldSelector = "reason=FailedCreate" }, FailedCreate.Of, FailedCreates);
+        }
+
+        void Watch<T, TItem>(ResourceType<T> type, ListQuery query, Func<T, TItem?> project, ObjectStore<TItem> store, bool isOptional = false)
+            where T : IKubernetesObject<V1ObjectMeta>
+            where TItem : class
+        {
+            var closed = query.Namespace is { } name && typeof(T) == typeof(PicoEndpoint) ? _closed[name] = new(TaskCreationOptions.RunContinuationsAsynchronously) : null;
+            _informers.Add(new Informer<T, TItem>(client, type, query, project, store, time, logger, OnFailure) { IsOptional = isOptional });
+
+            void OnFailure(Exception e)
+            {
+                if (e is KubeApiException { IsForbidden: true })
+                    closed?.TrySetResult();
+            }
         }
     }
+
+    /// <summary>Which release looks after what.</summary>
+    public ReleaseDirectory Releases { get; }
+
+    /// <summary>One store for each kind of workload.</summary>
+    public IReadOnlyList<ObjectStore<Workload>> Workloads { get; }
+
+    /// <summary>Events about pods that could not be made.</summary>
+    public ObjectStore<FailedCreate> FailedCreates { get; } = new();
+
+    /// <summary>What agents have answered, by pod.</summary>
+    public ObjectStore<AgentReport> Reports { get; } = new();
+
+    /// <summary>The Endpoints of Services.</summary>
+    public ObjectStore<ServiceBackends> Backends { get; } = new();
 
     public ObjectStore<PicoEndpoint> Endpoints { get; } = new();
 
@@ -40,10 +90,35 @@ internal sealed class ClusterView
     /// <summary>Who has which endpoint ID.</summary>
     public EndpointIndex Claims { get; } = new();
 
-    /// <summary>Completes when everything is known for the first time.</summary>
-    public Task Synced => Task.WhenAll(_informers.Select(i => i.Synced));
+    /// <summary>Completes when everything is known for the first time. A watched namespace that is closed holds up no other.</summary>
+    public Task Synced => Task.WhenAll(_synced.Select(s => _closed.TryGetValue(s.Key, out var closed) ? Task.WhenAny(s.Value, closed.Task) : s.Value).Append(Releases.Synced));
+
+    /// <summary>False until a namespace that was closed at the start has been read in full.</summary>
+    public bool Knows(string @namespace) => _synced.GetValueOrDefault(@namespace)?.IsCompleted != false;
 
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(_informers.Select(i => i.RunAsync(stop)));
+
+    /// <summary>What the pod's agent has answered; null if it has not been asked.</summary>
+    public AgentReport? ReportOf(AgentPod pod) => Reports.Get(pod.Key) is { } report && report.PodUid == pod.Uid ? report : null;
+
+    /// <summary>The agent Deployment with the endpoint's name; null if there is none.</summary>
+    public GatewayState? GatewayOf(PicoEndpoint endpoint) => Gateways.Get(new(endpoint.Key.Namespace, Gateway.NameFor(endpoint.Key.Name)));
+
+    /// <summary>The pods behind the endpoint's Service; null if they are not known, or the Service selects none.</summary>
+    public ServiceBackends? BackendsOf(PicoEndpoint endpoint) =>
+        endpoint.Spec.ServiceRef?.Name is { } name && Services.Get(new(endpoint.Key.Namespace, name)) is { SelectsPods: true } ? Backends.Get(new(endpoint.Key.Namespace, name)) : null;
+
+    /// <summary>The release that looks after the endpoint.</summary>
+    public string OwnerOf(PicoEndpoint endpoint) => GatewayOf(endpoint) is var gateway && (gateway is not null || endpoint.IsForService)
+        ? Releases.OwnerOf(endpoint.Key.Namespace, gateway?.Mark)
+        : OwnerOfConfigMap(endpoint.Key.Namespace);
+
+    /// <summary>True if the own release looks after the endpoint.</summary>
+    public bool IsOurs(PicoEndpoint endpoint) => OwnerOf(endpoint) == Releases.Own;
+
+    /// <summary>The release that writes the ConfigMap of the namespace.</summary>
+    public string OwnerOfConfigMap(string @namespace) =>
+        Releases.OwnerOf(@namespace, ConfigMaps.Get(new(@namespace, PicoNames.ConfigMap)) is { } map ? Release.MarkOf(map.Metadata) : null);
 
     /// <summary>The accepted endpoints of a namespace that sidecars serve.</summary>
     public PicoEndpoint[] SidecarEndpoints(string @namespace) =>

@@ -2,6 +2,8 @@ using System.Text.Json.Nodes;
 using k8s;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Checking;
+using Pico.Kubernetes.Releases;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
@@ -9,11 +11,13 @@ namespace Pico.Kubernetes.Reconciling;
 
 /// <summary>
 /// What an uninstallation leaves to do. (1) If the controllers' Deployment is named, it is scaled to none, and waited for: a controller would make everything anew. (2) What
-/// controllers have made in the namespaces of users is removed, (3) and what they have made in their own. PicoEndpoints stay.
+/// this release has made in the namespaces of users is removed, (3) and what it has made in its own. PicoEndpoints stay, and say that they are not ready.
+/// A step that is refused holds up no other.
 /// </summary>
 public sealed partial class ControllerCleanup : IDisposable
 {
-    private const int PageSize = 500;
+    /// <summary>A controller ends within 10 s. The pod of one on a dead node stays for ever.</summary>
+    private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     private readonly ControllerOptions _options;
@@ -21,6 +25,7 @@ public sealed partial class ControllerCleanup : IDisposable
     private readonly KubeClient _client;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
+    private readonly List<string> _failures = [];
 
     /// <summary>Reads how the API server is reached. Throws <see cref="IOException"/> when there is no usable configuration.</summary>
     /// <param name="options">Where the controllers worked, and the names of their Lease and Secret.</param>
@@ -41,23 +46,51 @@ public sealed partial class ControllerCleanup : IDisposable
     internal ControllerCleanup(ControllerOptions options, string deployment, KubeClient client, TimeProvider time, ILogger logger) =>
         (_options, _deployment, _client, _time, _logger) = (options, deployment, client, time, logger);
 
-    /// <summary>Does it; gives how many objects were removed. Throws <see cref="KubeApiException"/> when a permission is missing.</summary>
+    /// <summary>Does it; gives how many objects were removed. Throws <see cref="IOException"/> at the end if the API server refused a step.</summary>
     public async Task<int> RunAsync(CancellationToken cancellationToken)
     {
+        _failures.Clear();
         if (_deployment.Length > 0)
-            await StopControllersAsync(new ObjectKey(_options.Namespace, _deployment), cancellationToken); // 1.
-        var count = 0;
+            await TryAsync($"stop the Deployment {_deployment}", () => StopControllersAsync(new ObjectKey(_options.Namespace, _deployment), cancellationToken)); // 1.
+        var own = Release.NameOf(_options);
+        var others = new List<Release?>();
+        await TryAsync("look for other releases", FindOthersAsync, isOptional: true);
+        var removed = new List<ObjectKey>();
         foreach (var @namespace in _options.WatchNamespaces.Count > 0 ? _options.WatchNamespaces : (IReadOnlyList<string?>)[null])
         {
-            // 2.
+            // 2. Another release may take an endpoint over as soon as its Deployment is gone, so the ServiceAccount goes first.
             var managed = new ListQuery(@namespace, LabelSelector: PicoNames.ManagedSelector);
-            count += await RemoveAsync(ResourceTypes.Deployments, managed, cancellationToken);
-            count += await RemoveAsync(ResourceTypes.ServiceAccounts, managed, cancellationToken);
-            count += await RemoveAsync(ResourceTypes.ConfigMaps, ListQuery.ForName(@namespace, PicoNames.ConfigMap), cancellationToken);
+            await RemoveAsync(ResourceTypes.ServiceAccounts, managed, IsOurs);
+            await RemoveAsync(ResourceTypes.Deployments, managed, IsOurs);
+            await RemoveAsync(ResourceTypes.ConfigMaps, ListQuery.ForName(@namespace, PicoNames.ConfigMap), IsOurs);
+            foreach (var name in _options.CopiedPullSecrets)
+                await RemoveAsync(ResourceTypes.Secrets, ListQuery.ForName(@namespace, name), IsOurs);
+            await TryAsync("write the status of PicoEndpoints", () => MarkUnservedAsync(@namespace, [.. removed], cancellationToken), isOptional: true);
         }
 
-        count += await RemoveAsync(ResourceTypes.Leases, ListQuery.ForName(_options.Namespace, _options.Leadership.LeaseName), cancellationToken); // 3.
-        return count + await RemoveAsync(ResourceTypes.Secrets, ListQuery.ForName(_options.Namespace, _options.Webhook.SecretName), cancellationToken);
+        await RemoveAsync(ResourceTypes.Leases, ListQuery.ForName(_options.Namespace, _options.Leadership.LeaseName), static _ => true); // 3.
+        foreach (var name in new[] { _options.Webhook.SecretName, _options.GossipKeySecret }.Where(n => n.Length > 0))
+            await RemoveAsync(ResourceTypes.Secrets, ListQuery.ForName(_options.Namespace, name), static _ => true);
+        return _failures.Count == 0 ? removed.Count : throw new IOException($"{removed.Count} objects removed at {_client.Address}, but: {string.Join("; ", _failures)}");
+
+        async Task FindOthersAsync()
+        {
+            others.AddRange((await _client.ListAllAsync(ResourceTypes.MutatingWebhooks, ReleaseDirectory.Query, cancellationToken)).Select(Release.Of));
+            others.AddRange((await _client.ListAllAsync(ResourceTypes.ClusterRoles, ReleaseDirectory.Query, cancellationToken)).Select(Release.Of));
+        }
+
+        // An object without a mark may belong to any release of an older version.
+        bool IsOurs(V1ObjectMeta item)
+        {
+            var owner = Release.MarkOf(item) is { Length: > 0 } mark ? mark : others.Find(r => r is not null && r.Name != own && r.Watches(item.NamespaceProperty))?.Name ?? own;
+            if (owner != own)
+                LogLeft(item.NamespaceProperty, item.Name, owner);
+            return owner == own;
+        }
+
+        Task RemoveAsync<T>(ResourceType<T> type, ListQuery query, Func<V1ObjectMeta, bool> isOurs)
+            where T : IKubernetesObject<V1ObjectMeta> =>
+            TryAsync($"remove {type.Plural} in {query.Namespace ?? "all namespaces"}", () => DeleteAsync(type, query, isOurs, removed, cancellationToken));
     }
 
     /// <inheritdoc/>
@@ -74,34 +107,65 @@ public sealed partial class ControllerCleanup : IDisposable
 
         await _client.MergeAsync(ResourceTypes.Deployments, key, "scale", new JsonObject { ["spec"] = new JsonObject { ["replicas"] = 0 } }, cancellationToken);
         var pods = new ListQuery(key.Namespace, LabelSelector: string.Join(',', labels.OrderBy(l => l.Key, StringComparer.Ordinal).Select(l => $"{l.Key}={l.Value}")));
+        var start = _time.GetTimestamp();
         while ((await _client.ListAsync(ResourceTypes.Pods, pods, 1, "", cancellationToken)).Items.Count > 0)
+        {
+            if (_time.GetElapsedTime(start) >= StopTime)
+            {
+                LogNotStopped(key, StopTime.TotalSeconds);
+                return;
+            }
+
             await Task.Delay(Pause, _time, cancellationToken);
+        }
+
         LogStopped($"{key}");
     }
 
-    private async Task<int> RemoveAsync<T>(ResourceType<T> type, ListQuery query, CancellationToken cancellationToken)
+    private async Task TryAsync(string what, Func<Task> step, bool isOptional = false)
+    {
+        try
+        {
+            await step();
+        }
+        catch (KubeApiException e) when (isOptional && (e.IsForbidden || e.IsNotFound))
+        {
+            LogSkipped(what, e.Message);
+        }
+        catch (Exception e) when (e is KubeApiException or InvalidDataException)
+        {
+            _failures.Add($"cannot {what}: {e.Message}");
+        }
+    }
+
+    private async Task DeleteAsync<T>(ResourceType<T> type, ListQuery query, Func<V1ObjectMeta, bool> isOurs, List<ObjectKey> removed, CancellationToken cancellationToken)
         where T : IKubernetesObject<V1ObjectMeta>
     {
-        var count = 0;
-        var next = "";
-        do
+        foreach (var item in await _client.ListAllAsync(type, query, cancellationToken))
         {
-            var page = await _client.ListAsync(type, query, PageSize, next, cancellationToken);
-            foreach (var item in page.Items)
-            {
-                // Where a name is asked for, it may be somebody else's.
-                if (item.Metadata.Labels is not { } labels || !labels.TryGetValue(PicoNames.ManagedBy, out var by) || by != PicoNames.Controller)
-                    continue;
-                if (!await _client.DeleteAsync(type, ObjectKey.Of(item.Metadata), item.Metadata.Uid, cancellationToken))
-                    continue;
-                count++;
-                LogRemoved(type.Kind, $"{ObjectKey.Of(item.Metadata)}");
-            }
-
-            next = page.Metadata.ContinueProperty ?? "";
+            // Where a name is asked for, it may be somebody else's.
+            if (item.Metadata.Labels is not { } labels || !labels.TryGetValue(PicoNames.ManagedBy, out var by) || by != PicoNames.Controller || !isOurs(item.Metadata))
+                continue;
+            var key = ObjectKey.Of(item.Metadata);
+            if (!await _client.DeleteAsync(type, key, item.Metadata.Uid, cancellationToken))
+                continue;
+            removed.Add(key);
+            LogRemoved(type.Kind, $"{key}");
         }
-        while (next.Length > 0);
-        return count;
+    }
+
+    private async Task MarkUnservedAsync(string? @namespace, HashSet<ObjectKey> removed, CancellationToken cancellationToken)
+    {
+        const string Reason = "Uninstalled";
+        var message = $"The release {Release.NameOf(_options)} of Pico, which served it, was uninstalled.";
+        foreach (var endpoint in await _client.ListAllAsync(ResourceTypes.PicoEndpoints, new(@namespace), cancellationToken))
+        {
+            if (!removed.Contains(new(endpoint.Key.Namespace, endpoint.IsForService ? Gateway.NameFor(endpoint.Key.Name) : PicoNames.ConfigMap)))
+                continue;
+            var status = StatusWriter.Write(
+                endpoint, new Verdict(false, Reason, message), new Programming(false, Reason, message), new EndpointReadiness(Reason, message, 0, 0), "", _time.GetUtcNow());
+            await _client.MergeAsync(ResourceTypes.PicoEndpoints, endpoint.Key, "status", StatusWriter.Patch(status), cancellationToken);
+        }
     }
 
     [LoggerMessage(6541, LogLevel.Information, "Removed {Kind} {Key}")]
@@ -112,4 +176,13 @@ public sealed partial class ControllerCleanup : IDisposable
 
     [LoggerMessage(6543, LogLevel.Information, "There is no Deployment {Deployment} to stop")]
     private partial void LogNoDeployment(string deployment);
+
+    [LoggerMessage(6544, LogLevel.Warning, "The Deployment {Deployment} still has pods after {Seconds} s, perhaps on a dead node. The cleanup goes on")]
+    private partial void LogNotStopped(ObjectKey deployment, double seconds);
+
+    [LoggerMessage(6545, LogLevel.Information, "Left {Namespace}/{Name} to the release {Release}")]
+    private partial void LogLeft(string @namespace, string name, string release);
+
+    [LoggerMessage(6546, LogLevel.Information, "Cannot {What}, the cleanup goes on: {Reason}")]
+    private partial void LogSkipped(string what, string reason);
 }

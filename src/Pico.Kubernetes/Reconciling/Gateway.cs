@@ -1,5 +1,6 @@
 using k8s.Models;
 using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.Releases;
 using Pico.Kubernetes.Resources;
 
 namespace Pico.Kubernetes.Reconciling;
@@ -10,14 +11,16 @@ namespace Pico.Kubernetes.Reconciling;
 /// <param name="OwnerUid">The UID of its PicoEndpoint; empty if it has none.</param>
 /// <param name="Generation">Changes with its spec, whoever changes it.</param>
 /// <param name="Trouble">Why it cannot make pods; empty if it can.</param>
-internal sealed record GatewayState(ObjectKey Key, string Uid, string OwnerUid, long Generation, string Trouble)
+/// <param name="Mark">The release that made it; empty if it has no mark.</param>
+internal sealed record GatewayState(ObjectKey Key, string Uid, string OwnerUid, long Generation, string Trouble, string Mark)
 {
     public static GatewayState Of(V1Deployment deployment) => new(
         ObjectKey.Of(deployment.Metadata),
         deployment.Metadata.Uid ?? "",
         (deployment.Metadata.OwnerReferences ?? []).FirstOrDefault(o => o.Kind == ResourceTypes.PicoEndpoints.Kind)?.Uid ?? "",
         deployment.Metadata.Generation ?? 0,
-        (deployment.Status?.Conditions ?? []).FirstOrDefault(c => c is { Type: "ReplicaFailure", Status: "True" })?.Message ?? "");
+        (deployment.Status?.Conditions ?? []).FirstOrDefault(c => c is { Type: "ReplicaFailure", Status: "True" })?.Message ?? "",
+        Release.MarkOf(deployment.Metadata));
 }
 
 /// <summary>Writes the agent Deployment and the ServiceAccount of a PicoEndpoint with a <c>serviceRef</c>: the same text for the same resource.</summary>
@@ -113,6 +116,7 @@ internal static class Gateway
             ServiceAccountName = NameFor(endpoint.Key.Name),
             AutomountServiceAccountToken = false,
             EnableServiceLinks = false,
+            NodeSelector = new Dictionary<string, string> { ["kubernetes.io/os"] = "linux" },
             ImagePullSecrets = template.ImagePullSecrets.Count == 0 ? null : [.. template.ImagePullSecrets.Select(s => new V1LocalObjectReference { Name = s })],
             TerminationGracePeriodSeconds = TerminationSeconds,
             SecurityContext = new V1PodSecurityContext { RunAsNonRoot = true, SeccompProfile = new V1SeccompProfile { Type = "RuntimeDefault" } },

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using k8s;
 using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Injecting;
@@ -12,6 +13,12 @@ internal sealed record Programming(bool IsDone, string Reason, string Message)
 {
     /// <summary>The reason when somebody else's object has the name.</summary>
     public const string NameTaken = "NameTaken";
+
+    /// <summary>The reason when the API server does not admit the agents.</summary>
+    public const string Refused = "AdmissionRefused";
+
+    /// <summary>The controller runs no agents for Services.</summary>
+    public static readonly Programming Disabled = new(false, "ServiceRefDisabled", "This installation runs no agents for Services: use spec.selector, or set controller.serviceRefs.");
 
     public static readonly Programming NotAccepted = new(false, "NotAccepted", "It is not accepted: see the condition Accepted.");
 }
@@ -35,8 +42,10 @@ internal sealed partial class GatewayReconciler(KubeClient client, ClusterView v
         var service = view.Services.Get(new ObjectKey(endpoint.Key.Namespace, reference.Name!));
         if (service is null)
             return new Programming(false, "ServiceNotFound", $"There is no Service {reference.Name} in this namespace: make it, or change spec.serviceRef.name.");
-        if (service.Find(reference.Port!.Value) is not { } port)
+        if (service.Find(reference.Port!.Value) is not { } found)
             return new Programming(false, "PortNotFound", $"The Service {reference.Name} has no port {reference.Port.Value}, it has {service}: change spec.serviceRef.port.");
+        if (service.Dialed(found, view.BackendsOf(endpoint)) is not { } port)
+            return new Programming(false, "PortNotFound", $"No pod of the headless Service {reference.Name} has a port named {found.Target}: start one, or give targetPort as a number.");
 
         var key = new ObjectKey(endpoint.Key.Namespace, Gateway.NameFor(endpoint.Key.Name));
         var existing = view.Gateways.Get(key);
@@ -45,13 +54,23 @@ internal sealed partial class GatewayReconciler(KubeClient client, ClusterView v
             return new Programming(false, Programming.NameTaken, $"A Deployment or ServiceAccount {key.Name} that is not this resource's stands in the way: remove it, or rename this resource.");
 
         var deployment = Gateway.Deployment(endpoint, port, template);
+        var account = Gateway.ServiceAccount(endpoint);
+        deployment.Metadata.Labels[PicoNames.Release] = account.Metadata.Labels[PicoNames.Release] = view.Releases.Own;
         var hash = AgentConfigWriter.Hash(KubernetesJson.Serialize(deployment));
-        if (existing is null || !_applied.TryGetValue(uid, out var applied) || applied.Hash != hash || applied.Generation != existing.Generation || time.GetElapsedTime(applied.At) > Trusted)
+        if (existing is null || existing.Mark != view.Releases.Own
+            || !_applied.TryGetValue(uid, out var applied) || applied.Hash != hash || applied.Generation != existing.Generation || time.GetElapsedTime(applied.At) > Trusted)
         {
-            await client.ApplyAsync(ResourceTypes.ServiceAccounts, Gateway.ServiceAccount(endpoint), stop);
-            var written = await client.ApplyAsync(ResourceTypes.Deployments, deployment, stop);
-            _applied[uid] = (hash, written.Metadata.Generation ?? 0, time.GetTimestamp());
-            LogApplied($"{key}");
+            try
+            {
+                await client.ApplyAsync(ResourceTypes.ServiceAccounts, account, stop);
+                var written = await client.ApplyAsync(ResourceTypes.Deployments, deployment, stop);
+                _applied[uid] = (hash, written.Metadata.Generation ?? 0, time.GetTimestamp());
+                LogApplied($"{key}");
+            }
+            catch (KubeApiException e) when (e.Status is HttpStatusCode.Forbidden or HttpStatusCode.BadRequest or HttpStatusCode.UnprocessableEntity)
+            {
+                return new Programming(false, Programming.Refused, $"The API server refuses the agent's Deployment or ServiceAccount {key.Name}: {e.Message}");
+            }
         }
 
         return new Programming(true, "AgentsDeployed", $"The Deployment {key.Name} carries it to {reference.Name}:{port}.");

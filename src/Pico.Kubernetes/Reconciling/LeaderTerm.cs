@@ -1,6 +1,9 @@
 using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Auditing;
+using Pico.Kubernetes.Checking;
 using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Injecting.Certificates;
+using Pico.Kubernetes.Releases;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 
@@ -8,24 +11,31 @@ namespace Pico.Kubernetes.Reconciling;
 
 /// <summary>
 /// The work of one term as leader, made anew for each, so that nothing of an older term acts: (1) informers; (2) when they know everything, workers; (3) all
-/// of it looked at again from time to time; and the webhook's certificate beside it.
+/// of it looked at again from time to time; and the webhook's certificate and the gossip key beside it.
 /// </summary>
 internal sealed partial class LeaderTerm(
     KubeClient client, ControllerOptions options, string identity, ApiVersion version, ControllerMetrics metrics, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan LookAgain = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan UntilKnown = TimeSpan.FromSeconds(2);
 
     /// <summary>Works until <paramref name="stop"/>.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(ReleaseDirectory releases, CancellationToken stop)
     {
         using var queue = new WorkQueue<WorkItem>(time);
-        var view = new ClusterView(client, options.WatchNamespaces, time, logger);
+        var view = new ClusterView(client, options, releases, time, logger);
         var events = new EventRecorder(client, identity, metrics, time, logger);
         var gateways = new GatewayReconciler(client, view, options.Agent, time, logger);
-        var endpoints = new EndpointReconciler(client, view, gateways, events, options.UrlTemplate, time);
+        var endpoints = new EndpointReconciler(client, view, gateways, events, options, time);
         var namespaces = new NamespaceReconciler(client, view, options.TouchPods, time, logger);
-        var auditor = new PodAuditor(view.Pods, new InjectionPolicy(options.Webhook.ExcludedNamespaces), version, events);
+        var pullSecrets = new PullSecretCopier(client, view, options, logger);
+        var auditor = new PodAuditor(view, options, version, events);
+        var cluster = new ClusterAuditor(view, auditor, options, events);
+        var reporter = new ProblemReporter(client, options, events, metrics, time);
+        using var checker = new AgentChecker(view, time, logger);
         var planner = new WorkPlanner(view, queue);
+        planner.AddAudit();
+        releases.Changed += planner.AddAll;
         view.Endpoints.Changed += (_, before, after) =>
         {
             if (after is null)
@@ -37,6 +47,8 @@ internal sealed partial class LeaderTerm(
         var running = new List<Task> { view.RunAsync(stop), events.RunAsync(stop) }; // 1.
         if (options.Webhook.MakesCertificate)
             running.Add(new CertificateKeeper(client, options.Namespace, options.Webhook, time, logger).RunAsync(stop));
+        if (options.GossipKeySecret.Length > 0)
+            running.Add(new GossipKeyMaker(client, options, time, logger).RunAsync(stop));
         running.Add(WorkWhenSyncedAsync());
         try
         {
@@ -44,7 +56,9 @@ internal sealed partial class LeaderTerm(
         }
         finally
         {
+            releases.Changed -= planner.AddAll;
             // Whoever leads next tells of these.
+            metrics.Problems = [];
             metrics.QueueDepth = static () => 0;
             metrics.MissedPods = static () => 0;
         }
@@ -53,17 +67,24 @@ internal sealed partial class LeaderTerm(
         {
             await Task.WhenAll(view.Synced, version.Known).WaitAsync(stop);
             LogSynced(view.Endpoints.Count, view.Pods.Count);
-            await Task.WhenAll(workers.RunAsync(options.Workers, stop), LookAgainAsync(planner, stop)); // 2.
+            await Task.WhenAll(workers.RunAsync(options.Workers, stop), LookAgainAsync(planner, stop), options.CheckAgents ? checker.RunAsync(stop) : Task.CompletedTask); // 2.
         }
 
         async Task<TimeSpan?> WorkAsync(WorkItem item, CancellationToken token)
         {
+            if (!view.Knows(item.Namespace))
+                return UntilKnown;
             switch (item.Kind)
             {
                 case WorkKind.Endpoint:
                     return await endpoints.ReconcileAsync(item.Key, token);
                 case WorkKind.Namespace:
                     return await namespaces.ReconcileAsync(item.Key.Name, token);
+                case WorkKind.PullSecrets:
+                    return await pullSecrets.ReconcileAsync(item.Key.Name, token);
+                case WorkKind.Cluster:
+                    await reporter.ReportAsync(cluster.Audit(), token);
+                    return null;
                 default:
                     auditor.Audit(item.Key);
                     return null;
@@ -76,7 +97,7 @@ internal sealed partial class LeaderTerm(
     {
         using var timer = new PeriodicTimer(LookAgain, time);
         while (await timer.WaitForNextTickAsync(stop))
-            planner.AddAll();
+            planner.AddAll(null);
     }
 
     [LoggerMessage(6531, LogLevel.Information, "The cluster is known: {Endpoints} PicoEndpoints, {Pods} pods with agents or asking for one")]

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Releases;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
@@ -22,6 +23,8 @@ internal sealed partial class NamespaceReconciler(KubeClient client, ClusterView
     /// <summary>Makes it so; gives when to look again.</summary>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, CancellationToken stop)
     {
+        if (view.OwnerOfConfigMap(@namespace) != view.Releases.Own)
+            return null;
         var key = new ObjectKey(@namespace, PicoNames.ConfigMap);
         var endpoints = view.SidecarEndpoints(@namespace);
         var sidecars = view.Pods.In(@namespace).Where(p => p is { Agent: PicoNames.Sidecar, IsLive: true }).ToArray();
@@ -40,7 +43,7 @@ internal sealed partial class NamespaceReconciler(KubeClient client, ClusterView
             return null;
         }
 
-        if (ContentOf(existing) != content && (existing is not null || endpoints.Length > 0)) // 3.
+        if (existing is null ? endpoints.Length > 0 : ContentOf(existing) != content || Release.MarkOf(existing.Metadata) != view.Releases.Own) // 3.
         {
             await client.ApplyAsync(ResourceTypes.ConfigMaps, Map(key, content), stop);
             LogWritten(@namespace, endpoints.Length);
@@ -91,7 +94,7 @@ internal sealed partial class NamespaceReconciler(KubeClient client, ClusterView
         }
     }
 
-    private static V1ConfigMap Map(ObjectKey key, AgentFiles content) => new()
+    private V1ConfigMap Map(ObjectKey key, AgentFiles content) => new()
     {
         ApiVersion = ResourceTypes.ConfigMaps.ApiVersion,
         Kind = ResourceTypes.ConfigMaps.Kind,
@@ -99,7 +102,7 @@ internal sealed partial class NamespaceReconciler(KubeClient client, ClusterView
         {
             Name = key.Name,
             NamespaceProperty = key.Namespace,
-            Labels = new Dictionary<string, string> { [PicoNames.ManagedBy] = PicoNames.Controller, ["app.kubernetes.io/name"] = PicoNames.AgentContainer },
+            Labels = new Dictionary<string, string>(PicoNames.MadeBy(view.Releases.Own)) { ["app.kubernetes.io/name"] = PicoNames.AgentContainer },
         },
         Data = content.ByName(),
     };

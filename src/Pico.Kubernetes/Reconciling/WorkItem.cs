@@ -13,10 +13,19 @@ internal enum WorkKind
 
     /// <summary>A pod that asks for an agent.</summary>
     Pod,
+
+    /// <summary>A namespace's copies of pull secrets; the key is the namespace.</summary>
+    PullSecrets,
+
+    /// <summary>The problems of the whole cluster.</summary>
+    Cluster,
 }
 
 internal readonly record struct WorkItem(WorkKind Kind, ObjectKey Key)
 {
+    /// <summary>The namespace that the work is in; empty for the cluster.</summary>
+    public string Namespace => Key.Namespace.Length > 0 ? Key.Namespace : Key.Name;
+
     public static WorkItem OfNamespace(string @namespace) => new(WorkKind.Namespace, new ObjectKey("", @namespace));
 
     public override string ToString() => $"{Kind} {Key}";

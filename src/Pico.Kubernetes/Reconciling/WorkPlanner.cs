@@ -9,6 +9,9 @@ internal sealed class WorkPlanner
     /// <summary>Pods change many times while they start and stop; a status is written once for all of them.</summary>
     private static readonly TimeSpan PodSettling = TimeSpan.FromMilliseconds(300);
 
+    /// <summary>An audit reads everything, so one covers all changes of this time.</summary>
+    private static readonly TimeSpan AuditSettling = TimeSpan.FromSeconds(2);
+
     private readonly ClusterView _view;
     private readonly WorkQueue<WorkItem> _queue;
 
@@ -20,6 +23,11 @@ internal sealed class WorkPlanner
         view.Endpoints.Changed += OnEndpoint;
         view.Pods.Changed += OnPod;
         view.Services.Changed += (key, _, _) => AddWhere(key.Namespace, e => e.Spec.ServiceRef?.Name == key.Name);
+        view.Backends.Changed += (key, _, _) => AddWhere(key.Namespace, e => e.Spec.ServiceRef?.Name == key.Name);
+        view.Reports.Changed += (key, _, _) => OnAgent(key, null, view.Pods.Get(key));
+        view.FailedCreates.Changed += (_, _, _) => AddAudit();
+        foreach (var workloads in view.Workloads)
+            workloads.Changed += (_, _, _) => AddAudit();
         view.Gateways.Changed += (key, _, _) => AddWhere(key.Namespace, e => Gateway.NameFor(e.Key.Name) == key.Name);
         view.ConfigMaps.Changed += (key, _, _) =>
         {
@@ -28,20 +36,30 @@ internal sealed class WorkPlanner
         };
     }
 
-    /// <summary>Looks at everything: what drifted unseen is set right.</summary>
-    public void AddAll()
+    /// <summary>Looks at everything in a namespace, or (null) in all: what drifted unseen is set right.</summary>
+    public void AddAll(string? @namespace)
     {
-        foreach (var endpoint in _view.Endpoints.All())
+        AddAudit();
+        foreach (var endpoint in Of(_view.Endpoints))
             _queue.Add(new WorkItem(WorkKind.Endpoint, endpoint.Key));
-        foreach (var @namespace in _view.ConfigMaps.All().Select(m => m.Metadata.NamespaceProperty)
-            .Concat(_view.Endpoints.All().Select(e => e.Key.Namespace)).Distinct(StringComparer.Ordinal))
+        foreach (var name in Of(_view.ConfigMaps).Select(m => m.Metadata.NamespaceProperty).Union(Of(_view.Endpoints).Select(e => e.Key.Namespace)))
+            _queue.Add(WorkItem.OfNamespace(name));
+        foreach (var pod in Of(_view.Pods))
         {
-            _queue.Add(WorkItem.OfNamespace(@namespace));
+            _queue.Add(new WorkItem(WorkKind.Pod, pod.Key));
+            _queue.Add(new WorkItem(WorkKind.PullSecrets, new("", pod.Key.Namespace)));
         }
+
+        T[] Of<T>(ObjectStore<T> store)
+            where T : class => @namespace is null ? store.All() : store.In(@namespace);
     }
+
+    /// <summary>Looks for the problems of the cluster soon.</summary>
+    public void AddAudit() => _queue.AddAfter(new WorkItem(WorkKind.Cluster, new("", "")), AuditSettling);
 
     private void OnEndpoint(ObjectKey key, PicoEndpoint? before, PicoEndpoint? after)
     {
+        AddAudit();
         // The controller's own status comes back too; the look that it costs changes nothing.
         _queue.Add(new WorkItem(WorkKind.Endpoint, key));
         if (before is not null && after is not null && before.Metadata.Generation == after.Metadata.Generation
@@ -60,25 +78,29 @@ internal sealed class WorkPlanner
 
     private void OnPod(ObjectKey key, AgentPod? before, AgentPod? after)
     {
-        if (after is not null)
-            _queue.Add(new WorkItem(WorkKind.Pod, key));
-        if (before?.IsLive == after?.IsLive && before?.IsReady == after?.IsReady && before?.Trouble == after?.Trouble && before?.ConfigHash == after?.ConfigHash
+        if (before is null || after is null)
+            _queue.Add(new WorkItem(WorkKind.PullSecrets, new("", key.Namespace)));
+        OnAgent(key, before, after);
+        if (before?.IsLive == after?.IsLive && before?.ConfigHash == after?.ConfigHash
             && before is not null && after is not null && before.Labels.Count == after.Labels.Count && !before.Labels.Except(after.Labels).Any())
         {
             return;
         }
 
         _queue.Add(WorkItem.OfNamespace(key.Namespace));
+    }
+
+    private void OnAgent(ObjectKey key, AgentPod? before, AgentPod? after)
+    {
+        AddAudit();
+        if (after is not null)
+            _queue.Add(new WorkItem(WorkKind.Pod, key));
         foreach (var endpoint in _view.Endpoints.In(key.Namespace))
         {
-            if (Concerns(endpoint, before) || Concerns(endpoint, after))
+            if (before?.Serves(endpoint) == true || after?.Serves(endpoint) == true)
                 _queue.AddAfter(new WorkItem(WorkKind.Endpoint, endpoint.Key), PodSettling);
         }
     }
-
-    private static bool Concerns(PicoEndpoint endpoint, AgentPod? pod) => pod is not null && (endpoint.IsForService
-        ? pod.Labels.TryGetValue(PicoNames.EndpointUid, out var uid) && uid == endpoint.Metadata.Uid
-        : endpoint.Spec.Selector is { } selector && LabelSelectors.Matches(selector, pod.Labels));
 
     private void AddWhere(string @namespace, Func<PicoEndpoint, bool> isConcerned)
     {

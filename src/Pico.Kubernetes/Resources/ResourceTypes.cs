@@ -14,6 +14,11 @@ internal static class ResourceTypes
     public static readonly ResourceType<V1Node> Nodes = new("", "v1", "nodes", "Node");
     public static readonly ResourceType<Corev1Event> Events = new("", "v1", "events", "Event");
     public static readonly ResourceType<V1Deployment> Deployments = new("apps", "v1", "deployments", "Deployment");
+    public static readonly ResourceType<V1StatefulSet> StatefulSets = new("apps", "v1", "statefulsets", "StatefulSet");
+    public static readonly ResourceType<V1DaemonSet> DaemonSets = new("apps", "v1", "daemonsets", "DaemonSet");
+    public static readonly ResourceType<V1Endpoints> Endpoints = new("", "v1", "endpoints", "Endpoints");
+    public static readonly ResourceType<V1Namespace> Namespaces = new("", "v1", "namespaces", "Namespace");
+    public static readonly ResourceType<V1ClusterRole> ClusterRoles = new("rbac.authorization.k8s.io", "v1", "clusterroles", "ClusterRole");
     public static readonly ResourceType<V1Lease> Leases = new("coordination.k8s.io", "v1", "leases", "Lease");
 
     public static readonly ResourceType<V1MutatingWebhookConfiguration> MutatingWebhooks =

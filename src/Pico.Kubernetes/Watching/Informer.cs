@@ -48,6 +48,9 @@ internal sealed partial class Informer<T, TItem>(
 
     public Task Synced => _synced.Task;
 
+    /// <summary>True if work can go on without this kind: a missing permission then completes <see cref="Synced"/> too.</summary>
+    public bool IsOptional { get; init; }
+
     public async Task RunAsync(CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
@@ -133,6 +136,8 @@ internal sealed partial class Informer<T, TItem>(
             if (++_failures >= FailuresBeforeListing)
                 _version = null;
             onFailure?.Invoke(e);
+            if (IsOptional && e is KubeApiException { IsForbidden: true })
+                _synced.TrySetResult();
         }
 
         try

@@ -12,6 +12,9 @@ internal sealed class KubeApiException(HttpStatusCode status, string reason, str
 
     public bool IsNotFound => Status == HttpStatusCode.NotFound;
 
+    /// <summary>The API says that the object is not there. Any other 404 means that the address serves no such API.</summary>
+    public bool IsMissingObject => IsNotFound && Reason == "NotFound" && !Message.StartsWith("the server could not find the requested resource", StringComparison.Ordinal);
+
     /// <summary>A resource version that is no longer kept: list again.</summary>
     public bool IsGone => Status == HttpStatusCode.Gone;
 

@@ -17,11 +17,16 @@ namespace Pico.Kubernetes.Resources.Client;
 /// </summary>
 internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? credentials, TimeProvider time) : IDisposable
 {
+    private const int PageSize = 500;
+    private const string StrategicPatch = "application/strategic-merge-patch+json";
     private const string MergePatch = "application/merge-patch+json";
     private const string ApplyPatch = "application/apply-patch+yaml";
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
     private readonly TimeLimit _limit = new(CallTimeout, time);
+
+    /// <summary>The API server's URL. Behind a proxy such as Rancher's it has a path.</summary>
+    public string Address { get; } = http.BaseAddress!.GetLeftPart(UriPartial.Path).TrimEnd('/');
 
     /// <summary>Null if there is no such object.</summary>
     public async Task<T?> GetAsync<T>(ResourceType<T> type, string? @namespace, string name, CancellationToken cancellationToken)
@@ -31,7 +36,7 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
         {
             return await SendAsync<T>(HttpMethod.Get, type.Path(@namespace, name), null, null, cancellationToken);
         }
-        catch (KubeApiException e) when (e.IsNotFound)
+        catch (KubeApiException e) when (e.IsMissingObject)
         {
             return null;
         }
@@ -49,6 +54,21 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
         return string.IsNullOrEmpty(page.Metadata.ResourceVersion)
             ? throw new InvalidDataException("The answer is no list of the Kubernetes API: it has no resource version.")
             : page;
+    }
+
+    /// <summary>All pages.</summary>
+    public async Task<List<T>> ListAllAsync<T>(ResourceType<T> type, ListQuery query, CancellationToken cancellationToken)
+        where T : IKubernetesObject<V1ObjectMeta>
+    {
+        var (items, next) = (new List<T>(), "");
+        do
+        {
+            var page = await ListAsync(type, query, PageSize, next, cancellationToken);
+            items.AddRange(page.Items);
+            next = page.Metadata.ContinueProperty ?? "";
+        }
+        while (next.Length > 0);
+        return items;
     }
 
     /// <summary>Makes an object; <see cref="KubeApiException.IsConflict"/> if there is one of that name.</summary>
@@ -75,6 +95,13 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
             HttpMethod.Patch, type.Path(key.Namespace, key.Name, subresource) + $"?fieldManager={PicoNames.Controller}",
             patch.ToJsonString(), MergePatch, cancellationToken);
 
+    /// <summary>Changes some conditions of an object of a built-in kind, by their types, and leaves the others.</summary>
+    public Task MergeConditionsAsync<T>(ResourceType<T> type, ObjectKey key, JsonArray conditions, CancellationToken cancellationToken)
+        where T : IKubernetesObject<V1ObjectMeta> =>
+        SendAsync<JsonElement>(
+            HttpMethod.Patch, type.Path(key.Namespace, key.Name, "status") + $"?fieldManager={PicoNames.Controller}",
+            new JsonObject { ["status"] = new JsonObject { ["conditions"] = conditions } }.ToJsonString(), StrategicPatch, cancellationToken);
+
     /// <summary>Deletes the object, if it is the one with <paramref name="uid"/>. False if it was gone already.</summary>
     public async Task<bool> DeleteAsync<T>(ResourceType<T> type, ObjectKey key, string uid, CancellationToken cancellationToken)
         where T : IKubernetesObject<V1ObjectMeta>
@@ -85,7 +112,7 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
             await SendAsync<JsonElement>(HttpMethod.Delete, type.Path(key.Namespace, key.Name), options, "application/json", cancellationToken);
             return true;
         }
-        catch (KubeApiException e) when (e.IsNotFound || e.IsConflict)
+        catch (KubeApiException e) when (e.IsMissingObject || e.IsConflict)
         {
             return false;
         }
@@ -195,7 +222,7 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
     private async Task<HttpResponseMessage> OpenAsync(
         HttpMethod method, string path, string? body, string? contentType, CancellationToken either, CancellationToken cancellationToken)
     {
-        using var request = new HttpRequestMessage(method, new Uri(http.BaseAddress!, path)) { Version = http.DefaultRequestVersion, VersionPolicy = http.DefaultVersionPolicy };
+        using var request = new HttpRequestMessage(method, new Uri(Address + path)) { Version = http.DefaultRequestVersion, VersionPolicy = http.DefaultVersionPolicy };
         request.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue("application/json"));
         request.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue("*/*", 0.8)); // a set of keys is application/jwk-set+json
         request.Headers.UserAgent.Add(new ProductInfoHeaderValue(PicoNames.Controller, null));

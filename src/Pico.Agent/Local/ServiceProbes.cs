@@ -1,0 +1,49 @@
+using System.Runtime.CompilerServices;
+using Pico.Agent.Endpoints;
+using Pico.Agent.Forwarding;
+using Pico.Agent.Health;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Agent.Local;
+
+/// <summary>
+/// Tries to connect to services for the page <c>/check</c>, to each at most once a second. A TCP service that was reached is tried again only when a client
+/// has failed or the caller names another state: MySQL blocks a host that keeps connecting without a handshake, and others log each try.
+/// </summary>
+internal sealed class ServiceProbes(ForwardingStatistics traffic, TimeSpan connectTimeout, TimeProvider time)
+{
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _lock = new();
+    private readonly ConditionalWeakTable<Endpoint, Probe> _probes = [];
+
+    /// <summary>Starts the tries that are due, and waits for them for a second at most.</summary>
+    public async Task RunAsync(IEnumerable<Endpoint> endpoints, string state, CancellationToken stop)
+    {
+        Task all;
+        lock (_lock)
+            all = Task.WhenAll(endpoints.Select(e => Start(e, (state, traffic.Refused), stop)));
+        await all.WaitAsync(Second, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Why the last finished try failed; null if it did not.</summary>
+    public string? FailureOf(Endpoint endpoint) => _probes.TryGetValue(endpoint, out var probe) ? probe.Failure : null;
+
+    private Task<string?> Start(Endpoint endpoint, (string, long) state, CancellationToken stop)
+    {
+        if (_probes.TryGetValue(endpoint, out var last)
+            && (!last.Result.IsCompleted || time.GetElapsedTime(last.At) < Second || (endpoint.Spec.Protocol == EndpointProtocol.Tcp && last.Failure is null && last.State == state)))
+        {
+            return last.Result;
+        }
+
+        var result = HealthCheck.RunAsync(endpoint, new() { Timeout = connectTimeout }, time, stop);
+        _probes.AddOrUpdate(endpoint, new(result, time.GetTimestamp(), state, last is null ? "no answer yet" : last.Failure));
+        return result;
+    }
+
+    private sealed record Probe(Task<string?> Result, long At, (string, long) State, string? FailureBefore)
+    {
+        public string? Failure => Result.IsCompletedSuccessfully ? Result.Result : FailureBefore;
+    }
+}

@@ -1,0 +1,86 @@
+using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Resources;
+
+namespace Pico.Kubernetes.Auditing;
+
+/// <summary>Finds the problems that nobody reports to Pico, and tells the objects concerned by Events.</summary>
+internal sealed class ClusterAuditor(ClusterView view, PodAuditor auditor, ControllerOptions options, EventRecorder events)
+{
+    /// <summary>Looks at everything that the view knows.</summary>
+    public List<Problem> Audit()
+    {
+        var live = Array.FindAll(view.Pods.All(), p => p.IsLive);
+        var ours = Array.FindAll(live, p => view.Releases.Serves(p.Key.Namespace));
+        return
+        [
+            .. Webhook(ours),
+            .. Workloads(),
+            .. ours.Where(p => p.UnpulledImage.Length > 0).Select(p => new Problem(ProblemKind.ImageNotPulled, auditor.AdviceOnImage(p))),
+            .. SharedEndpoints(ours),
+            .. OtherReleases(live).Distinct(),
+        ];
+    }
+
+    // Any replica may be called, so the pods are the evidence. One that got its agent later shows that the webhook works again.
+    private IEnumerable<Problem> Webhook(AgentPod[] pods)
+    {
+        var worked = pods.Where(p => p.Agent == PicoNames.Sidecar).Select(p => p.Created).Append(view.Releases.Installed ?? default).Max();
+        var advice = options.Webhook.BindAddress.Length == 0
+            ? "The webhook is switched off: set injector.enabled."
+            : $"If new pods get none either, the API server does not reach the webhook at {options.Webhook.BindAddress} of the controller's pods: "
+                + "open this port to the control plane, or run the controller in the host's network (docs/kubernetes.md).";
+        return pods.Where(p => p.Created > worked && auditor.IsMissed(p))
+            .Select(p => new Problem(ProblemKind.WebhookNotCalled, $"The pod {p.Key} was made without the agent that it asks for, and no pod has got one since. {advice}"));
+    }
+
+    private IEnumerable<Problem> Workloads()
+    {
+        foreach (var (target, misplaced, told, lacksPods) in view.Workloads.SelectMany(s => s.All()).Where(w => view.Releases.Serves(w.Target.Key.Namespace)))
+        {
+            if (misplaced.Length > 0)
+                events.Warning(target, "MisplacedAnnotation", $"Pico reads the annotations of pods, not those of a {target.Kind}. Move to spec.template.metadata.annotations: {misplaced}");
+            var refusal = lacksPods ? view.FailedCreates.In(target.Key.Namespace).Where(f => f.WorkloadUid == target.Uid).MaxBy(f => f.At)?.Message : told;
+            if (refusal is null)
+                continue;
+            var text = $"The API server refuses the pods of {target.Kind} {target.Key}, which have the container {PicoNames.AgentContainer}. If the agent is the cause, change injector.agent "
+                + $"or annotations such as {PicoNames.Prefix}cpu-limit and {PicoNames.Prefix}run-as-user. The refusal: {refusal}";
+            events.Warning(target, nameof(ProblemKind.AdmissionRefused), text);
+            yield return new(ProblemKind.AdmissionRefused, text);
+        }
+    }
+
+    private IEnumerable<Problem> SharedEndpoints(AgentPod[] pods)
+    {
+        var served = pods.Where(p => p.IsReady).SelectMany(p => p.EndpointIds.Where(id => auditor.RefusalOf(p, id) is null).Select(id => (Id: id, Pod: p)));
+        foreach (var group in served.GroupBy(s => (s.Id, s.Pod.Server), s => s.Pod))
+        {
+            var namespaces = group.Select(p => p.Key.Namespace).Distinct().Order(StringComparer.Ordinal).ToList();
+            if (namespaces.Count < 2)
+                continue;
+            // A tenant does not learn the names of other namespaces.
+            var advice = $"Pods of another namespace serve the endpoint {group.Key.Id} too, and get a part of its requests. Claim the ID with a PicoEndpoint, or give another one in {PicoNames.Endpoints}.";
+            foreach (var pod in group)
+                events.Warning(EventTarget.Of(pod), nameof(ProblemKind.EndpointShared), advice);
+            yield return new(ProblemKind.EndpointShared, $"The namespaces {string.Join(", ", namespaces)} share the requests of the endpoint {group.Key.Id}. auth.serviceAccounts.policy: prefix prevents this.");
+        }
+    }
+
+    private IEnumerable<Problem> OtherReleases(AgentPod[] pods)
+    {
+        var releases = view.Releases;
+        var all = view.Endpoints.All().Select(e => (Target: EventTarget.Of(e), Owner: view.OwnerOf(e)))
+            .Concat(pods.Where(p => p.Agent != PicoNames.Gateway).Select(p => (Target: EventTarget.Of(p), Owner: releases.OwnerOf(p.Key.Namespace, null))));
+        foreach (var (target, owner) in all.Where(o => o.Owner != releases.Own))
+        {
+            var @namespace = target.Key.Namespace;
+            var isAtWork = releases.IsAtWork(owner, @namespace);
+            if (isAtWork && releases.ChosenBy(@namespace) is not null)
+                continue;
+            var text = $"The release {releases.Own} leaves the namespace {@namespace} to the release {owner}{(isAtWork ? "" : ", which it cannot find")}. "
+                + $"To change that, run: kubectl label namespace {@namespace} {PicoNames.Release}={releases.Own} --overwrite";
+            if (!isAtWork)
+                events.Warning(target, nameof(ProblemKind.OtherRelease), text);
+            yield return new(ProblemKind.OtherRelease, text);
+        }
+    }
+}

@@ -1,0 +1,23 @@
+namespace Pico.Kubernetes.Auditing;
+
+/// <summary>What the controller can find wrong in a cluster. Each is a condition of its Deployment, the reason of an Event, and a label of a metric.</summary>
+internal enum ProblemKind
+{
+    /// <summary>The newest pods that ask for an agent were made without one.</summary>
+    WebhookNotCalled,
+
+    /// <summary>The API server refuses pods that have an agent.</summary>
+    AdmissionRefused,
+
+    /// <summary>A node cannot pull the agent's image.</summary>
+    ImageNotPulled,
+
+    /// <summary>Pods of several namespaces serve one endpoint ID.</summary>
+    EndpointShared,
+
+    /// <summary>Another release looks after a namespace that this one watches too.</summary>
+    OtherRelease,
+}
+
+/// <summary>One case, in words for the people who run Pico.</summary>
+internal sealed record Problem(ProblemKind Kind, string Text);

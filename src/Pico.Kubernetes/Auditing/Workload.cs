@@ -1,0 +1,47 @@
+using k8s.Models;
+using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Resources;
+
+namespace Pico.Kubernetes.Auditing;
+
+/// <summary>What the controller keeps of a Deployment, StatefulSet or DaemonSet whose pods are meant to have an agent.</summary>
+/// <param name="Target">Which one it is.</param>
+/// <param name="Misplaced">Annotations that stand on it instead of its pods, as YAML; empty if none do.</param>
+/// <param name="Refusal">Why its pods are refused, if its status says so.</param>
+/// <param name="LacksPods">True if it has too few pods, and only an Event can say why.</param>
+internal sealed record Workload(EventTarget Target, string Misplaced, string? Refusal, bool LacksPods)
+{
+    /// <summary>Null if nothing is wrong with it that concerns Pico.</summary>
+    public static Workload? Of(V1Deployment item) =>
+        Of(ResourceTypes.Deployments.Kind, item.Metadata, item.Spec?.Template, GatewayState.Of(item).Trouble is { Length: > 0 } refusal ? refusal : null, false);
+
+    /// <inheritdoc cref="Of(V1Deployment)"/>
+    public static Workload? Of(V1StatefulSet item) =>
+        Of(ResourceTypes.StatefulSets.Kind, item.Metadata, item.Spec?.Template, null, (item.Status?.Replicas ?? 0) < item.Spec?.Replicas);
+
+    /// <inheritdoc cref="Of(V1Deployment)"/>
+    public static Workload? Of(V1DaemonSet item) => Of(
+        ResourceTypes.DaemonSets.Kind, item.Metadata, item.Spec?.Template, null,
+        item.Status is not { CurrentNumberScheduled: > 0 } status || status.CurrentNumberScheduled < status.DesiredNumberScheduled);
+
+    private static Workload? Of(string kind, V1ObjectMeta metadata, V1PodTemplateSpec? template, string? refusal, bool lacksPods)
+    {
+        var pod = new V1Pod { Metadata = template?.Metadata ?? new(), Spec = template?.Spec ?? new() { Containers = [] } };
+        var hasAgent = InjectionWish.Of(pod).CanBeGranted || pod.Metadata.Labels?.ContainsKey(PicoNames.Agent) == true;
+        var misplaced = string.Join(", ", Settings(metadata).ExceptBy(Settings(pod.Metadata).Select(s => s.Key), s => s.Key).Select(s => $"{s.Key}: \"{s.Value}\""));
+        var workload = new Workload(new(ResourceTypes.Deployments.ApiVersion, kind, ObjectKey.Of(metadata), metadata.Uid ?? ""), misplaced, hasAgent ? refusal : null, hasAgent && lacksPods);
+        return workload is { Misplaced.Length: 0, Refusal: null, LacksPods: false } ? null : workload;
+    }
+
+    private static IEnumerable<KeyValuePair<string, string>> Settings(V1ObjectMeta metadata) =>
+        (metadata.Annotations?.Where(a => a.Key.StartsWith(PicoNames.Prefix, StringComparison.Ordinal)) ?? []).Concat(metadata.Labels?.Where(l => l.Key == PicoNames.Inject) ?? []);
+}
+
+/// <summary>An Event <c>FailedCreate</c> of a StatefulSet or DaemonSet, which have no condition for pods that are refused.</summary>
+internal sealed record FailedCreate(string WorkloadUid, string Message, DateTime? At)
+{
+    /// <summary>Null if the Event is about something else.</summary>
+    public static FailedCreate? Of(Corev1Event item) =>
+        item.InvolvedObject is { Kind: "StatefulSet" or "DaemonSet" } workload ? new(workload.Uid, item.Message, item.LastTimestamp) : null;
+}

@@ -1,0 +1,112 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Text.Json;
+using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Resources;
+using Pico.Kubernetes.Watching;
+
+namespace Pico.Kubernetes.Checking;
+
+/// <summary>
+/// Asks agents at their own port whether they are registered and reach their services, and keeps the answers in <see cref="ClusterView.Reports"/>.
+/// A pod's readiness cannot tell this: an agent stays ready, so that it never takes its application out of service.
+/// </summary>
+internal sealed partial class AgentChecker(ClusterView view, TimeProvider time, ILogger logger) : IDisposable
+{
+    private const int AtOnce = 32;
+    private const double MaxPerSecond = 100;
+    private const int MaxAnswer = 1024 * 1024;
+    private const int SilencesToBelieve = 3;
+    private static readonly TimeSpan Often = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Seldom = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+
+    private readonly WorkQueue<ObjectKey> _queue = new(time);
+    private readonly ConcurrentDictionary<ObjectKey, int> _silences = new(); // in a row
+
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false, UseCookies = false, AllowAutoRedirect = false, ConnectTimeout = Patience })
+    {
+        MaxResponseContentBufferSize = MaxAnswer,
+    };
+
+    /// <summary>Asks until <paramref name="stop"/>.</summary>
+    public Task RunAsync(CancellationToken stop)
+    {
+        view.Pods.Changed += (key, _, _) => _queue.Add(key);
+        view.Endpoints.Changed += (key, before, after) =>
+        {
+            if (after is not null && before?.Metadata.Generation != after.Metadata.Generation)
+                Add(view.Pods.In(key.Namespace).Where(p => p.Serves(after)));
+        };
+        Add(view.Pods.All());
+        return new Workers<ObjectKey>(_queue, CheckAsync, static (_, _, _) => { }, time, logger).RunAsync(AtOnce, stop);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _queue.Dispose();
+        _http.Dispose();
+    }
+
+    private void Add(IEnumerable<AgentPod> pods)
+    {
+        foreach (var pod in pods)
+            _queue.Add(pod.Key);
+    }
+
+    private async Task<TimeSpan?> CheckAsync(ObjectKey key, CancellationToken stop)
+    {
+        var pod = view.Pods.Get(key);
+        var endpoint = Array.Find(view.Endpoints.In(key.Namespace), e => pod?.Serves(e) == true && view.IsOurs(e));
+        if (pod is not { IsLive: true, Address: not null } || (endpoint is null && !(pod.EndpointIds.Count > 0 && view.Releases.Serves(key.Namespace))))
+        {
+            _silences.TryRemove(key, out _);
+            view.Reports.Set(key, null);
+            return pod?.Address is null ? null : Seldom;
+        }
+
+        var report = await AskAsync(pod, $"{pod.Version}-{(endpoint is null ? null : view.BackendsOf(endpoint)?.Version)}", stop);
+        // An agent that is starting does not listen yet.
+        if (report.Endpoints is null && !pod.IsReady)
+            return Often;
+        var silences = _silences[key] = report.Endpoints is null ? _silences.GetValueOrDefault(key) + 1 : 0;
+        if (view.ReportOf(pod) is not { } before || (silences is 0 or >= SilencesToBelieve && !before.SaysTheSameAs(report)))
+            view.Reports.Set(key, report);
+        var pause = silences >= SilencesToBelieve || (endpoint is null && pod.IsReady) ? Seldom : Often;
+        return TimeSpan.FromSeconds(Math.Max(pause.TotalSeconds, view.Reports.Count / MaxPerSecond));
+    }
+
+    // The agent tries a TCP service again when the state differs from the one that it was given last.
+    private async Task<AgentReport> AskAsync(AgentPod pod, string state, CancellationToken stop)
+    {
+        using var timeout = new CancellationTokenSource(Patience, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stop);
+        try
+        {
+            try
+            {
+                return await ReadAsync($"check/{Uri.EscapeDataString(state)}", "");
+            }
+            catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.NotFound)
+            {
+                return await ReadAsync("status", "its agent is too old to check the service: make the pod anew");
+            }
+        }
+        catch (Exception e) when (!stop.IsCancellationRequested)
+        {
+            LogSilent(pod.Key, e.Message);
+            return new(pod.Uid, null, $"its agent does not answer the controller: let NetworkPolicies admit the controller to port {pod.Address!.Port}");
+        }
+
+        async Task<AgentReport> ReadAsync(string path, string doubt)
+        {
+            using var page = JsonDocument.Parse(await _http.GetByteArrayAsync(new Uri($"http://{pod.Address}/{path}"), either.Token));
+            return AgentReport.Read(pod.Uid, page.RootElement, doubt);
+        }
+    }
+
+    [LoggerMessage(6551, LogLevel.Debug, "The agent of pod {Pod} does not answer: {Reason}")]
+    private partial void LogSilent(ObjectKey pod, string reason);
+}

@@ -1,0 +1,59 @@
+using System.Text.Json;
+
+namespace Pico.Kubernetes.Checking;
+
+/// <summary>Why a request would fail: the reason of a condition, and words for people.</summary>
+internal sealed record Fault(string Reason, string Text)
+{
+    /// <summary>The reason when the servers refuse the endpoint.</summary>
+    public const string Refused = "RegistrationRefused";
+
+    /// <summary>The reason while a change is on its way to the agent.</summary>
+    public const string NotLoaded = "NotLoaded";
+}
+
+/// <summary>What an agent has answered about its endpoints.</summary>
+/// <param name="PodUid">The pod that was asked.</param>
+/// <param name="Endpoints">By ID: what is wrong, or null. Null as a whole if the agent did not answer.</param>
+/// <param name="Doubt">What could not be checked; empty if everything was.</param>
+internal sealed record AgentReport(string PodUid, IReadOnlyDictionary<string, Fault?>? Endpoints, string Doubt)
+{
+    private const int MaxText = 400;
+
+    /// <summary>Reads the agent's page <c>/check</c> or <c>/status</c>. Throws if it is neither.</summary>
+    public static AgentReport Read(string podUid, JsonElement page, string doubt)
+    {
+        var tunnels = page.GetProperty("tunnels").EnumerateArray().ToArray();
+        var endpoints = new Dictionary<string, Fault?>(StringComparer.OrdinalIgnoreCase);
+        foreach (var endpoint in page.GetProperty("endpoints").EnumerateArray())
+            endpoints[Text(endpoint, "id")!] = Judge(endpoint, tunnels);
+        return new(podUid, endpoints, doubt);
+    }
+
+    /// <summary>Null if nothing is known to be wrong with the endpoint.</summary>
+    public Fault? FaultOf(string endpointId) => Endpoints is null ? null
+        : Endpoints.TryGetValue(endpointId, out var fault) ? fault
+        : new(Fault.NotLoaded, "its agent has not read the endpoint yet");
+
+    /// <summary>True if <paramref name="other"/> has no news.</summary>
+    public bool SaysTheSameAs(AgentReport other) => PodUid == other.PodUid && Doubt == other.Doubt
+        && Endpoints?.Count == other.Endpoints?.Count && Endpoints?.All(e => other.FaultOf(e.Key) == e.Value) != false;
+
+    private static Fault? Judge(JsonElement endpoint, JsonElement[] tunnels)
+    {
+        var (id, target) = (Text(endpoint, "id")!, Text(endpoint, "target"));
+        if (tunnels.Length == 0)
+            return new("NotConnected", "its agent is connected to no server; the log of the container pico-agent says why");
+        var refusals = Array.ConvertAll(tunnels, t => Text(t.GetProperty("refused"), id));
+        if (Array.TrueForAll(refusals, r => r is not null))
+            return new(Fault.Refused, $"the servers refuse the endpoint {id}: {refusals[0]}");
+        if (Text(endpoint, "unreachable") is { } cause)
+            return new("ServiceUnreachable", $"its agent cannot connect to {target} ({cause}): check that the service listens on this port");
+        if (!endpoint.GetProperty("healthy").GetBoolean())
+            return new("ServiceUnhealthy", $"the health check of {target} fails; the log of the container pico-agent says how");
+        return Array.Exists(tunnels, t => t.GetProperty("registered").GetInt32() > 0) ? null : new(Fault.NotLoaded, "its agent is not registered yet");
+    }
+
+    private static string? Text(JsonElement item, string name) =>
+        item.TryGetProperty(name, out var value) && value.GetString() is { } text ? text[..Math.Min(text.Length, MaxText)] : null;
+}

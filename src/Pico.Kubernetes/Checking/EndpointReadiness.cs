@@ -1,0 +1,60 @@
+using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Resources;
+
+namespace Pico.Kubernetes.Checking;
+
+/// <summary>Whether a request for a PicoEndpoint would be answered: the content of the condition Ready.</summary>
+/// <param name="Reason">The condition's reason.</param>
+/// <param name="Message">The condition's message.</param>
+/// <param name="Serving">The agents that would answer.</param>
+/// <param name="Agents">All live agents.</param>
+internal sealed record EndpointReadiness(string Reason, string Message, int Serving, int Agents)
+{
+    /// <summary>The reason until the first agent has been asked.</summary>
+    public const string Checking = "Checking";
+
+    /// <summary>Judges by what the view knows now.</summary>
+    public static EndpointReadiness Of(PicoEndpoint endpoint, Programming programming, ClusterView view, bool asksAgents)
+    {
+        var agents = view.Pods.In(endpoint.Key.Namespace).Where(p => programming != Programming.NotAccepted && p.IsLive && p.Serves(endpoint))
+            .OrderBy(p => p.Key.Name, StringComparer.Ordinal).Select(p => Judge(p, view.ReportOf(p), endpoint.Spec.EndpointId!, asksAgents)).ToList();
+        // Agents that run go on serving when their Deployment cannot be changed.
+        if (!programming.IsDone && !(agents.Count > 0 && (programming.Reason == Programming.Refused || programming == Programming.Disabled)))
+            return new(programming.Reason, "It is not programmed: see the condition Programmed.", 0, agents.Count);
+        if (view.BackendsOf(endpoint) is { HasReady: false })
+            return new("NoEndpoints", $"The Service {endpoint.Spec.ServiceRef!.Name} has no ready pod: check its selector and its pods.", 0, agents.Count);
+        if (agents.Count == 0)
+            return WithoutAgents(endpoint, view.GatewayOf(endpoint)?.Trouble ?? "");
+
+        var serving = agents.FindAll(a => a.Fault is null);
+        var failing = agents.Find(a => a.Fault?.Reason == Checking) ?? agents.Find(a => a.Fault is not null);
+        var why = failing is null ? "" : $" Pod {failing.Pod}: {failing.Fault!.Text}.";
+        if (serving.Count == 0)
+            return new(failing!.Fault!.Reason, $"None of {agents.Count} {(agents.Count == 1 ? "agent" : "agents")} is ready.{why}", 0, agents.Count);
+        var message = $"{serving.Count} of {agents.Count} {(agents.Count == 1 ? "agent is" : "agents are")} ready.{why}";
+        return serving.Exists(a => a.Doubt.Length == 0)
+            ? new("AgentsReady", message, serving.Count, agents.Count)
+            : new("NotVerified", $"{message} Pod {serving[0].Pod}: {serving[0].Doubt}.", serving.Count, agents.Count);
+    }
+
+    private static Judged Judge(AgentPod pod, AgentReport? report, string endpointId, bool asksAgents)
+    {
+        var fault = pod.UnpulledImage.Length > 0 ? new("ImageNotPulled", $"the agent's image {pod.UnpulledImage} cannot be pulled") : report?.FaultOf(endpointId);
+        if (!pod.IsReady)
+            fault ??= new("AgentsNotReady", pod.Trouble);
+        else if (report is null && asksAgents && pod.Address is not null)
+            fault ??= new(Checking, "its agent has not been asked yet");
+        return new(pod.Key.Name, fault, report?.Doubt ?? "");
+    }
+
+    private static EndpointReadiness WithoutAgents(PicoEndpoint endpoint, string refusal)
+    {
+        if (!endpoint.IsForService)
+            return new("NoAgents", $"No pod that spec.selector selects has an agent: give the pods the label or annotation {PicoNames.Inject}: \"true\" when they are made, or change spec.selector.", 0, 0);
+        return refusal.Length > 0
+            ? new(Programming.Refused, $"The agent's Deployment has no pods: {refusal}", 0, 0)
+            : new("NoAgents", "The agent's Deployment has no pods yet.", 0, 0);
+    }
+
+    private sealed record Judged(string Pod, Fault? Fault, string Doubt);
+}

@@ -1,0 +1,54 @@
+using System.Security.Cryptography;
+using System.Text;
+using k8s.Models;
+using Pico.Kubernetes.Resources;
+
+namespace Pico.Kubernetes.Releases;
+
+/// <summary>An installation of Pico, read from its cluster-scoped objects. Every version of the chart has them, and no tenant can make them.</summary>
+/// <param name="Name">Its name, as in the label <see cref="PicoNames.Release"/>.</param>
+/// <param name="Created">When it was installed.</param>
+/// <param name="Watched">The namespaces that it watches; empty: all.</param>
+/// <param name="Selector">The namespace selector of its webhook; null if it has no webhook.</param>
+internal sealed record Release(string Name, DateTime Created, IReadOnlyList<string> Watched, V1LabelSelector? Selector)
+{
+    /// <summary>The label that every namespace has from Kubernetes 1.21 on.</summary>
+    public const string NamespaceLabel = "kubernetes.io/metadata.name";
+
+    private const int MaxLabel = 63;
+    private const string OfController = "-controller";
+    private const string OfInjector = "-injector";
+
+    /// <summary>The name of a controller's own release. The default is the name that the chart would give.</summary>
+    public static string NameOf(ControllerOptions options)
+    {
+        var name = Without(options.Leadership.LeaseName, OfController);
+        return Fit(options.Release.Length > 0 ? options.Release : name == options.Namespace ? name : $"{options.Namespace}-{name}");
+    }
+
+    /// <summary>The release that an object is marked with; empty if it has no mark.</summary>
+    public static string MarkOf(V1ObjectMeta metadata) => metadata.Labels is { } labels && labels.TryGetValue(PicoNames.Release, out var name) ? name : "";
+
+    /// <summary>The release of a webhook configuration.</summary>
+    public static Release Of(V1MutatingWebhookConfiguration configuration)
+    {
+        var selector = configuration.Webhooks?.FirstOrDefault()?.NamespaceSelector ?? new();
+        var watched = configuration.Metadata.Annotations is { } annotations && annotations.TryGetValue(PicoNames.WatchNamespaces, out var names)
+            ? names.Split(',', StringSplitOptions.RemoveEmptyEntries)
+            : selector.MatchExpressions?.FirstOrDefault(e => e is { Key: NamespaceLabel, OperatorProperty: "In" })?.Values ?? [];
+        return new(Fit(Without(configuration.Metadata.Name, OfInjector)), configuration.Metadata.CreationTimestamp ?? default, [.. watched], selector);
+    }
+
+    /// <summary>The release of a ClusterRole; null unless it is the role of a controller that watches all namespaces.</summary>
+    public static Release? Of(V1ClusterRole role) => role.Metadata.Name.EndsWith(OfController, StringComparison.Ordinal)
+        ? new(Fit(Without(role.Metadata.Name, OfController)), role.Metadata.CreationTimestamp ?? default, [], null)
+        : null;
+
+    /// <summary>True if its controller watches the namespace.</summary>
+    public bool Watches(string @namespace) => Watched.Count == 0 || Watched.Contains(@namespace);
+
+    private static string Without(string name, string suffix) => name.EndsWith(suffix, StringComparison.Ordinal) ? name[..^suffix.Length] : name;
+
+    private static string Fit(string name) =>
+        name.Length <= MaxLabel ? name : $"{name[..(MaxLabel - 9)]}-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)))[..8]}";
+}

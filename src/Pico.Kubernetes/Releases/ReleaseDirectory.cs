@@ -1,0 +1,110 @@
+using k8s.Models;
+using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Resources;
+using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Watching;
+
+namespace Pico.Kubernetes.Releases;
+
+/// <summary>
+/// Decides which release looks after something, by a rule that gives every controller the same answer: (1) the release that the namespace's label names;
+/// (2) the release that has marked the object; (3) the oldest release whose webhook selects the namespace; (4) the oldest that watches it. From any thread.
+/// </summary>
+internal sealed class ReleaseDirectory
+{
+    /// <summary>Finds the webhook configurations and ClusterRoles of all releases.</summary>
+    public static readonly ListQuery Query = new(LabelSelector: $"{PicoNames.Component}=controller");
+
+    private readonly Lock _lock = new();
+    private readonly List<IInformer> _informers = [];
+    private readonly ObjectStore<Release> _webhooks = new();
+    private readonly ObjectStore<Release> _roles = new();
+    private readonly ObjectStore<Dictionary<string, string>> _labels = new();
+    private readonly Release _own;
+    private volatile Release[] _oldestFirst; // written under _lock
+
+    public ReleaseDirectory(KubeClient client, ControllerOptions options, TimeProvider time, ILogger logger)
+    {
+        _own = new(Release.NameOf(options), DateTime.MaxValue, options.WatchNamespaces, null);
+        _oldestFirst = [_own];
+        // Without its name a controller could take its own webhook for another's. One that has only Roles may not read the cluster.
+        if (options.Release.Length == 0 || (options.WatchNamespaces.Count > 0 && options.Webhook.BindAddress.Length == 0))
+            return;
+        _webhooks.Changed += (_, _, _) => Sort();
+        _roles.Changed += (_, _, _) => Sort();
+        _labels.Changed += (key, _, _) => Changed?.Invoke(key.Name);
+        _informers.Add(new Informer<V1MutatingWebhookConfiguration, Release>(client, ResourceTypes.MutatingWebhooks, Query, Release.Of, _webhooks, time, logger) { IsOptional = true });
+        _informers.Add(new Informer<V1ClusterRole, Release>(client, ResourceTypes.ClusterRoles, Query, Release.Of, _roles, time, logger) { IsOptional = true });
+        _informers.Add(new Informer<V1Namespace, Dictionary<string, string>>(client, ResourceTypes.Namespaces, new(), LabelsOf, _labels, time, logger) { IsOptional = true });
+    }
+
+    /// <summary>The answer may have changed for a namespace; null: for all.</summary>
+    public event Action<string?>? Changed;
+
+    /// <summary>The name of the controller's own release.</summary>
+    public string Own => _own.Name;
+
+    /// <summary>When the own release was installed; null if that is not known.</summary>
+    public DateTime? Installed => Find(Own)!.Created is var created && created != DateTime.MaxValue ? created : null;
+
+    /// <summary>Completes when everything that may be read is known for the first time.</summary>
+    public Task Synced => Task.WhenAll(_informers.Select(i => i.Synced));
+
+    /// <summary>Follows the cluster until <paramref name="stop"/>.</summary>
+    public Task RunAsync(CancellationToken stop) => Task.WhenAll(_informers.Select(i => i.RunAsync(stop)));
+
+    /// <summary>True if the own release looks after the pods of the namespace.</summary>
+    public bool Serves(string @namespace) => _own.Watches(@namespace) && OwnerOf(@namespace, null) == Own;
+
+    /// <summary>The release that looks after an object of a watched namespace.</summary>
+    /// <param name="namespace">Where the object is.</param>
+    /// <param name="mark">Its mark; empty if a controller of a version without marks made it; null if it does not exist yet.</param>
+    public string OwnerOf(string @namespace, string? mark)
+    {
+        if (ChosenBy(@namespace) is { } chosen)
+            return chosen; // 1.
+        if (mark is { Length: > 0 } && Find(mark)?.Watches(@namespace) != false)
+            return mark; // 2.
+        var watching = Array.FindAll(_oldestFirst, r => r.Watches(@namespace));
+        var selecting = mark is "" ? null : Array.Find(watching, r => Selects(r, @namespace)); // 3.
+        return (selecting ?? watching.FirstOrDefault() ?? _own).Name; // 4.
+    }
+
+    /// <summary>The release that the namespace's label names; null if it names none.</summary>
+    public string? ChosenBy(string @namespace) => LabelsOf(@namespace)?.GetValueOrDefault(PicoNames.Release) is { Length: > 0 } name ? name : null;
+
+    /// <summary>True if a release of that name is known to watch the namespace.</summary>
+    public bool IsAtWork(string release, string @namespace) => Find(release)?.Watches(@namespace) == true;
+
+    /// <summary>Why the API server does not call the own webhook for the namespace; null if it does.</summary>
+    public string? WhyNotSelected(string @namespace)
+    {
+        if (Find(Own)!.Selector is not { } selector || LabelsOf(@namespace) is not { } labels || LabelSelectors.Matches(selector, labels))
+            return null;
+        return LabelSelectors.Matches(selector, new Dictionary<string, string>(labels) { [Release.NamespaceLabel] = @namespace })
+            ? $"the webhook selects namespaces by a label that Kubernetes sets only from 1.21 on: run kubectl label namespace {@namespace} {Release.NamespaceLabel}={@namespace}, then make the pod anew"
+            : $"injector.namespaceSelector of the release {Own} does not select the namespace {@namespace}: change the selector or the namespace's labels, then make the pod anew";
+    }
+
+    private static Dictionary<string, string> LabelsOf(V1Namespace @namespace) => @namespace.Metadata.Labels is { } labels ? new(labels) : [];
+
+    private Dictionary<string, string>? LabelsOf(string @namespace) => _labels.Get(new("", @namespace));
+
+    private bool Selects(Release release, string @namespace) =>
+        release.Selector is null || LabelsOf(@namespace) is not { } labels || LabelSelectors.Matches(release.Selector, labels);
+
+    private Release? Find(string name) => Array.Find(_oldestFirst, r => r.Name == name);
+
+    private void Sort()
+    {
+        lock (_lock)
+        {
+            // The options say best what a release watches, then its ClusterRole, then its webhook.
+            _oldestFirst = [.. _roles.All().Concat(_webhooks.All()).Prepend(_own).GroupBy(r => r.Name, StringComparer.Ordinal)
+                .Select(parts => parts.First() with { Created = parts.Min(r => r.Created), Selector = parts.Last().Selector })
+                .OrderBy(r => r.Created).ThenBy(r => r.Name, StringComparer.Ordinal)];
+        }
+
+        Changed?.Invoke(null);
+    }
+}
