@@ -20,6 +20,9 @@ public sealed partial class ControllerCleanup : IDisposable
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
+    /// <summary>A leader renews its Lease every 2 s by default.</summary>
+    private static readonly TimeSpan RenewTime = TimeSpan.FromSeconds(5);
+
     private readonly ControllerOptions _options;
     private readonly string _deployment;
     private readonly KubeClient _client;
@@ -52,6 +55,7 @@ public sealed partial class ControllerCleanup : IDisposable
         _failures.Clear();
         if (_deployment.Length > 0)
             await TryAsync($"stop the Deployment {_deployment}", () => StopControllersAsync(new ObjectKey(_options.Namespace, _deployment), cancellationToken)); // 1.
+        await TryAsync("read the Lease", () => UntilNobodyLeadsAsync(cancellationToken));
         var own = Release.NameOf(_options);
         var others = new List<Release?>();
         await TryAsync("look for other releases", FindOthersAsync, isOptional: true);
@@ -120,6 +124,20 @@ public sealed partial class ControllerCleanup : IDisposable
         }
 
         LogStopped($"{key}");
+    }
+
+    // A cleanup that starts late may find the release installed again. A controller that has lost its permissions cannot give its Lease up, so renewals count.
+    private async Task UntilNobodyLeadsAsync(CancellationToken cancellationToken)
+    {
+        var query = ListQuery.ForName(_options.Namespace, _options.Leadership.LeaseName);
+        var (start, seen) = (_time.GetTimestamp(), "");
+        while (await _client.ListAllAsync(ResourceTypes.Leases, query, cancellationToken) is [{ Spec.HolderIdentity.Length: > 0 } lease] && lease.Metadata.ResourceVersion != seen)
+        {
+            if (_time.GetElapsedTime(start) >= StopTime)
+                throw new IOException($"the controller {lease.Spec.HolderIdentity} is still at work, so nothing was removed; stop it first, or give --controller-deployment");
+            seen = lease.Metadata.ResourceVersion;
+            await Task.Delay(RenewTime, _time, cancellationToken);
+        }
     }
 
     private async Task TryAsync(string what, Func<Task> step, bool isOptional = false)

@@ -1,12 +1,83 @@
+using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Pico.Kubernetes;
 using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Resources.Client;
 
 namespace Pico.Tests.Kubernetes;
 
 public sealed class CleanupTests
 {
+    private const string Map = "/api/v1/namespaces/shop/configmaps/pico-agent-endpoints";
+    private const string Unmarked = """{"metadata": {"labels": {"app.kubernetes.io/managed-by": "pico-controller"}}}""";
+
+    [Fact]
+    public async Task Cleanup_BesideAnotherRelease_RemovesOnlyWhatHasItsOwnMark()
+    {
+        using var api = new FakeApiServer();
+        api.Put("/apis/rbac.authorization.k8s.io/v1/clusterroles/other-controller", Manifests.Parse("metadata: {labels: {pico.dev/component: controller}}"));
+        api.Put(Map, Unmarked);
+        foreach (var name in new[] { "pico", "other" })
+        {
+            api.Put($"/apis/apps/v1/namespaces/shop/deployments/pico-agent-{name}", Manifests.Parse($"metadata:\n  labels: {{app.kubernetes.io/managed-by: pico-controller, pico.dev/release: {name}}}"));
+            api.Put($"/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints/{name}", Manifests.ForService(name, "web", "80"));
+        }
+
+        Assert.Equal(1, await RunAsync(api));
+
+        Assert.Null(api.Get("/apis/apps/v1/namespaces/shop/deployments/pico-agent-pico"));
+        Assert.Equal([null, "Uninstalled"], api.Objects("/picoendpoints/").Select(e => (string?)e["status"]?["conditions"]![2]!["reason"]));
+    }
+
+    [Fact]
+    public async Task Cleanup_WithAControllerOnADeadNodeAndAClosedNamespace_RemovesTheRestAndSaysWhatFailed()
+    {
+        using var api = new FakeApiServer();
+        api.Intercept = static r => r.RequestUri!.AbsolutePath.Contains("/gone/", StringComparison.Ordinal) ? FakeApiServer.Fail(HttpStatusCode.Forbidden, "Forbidden") : null;
+        api.Put("/apis/apps/v1/namespaces/pico/deployments/pico-controller", """{"spec": {"selector": {"matchLabels": {"app": "controller"}}}}""");
+        api.Put("/api/v1/namespaces/pico/pods/stuck", """{"metadata": {"labels": {"app": "controller"}}}""");
+        api.Put("/apis/coordination.k8s.io/v1/namespaces/pico/leases/pico-controller", """{"spec": {"holderIdentity": "stuck"}}""");
+        api.Put(Map, Unmarked);
+
+        var failure = await Assert.ThrowsAsync<IOException>(() => RunAsync(api, "gone", "shop"));
+
+        Assert.Contains("cannot remove deployments in gone", failure.Message, StringComparison.Ordinal);
+        Assert.Null(api.Get(Map));
+    }
+
+    [Fact]
+    public async Task Cleanup_WhileAControllerRenewsItsLease_RemovesNothing()
+    {
+        using var api = new FakeApiServer();
+        api.Put(Map, Unmarked);
+        api.Intercept = _ =>
+        {
+            api.Put("/apis/coordination.k8s.io/v1/namespaces/pico/leases/pico-controller", Manifests.Parse($"spec: {{holderIdentity: new, leaseTransitions: {api.Requests.Count}}}"));
+            return null;
+        };
+
+        var failure = await Assert.ThrowsAsync<IOException>(() => RunAsync(api));
+
+        Assert.Contains("still at work", failure.Message, StringComparison.Ordinal);
+        Assert.NotNull(api.Get(Map));
+    }
+
+    [Theory]
+    [InlineData("http://api/k8s/clusters/c-1")]
+    [InlineData("http://api/k8s/clusters/c-1/")]
+    public async Task Cleanup_AtAServerWithAPath_AsksBelowIt_AndFailsIfNoApiIsThere(string server)
+    {
+        using var api = new FakeApiServer { Intercept = static _ => new(HttpStatusCode.NotFound) };
+        var client = new KubeClient(new HttpClient(api, disposeHandler: false) { BaseAddress = new(server) }, null, TimeProvider.System);
+        using var cleanup = new ControllerCleanup(new ControllerOptions { Namespace = "pico" }, "pico-controller", client, TimeProvider.System, NullLogger.Instance);
+
+        var failure = await Assert.ThrowsAsync<IOException>(() => cleanup.RunAsync(TestContext.Current.CancellationToken));
+
+        Assert.Contains("at http://api/k8s/clusters/c-1, but: cannot stop the Deployment pico-controller: 404", failure.Message, StringComparison.Ordinal);
+        Assert.All(api.Requests, r => Assert.StartsWith("GET /k8s/clusters/c-1/api", r, StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task Cleanup_RemovesWhatControllersMade_AndNothingElse()
     {
@@ -67,5 +138,15 @@ public sealed class CleanupTests
 
         Assert.Equal(1, await cleanup.RunAsync(TestContext.Current.CancellationToken));
         Assert.NotNull(api.Get("/api/v1/namespaces/billing/configmaps/pico-agent-endpoints"));
+    }
+
+    private static async Task<int> RunAsync(FakeApiServer api, params string[] namespaces)
+    {
+        var time = new FakeTimeProvider();
+        using var cleanup = new ControllerCleanup(
+            new ControllerOptions { Namespace = "pico", WatchNamespaces = namespaces }, "pico-controller", api.Connect(TimeProvider.System), time, NullLogger.Instance);
+        var running = cleanup.RunAsync(TestContext.Current.CancellationToken);
+        await Eventually.DoneAsync(running, time, TimeSpan.FromSeconds(5));
+        return await running;
     }
 }

@@ -158,7 +158,8 @@ internal sealed class FakeApiServer : HttpMessageHandler
     }
 
     private static bool IsCollection(string path) => path[(path.LastIndexOf('/') + 1)..] is
-        "picoendpoints" or "pods" or "services" or "serviceaccounts" or "deployments" or "configmaps" or "secrets" or "leases" or "events" or "mutatingwebhookconfigurations";
+        "picoendpoints" or "pods" or "services" or "serviceaccounts" or "deployments" or "configmaps" or "secrets" or "leases" or "events" or "mutatingwebhookconfigurations"
+        or "namespaces" or "clusterroles" or "endpoints" or "statefulsets" or "daemonsets" or "resourcequotas" or "limitranges";
 
     private HttpResponseMessage List(string path, Dictionary<string, string> query)
     {
@@ -199,7 +200,7 @@ internal sealed class FakeApiServer : HttpMessageHandler
         var before = _objects.GetValueOrDefault(path);
         var parts = path.Split('/');
         metadata["name"] = parts[^1];
-        if (path.IndexOf("/namespaces/", StringComparison.Ordinal) is > 0 and var at)
+        if (path.IndexOf("/namespaces/", StringComparison.Ordinal) is > 0 and var at && parts[^2] != "namespaces")
             metadata["namespace"] = path[(at + 12)..].Split('/')[0];
         metadata["uid"] ??= before?["metadata"]?["uid"]?.DeepClone() ?? $"uid-{++_version}";
         metadata["creationTimestamp"] ??= before?["metadata"]?["creationTimestamp"]?.DeepClone() ?? Now.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
@@ -239,7 +240,7 @@ internal sealed class FakeApiServer : HttpMessageHandler
 
     private static bool IsSelected(JsonObject item, Dictionary<string, string> query)
     {
-        if (query.TryGetValue("fieldSelector", out var field) && (string?)item["metadata"]!["name"] != field["metadata.name=".Length..])
+        if (query.TryGetValue("fieldSelector", out var field) && (string?)field.Split('=')[0].Split('.').Aggregate((JsonNode?)item, (node, name) => node?[name]) != field.Split('=')[1])
             return false;
         return !query.TryGetValue("labelSelector", out var label) || (string?)item["metadata"]!["labels"]?[label.Split('=')[0]] == label.Split('=')[1];
     }

@@ -1,12 +1,6 @@
-using System.Diagnostics.Metrics;
 using System.Net;
 using System.Text.Json.Nodes;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
-using Pico.Kubernetes;
-using Pico.Kubernetes.Injecting;
-using Pico.Kubernetes.Reconciling;
 
 namespace Pico.Tests.Kubernetes;
 
@@ -19,9 +13,7 @@ public sealed class ReconcileTests : IAsyncDisposable
     private const string ServiceAccount = "/api/v1/namespaces/shop/serviceaccounts/pico-agent-orders";
 
     private readonly FakeApiServer _api = new();
-    private CancellationTokenSource _stop = new();
-    private readonly ServiceProvider _services = new ServiceCollection().AddMetrics().BuildServiceProvider();
-    private Task _run = Task.CompletedTask;
+    private RunningLeader? _leader;
 
     [Fact]
     public async Task EndpointForPods_IsWrittenForTheAgents_AndSaysHowItIs()
@@ -313,30 +305,12 @@ public sealed class ReconcileTests : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await StopAsync();
-        _stop.Dispose();
         _api.Dispose();
-        await _services.DisposeAsync();
     }
 
-    private void Start(TimeProvider? clock = null)
-    {
-        var time = clock ?? TimeProvider.System;
-        _stop.Dispose();
-        _stop = new CancellationTokenSource();
-        var options = new ControllerOptions { Namespace = "pico", UrlTemplate = "https://{endpoint}.example.com", Webhook = { BindAddress = "" } };
-        var client = _api.Connect(time);
-        var version = new ApiVersion(client, time, NullLogger.Instance);
-        var metrics = new ControllerMetrics(_services.GetRequiredService<IMeterFactory>());
-        _run = Task.WhenAll(
-            version.RunAsync(_stop.Token),
-            new LeaderTerm(client, options, "test", version, metrics, time, NullLogger.Instance).RunAsync(_stop.Token));
-    }
+    private void Start(TimeProvider? clock = null) => _leader = new(_api, new() { UrlTemplate = "https://{endpoint}.example.com" }, clock);
 
-    private async Task StopAsync()
-    {
-        await _stop.CancelAsync();
-        await _run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
+    private ValueTask StopAsync() => _leader!.DisposeAsync();
 
     private Task WaitForAsync(string name, string condition, string status) =>
         _api.WaitAsync(a => StatusOf(a.Get(Endpoints + name), condition) == status, $"{name} is {condition}={status}");

@@ -1,0 +1,96 @@
+using Microsoft.Extensions.Time.Testing;
+using Pico.Agent.Endpoints;
+using Pico.Agent.Forwarding;
+using Pico.Agent.Local;
+using Pico.Tests.Agent;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Tests.Kubernetes;
+
+/// <summary>The condition Ready, with a real agent that the controller asks.</summary>
+public sealed class AgentCheckTests
+{
+    [Fact]
+    public async Task Ready_FollowsTheTunnelTheRegistrationAndTheService()
+    {
+        await using var node = new TestNode { Answer = "503 Service Unavailable", Judge = _ => "not yours" };
+        using var service = new TestService { Serve = TestService.EchoAsync };
+        await using var agent = Start(node, service.Spec("orders") with { Protocol = EndpointProtocol.Http });
+        using var api = Cluster(agent.Agent.LocalAddress!.Port);
+        await using var leader = new RunningLeader(api, new());
+
+        await leader.ReadyAsync("False", "NotConnected");
+        node.Answer = "101 Switching Protocols";
+        Assert.Contains("not yours", await leader.ReadyAsync("False", "RegistrationRefused"), StringComparison.Ordinal);
+        node.Judge = _ => null;
+        await leader.ReadyAsync("True", "AgentsReady");
+        var port = service.Port;
+        service.Dispose();
+
+        Assert.Contains($"127.0.0.1:{port}", await leader.EventAsync("orders", "ServiceUnreachable"), StringComparison.Ordinal);
+        Assert.Equal("0/1", (string?)api.Get(RunningLeader.Orders)!["status"]!["agents"]);
+    }
+
+    [Fact]
+    public async Task Ready_WhenTheHealthCheckFails_IsFalse()
+    {
+        await using var node = new TestNode();
+        using var service = new TestService { Serve = TestService.EchoAsync };
+        await using var agent = Start(node, service.Spec("orders") with { Protocol = EndpointProtocol.Http, Health = new() { Path = "/ready" } });
+        using var api = Cluster(agent.Agent.LocalAddress!.Port);
+        await using var leader = new RunningLeader(api, new());
+
+        Assert.Contains("health check", await leader.ReadyAsync("False", "ServiceUnhealthy"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Ready_WhenTheAgentCannotBeAsked_FollowsThePodAndSaysSo()
+    {
+        using var silent = new TestService();
+        using var api = Cluster(silent.Port);
+        await using var leader = new RunningLeader(api, new());
+        Assert.Contains("NetworkPolicies", await leader.ReadyAsync("True", "NotVerified"), StringComparison.Ordinal);
+
+        var pod = api.Objects("/pods/")[0];
+        pod["status"]!["conditions"] = Manifests.Parse("of: [{type: ContainersReady, status: 'True'}, {type: Ready, status: 'False'}]")["of"]!.DeepClone();
+        api.Put("/api/v1/namespaces/shop/pods/p1", pod);
+
+        Assert.Contains("its node does not answer", await leader.ReadyAsync("False", "AgentsNotReady"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task TcpService_ThatWasReached_IsTriedAgainOnlyAfterAFailureOrAChange(bool clientFails)
+    {
+        var (time, traffic) = (new FakeTimeProvider(), new ForwardingStatistics());
+        var probes = new ServiceProbes(traffic, TimeSpan.FromSeconds(5), time);
+        using var service = new TestService();
+        var endpoint = new Endpoint(service.Spec(), wasHealthy: true, time);
+        await probes.RunAsync([endpoint], "a", TestContext.Current.CancellationToken);
+        service.Dispose();
+        time.Advance(TimeSpan.FromHours(1));
+
+        await probes.RunAsync([endpoint], "a", TestContext.Current.CancellationToken);
+        Assert.Null(probes.FailureOf(endpoint));
+        if (clientFails)
+            traffic.CountRefused();
+        await probes.RunAsync([endpoint], clientFails ? "a" : "b", TestContext.Current.CancellationToken);
+
+        Assert.NotNull(probes.FailureOf(endpoint));
+    }
+
+    private static RunningAgent Start(TestNode node, EndpointSpec endpoint) =>
+        new(new() { Servers = [node.Url], Connections = 1, GracePeriod = TimeSpan.FromSeconds(1), Endpoints = [endpoint], BindAddress = "127.0.0.1:0" });
+
+    private static FakeApiServer Cluster(int agentPort)
+    {
+        var api = new FakeApiServer();
+        var pod = Manifests.Sidecar("orders", isReady: true);
+        pod["spec"] = Manifests.Parse($"containers: [{{name: pico-agent, ports: [{{containerPort: {agentPort}}}]}}]");
+        pod["status"]!["podIP"] = "127.0.0.1";
+        api.Put("/api/v1/namespaces/shop/pods/p1", pod);
+        api.Put(RunningLeader.Orders, Manifests.ForPods("orders", "orders"));
+        return api;
+    }
+}
