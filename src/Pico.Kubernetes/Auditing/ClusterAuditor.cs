@@ -1,3 +1,4 @@
+using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Reconciling;
 using Pico.Kubernetes.Resources;
 
@@ -15,6 +16,7 @@ internal sealed class ClusterAuditor(ClusterView view, PodAuditor auditor, Contr
         [
             .. Webhook(ours),
             .. Workloads(),
+            .. ours.Where(p => p.Wish.Obstacle?.Reason == SkipReason.NoRoom).Select(p => new Problem(ProblemKind.AdmissionRefused, $"The pod {p.Key} runs without its agent: {p.Wish.Obstacle!.Text}.")),
             .. ours.Where(p => p.UnpulledImage.Length > 0).Select(p => new Problem(ProblemKind.ImageNotPulled, auditor.AdviceOnImage(p))),
             .. SharedEndpoints(ours),
             .. OtherReleases(live).Distinct(),

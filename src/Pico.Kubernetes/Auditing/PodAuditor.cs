@@ -63,5 +63,5 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
     private static bool IsWithoutAgent(AgentPod pod) => pod is { Agent.Length: 0, IsLive: true } && pod.Wish.Asks && !pod.Labels.ContainsKey(PicoNames.Component);
 
     private string? Obstacle(AgentPod pod) =>
-        _policy.Obstacle(pod.Key.Namespace, pod.Wish, pod.IsOfJob, version.Current)?.Text ?? view.Releases.WhyNotSelected(pod.Key.Namespace);
+        _policy.Obstacle(pod.Key.Namespace, pod.Wish, pod.IsOfJob, version.ForSidecars)?.Text ?? view.Releases.WhyNotSelected(pod.Key.Namespace);
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Reconciling;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
@@ -6,7 +7,7 @@ using Pico.Kubernetes.Resources.Client;
 namespace Pico.Kubernetes.Auditing;
 
 /// <summary>Publishes problems: as a metric, and as conditions and Events of the controller's Deployment. A condition exists while its problem does. One call at a time.</summary>
-internal sealed class ProblemReporter(KubeClient client, ControllerOptions options, EventRecorder events, ControllerMetrics metrics, TimeProvider time)
+internal sealed partial class ProblemReporter(KubeClient client, ControllerOptions options, EventRecorder events, ControllerMetrics metrics, TimeProvider time, ILogger logger)
 {
     private List<Problem>? _written;
     private EventTarget? _deployment;
@@ -17,8 +18,17 @@ internal sealed class ProblemReporter(KubeClient client, ControllerOptions optio
         metrics.Problems = problems;
         var summary = problems.GroupBy(p => p.Kind, p => p.Text)
             .Select(g => new Problem(g.Key, (g.Count() > 1 ? $"One of {g.Count()} cases: " : "") + g.Min(StringComparer.Ordinal))).ToList();
-        if (options.Deployment.Length > 0 && _written?.SequenceEqual(summary) != true)
-            await WriteAsync(summary, stop);
+        try
+        {
+            if (options.Deployment.Length > 0 && _written?.SequenceEqual(summary) != true)
+                await WriteAsync(summary, stop);
+        }
+        catch (KubeApiException e) when (e.IsForbidden)
+        {
+            LogForbidden(options.Deployment, e.Message);
+        }
+
+        _written = summary;
         if (_deployment is { } target)
             summary.ForEach(p => events.Warning(target, $"{p.Kind}", p.Text));
     }
@@ -47,6 +57,8 @@ internal sealed class ProblemReporter(KubeClient client, ControllerOptions optio
 
         if (changes.Count > 0)
             await client.MergeConditionsAsync(type, key, new JsonArray([.. changes]), stop);
-        _written = summary;
     }
+
+    [LoggerMessage(6581, LogLevel.Warning, "The Deployment {Deployment} gets no conditions: that needs the verb get on it, and patch on its status. {Reason}")]
+    private partial void LogForbidden(string deployment, string reason);
 }

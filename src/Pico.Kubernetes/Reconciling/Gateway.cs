@@ -48,8 +48,8 @@ internal static class Gateway
         AutomountServiceAccountToken = false,
     };
 
-    /// <summary>The Deployment whose agents carry the endpoint to <paramref name="port"/> of the Service.</summary>
-    public static V1Deployment Deployment(PicoEndpoint endpoint, int port, AgentTemplate template)
+    /// <summary>The Deployment whose agents carry the endpoint to <paramref name="port"/> of the Service, with resources that fit <paramref name="facts"/>.</summary>
+    public static V1Deployment Deployment(PicoEndpoint endpoint, int port, AgentTemplate template, NamespaceFacts? facts = null)
     {
         var selector = new Dictionary<string, string> { [PicoNames.EndpointUid] = endpoint.Metadata.Uid };
         return new V1Deployment
@@ -68,7 +68,7 @@ internal static class Gateway
                     Type = "RollingUpdate",
                     RollingUpdate = new V1RollingUpdateDeployment { MaxSurge = 1, MaxUnavailable = 0 },
                 },
-                Template = PodTemplate(endpoint, endpoint.ServiceAddress(port), template, selector),
+                Template = PodTemplate(endpoint, endpoint.ServiceAddress(port), template, selector, facts ?? NamespaceFacts.None),
             },
         };
     }
@@ -77,13 +77,13 @@ internal static class Gateway
     /// An agent of the first release does not start with a setting that it does not know, so settings come as <see cref="AgentFiles"/>, made of the pod's
     /// annotations. But another Pico learns of <c>access</c> from the agent alone, and there one that cannot tell it must not start.
     /// </summary>
-    private static V1PodTemplateSpec PodTemplate(PicoEndpoint endpoint, string address, AgentTemplate template, Dictionary<string, string> selector)
+    private static V1PodTemplateSpec PodTemplate(PicoEndpoint endpoint, string address, AgentTemplate template, Dictionary<string, string> selector, NamespaceFacts facts)
     {
         var spec = endpoint.Spec;
         var metadata = new V1ObjectMeta { Labels = PodLabels(endpoint) };
         var files = AgentConfigWriter.Write(spec, address);
         if (files.WithSettings.Length == 0 || (spec.Server is not null && PicoEndpointPolicy.Of(spec).Access.Restricts))
-            return new() { Metadata = metadata, Spec = Pod(endpoint, ("endpoints", EndpointSettings.CommandLine(spec, address)), template, selector) };
+            return new() { Metadata = metadata, Spec = Pod(endpoint, ("endpoints", EndpointSettings.CommandLine(spec, address)), template, selector, facts) };
 
         metadata.Annotations = files.ByName().ToDictionary(file => PicoNames.Prefix + file.Key, file => file.Value, StringComparer.Ordinal);
         var items = files.ByName().Keys.Select(name => new V1DownwardAPIVolumeFile
@@ -91,13 +91,13 @@ internal static class Gateway
             Path = name,
             FieldRef = new V1ObjectFieldSelector { ApiVersion = "v1", FieldPath = $"metadata.annotations['{PicoNames.Prefix}{name}']" },
         });
-        var pod = Pod(endpoint, ("endpoints-file", $"{FilesFolder}/{PicoNames.ConfigMapKey}"), template, selector);
+        var pod = Pod(endpoint, ("endpoints-file", $"{FilesFolder}/{PicoNames.ConfigMapKey}"), template, selector, facts);
         pod.Volumes.Add(new V1Volume { Name = FilesVolume, DownwardAPI = new V1DownwardAPIVolumeSource { Items = [.. items] } });
         pod.Containers[0].VolumeMounts.Add(new V1VolumeMount { Name = FilesVolume, MountPath = FilesFolder, ReadOnlyProperty = true });
         return new() { Metadata = metadata, Spec = pod };
     }
 
-    private static V1PodSpec Pod(PicoEndpoint endpoint, (string Option, string Value) served, AgentTemplate template, Dictionary<string, string> selector)
+    private static V1PodSpec Pod(PicoEndpoint endpoint, (string Option, string Value) served, AgentTemplate template, Dictionary<string, string> selector, NamespaceFacts facts)
     {
         var spec = endpoint.Spec;
         var options = new Dictionary<string, string>(StringComparer.Ordinal)
@@ -105,7 +105,7 @@ internal static class Gateway
             [served.Option] = served.Value,
             ["server"] = spec.Server ?? template.Server,
         };
-        var settings = SidecarSettings.Of(template) with
+        var settings = AgentResources.Fit(SidecarSettings.Of(template), null, facts) with
         {
             TokenSecret = spec.TokenSecretRef?.Name ?? "",
             TokenAudience = TokenAudience.Of(options["server"], template),

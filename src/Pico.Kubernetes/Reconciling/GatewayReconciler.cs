@@ -32,6 +32,8 @@ internal sealed partial class GatewayReconciler(KubeClient client, ClusterView v
     /// <summary>ServiceAccounts are not watched, for one in a hundred would be an agent's: after this time one may be gone.</summary>
     private static readonly TimeSpan Trusted = TimeSpan.FromMinutes(5);
 
+    private readonly NamespaceReader _namespaces = new(client, time, logger);
+
     // By UID of the PicoEndpoint: what was applied, the generation that came of it, and when.
     private readonly ConcurrentDictionary<string, (string Hash, long Generation, long At)> _applied = new(StringComparer.Ordinal);
 
@@ -53,13 +55,14 @@ internal sealed partial class GatewayReconciler(KubeClient client, ClusterView v
         if (existing is null ? await IsTakenAsync(key, uid, stop) : existing.OwnerUid != uid)
             return new Programming(false, Programming.NameTaken, $"A Deployment or ServiceAccount {key.Name} that is not this resource's stands in the way: remove it, or rename this resource.");
 
-        var deployment = Gateway.Deployment(endpoint, port, template);
-        var account = Gateway.ServiceAccount(endpoint);
-        deployment.Metadata.Labels[PicoNames.Release] = account.Metadata.Labels[PicoNames.Release] = view.Releases.Own;
-        var hash = AgentConfigWriter.Hash(KubernetesJson.Serialize(deployment));
-        if (existing is null || existing.Mark != view.Releases.Own
+        // Quotas are not watched. They are read for each apply, and again while pods are refused.
+        var hash = AgentConfigWriter.Hash(KubernetesJson.Serialize(Gateway.Deployment(endpoint, port, template)));
+        if (existing is null || existing.Mark != view.Releases.Own || existing.Trouble.Length > 0
             || !_applied.TryGetValue(uid, out var applied) || applied.Hash != hash || applied.Generation != existing.Generation || time.GetElapsedTime(applied.At) > Trusted)
         {
+            var deployment = Gateway.Deployment(endpoint, port, template, await _namespaces.ReadAsync(key.Namespace, stop));
+            var account = Gateway.ServiceAccount(endpoint);
+            deployment.Metadata.Labels[PicoNames.Release] = account.Metadata.Labels[PicoNames.Release] = view.Releases.Own;
             try
             {
                 await client.ApplyAsync(ResourceTypes.ServiceAccounts, account, stop);

@@ -31,7 +31,7 @@ internal sealed partial class LeaderTerm(
         var pullSecrets = new PullSecretCopier(client, view, options, logger);
         var auditor = new PodAuditor(view, options, version, events);
         var cluster = new ClusterAuditor(view, auditor, options, events);
-        var reporter = new ProblemReporter(client, options, events, metrics, time);
+        var reporter = new ProblemReporter(client, options, events, metrics, time, logger);
         using var checker = new AgentChecker(view, time, logger);
         var planner = new WorkPlanner(view, queue);
         planner.AddAudit();

@@ -13,7 +13,8 @@ public sealed class AgentCheckTests
     [Fact]
     public async Task Ready_FollowsTheTunnelTheRegistrationAndTheService()
     {
-        await using var node = new TestNode { Answer = "503 Service Unavailable", Judge = _ => "not yours" };
+        var refusal = "not yours";
+        await using var node = new TestNode { Answer = "503 Service Unavailable", Judge = _ => refusal };
         using var service = new TestService { Serve = TestService.EchoAsync };
         await using var agent = Start(node, service.Spec("orders") with { Protocol = EndpointProtocol.Http });
         using var api = Cluster(agent.Agent.LocalAddress!.Port);
@@ -22,7 +23,7 @@ public sealed class AgentCheckTests
         await leader.ReadyAsync("False", "NotConnected");
         node.Answer = "101 Switching Protocols";
         Assert.Contains("not yours", await leader.ReadyAsync("False", "RegistrationRefused"), StringComparison.Ordinal);
-        node.Judge = _ => null;
+        refusal = null;
         await leader.ReadyAsync("True", "AgentsReady");
         var port = service.Port;
         service.Dispose();

@@ -92,6 +92,17 @@ public sealed class ReleaseTests
     }
 
     [Fact]
+    public async Task Gateway_UnderAQuota_HasACpuLimit()
+    {
+        using var api = WithService("ports: [{port: 80}]");
+        api.Put("/api/v1/namespaces/shop/resourcequotas/cpu", """{"spec": {"hard": {"limits.cpu": "2"}}}""");
+        await using var leader = new RunningLeader(api, new());
+
+        await leader.ReadyAsync("False", "NoAgents");
+        Assert.Equal("250m", (string?)api.Get(Gateway)!["spec"]!["template"]!["spec"]!["containers"]![0]!["resources"]!["limits"]!["cpu"]);
+    }
+
+    [Fact]
     public async Task GossipKey_IsMadeOnce()
     {
         using var api = new FakeApiServer();
