@@ -16,16 +16,22 @@ internal sealed class TokenIssuer(string keyId) : IDisposable
     public static string Pem(params TokenIssuer[] issuers) => string.Join('\n', issuers.Select(i => i._key.ExportSubjectPublicKeyInfoPem()));
 
     /// <summary>A token that lives so long and permits <paramref name="endpoint"/>.</summary>
-    public string Mint(TimeSpan lifetime, string endpoint)
+    public string Mint(TimeSpan lifetime, string endpoint) => Sign(lifetime, $$""" "pico":{"endpoints":["{{endpoint}}"]}""");
+
+    /// <summary>A token as the kubelet gives it to the pods of a ServiceAccount.</summary>
+    public string MintForAccount(string @namespace, string account) =>
+        Sign(TimeSpan.FromHours(1), $$$""" "aud":"pico","kubernetes.io":{"namespace":"{{{@namespace}}}","serviceaccount":{"name":"{{{account}}}"}}""");
+
+    public void Dispose() => _key.Dispose();
+
+    private string Sign(TimeSpan lifetime, string members)
     {
         var expires = (TimeProvider.System.GetUtcNow() + lifetime).ToUnixTimeSeconds();
         var header = $$"""{"alg":"RS256","typ":"JWT","kid":"{{keyId}}"}""";
-        var claims = $$$"""{"jti":"{{{Guid.NewGuid()}}}","exp":{{{expires}}},"pico":{"endpoints":["{{{endpoint}}}"]}}""";
+        var claims = $$"""{"jti":"{{Guid.NewGuid()}}","exp":{{expires}},{{members}} }""";
         var text = $"{Encode(header)}.{Encode(claims)}";
         return $"{text}.{Base64Url.EncodeToString(_key.SignData(Encoding.ASCII.GetBytes(text), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1))}";
     }
-
-    public void Dispose() => _key.Dispose();
 
     private string Jwk
     {

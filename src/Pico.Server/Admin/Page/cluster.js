@@ -1,8 +1,8 @@
-import { find, KeyedList, make, makeSvg, setAttribute, setText } from "./dom.js";
+import { find, KeyedList, make, setAttribute, setText } from "./dom.js";
 import { counted, duration, number } from "./format.js";
+import { mapOf } from "./map.js";
 
 const mostOnMap = 40;
-const mostLabels = 8; // beyond that they would lie upon each other
 
 /** The nodes, by zone, and a map of the links from the one that is asked. */
 export class Cluster {
@@ -24,7 +24,7 @@ export class Cluster {
     this.#draw(nodes);
   }
 
-  // Drawn again only when the nodes or their links are others: with every second it would flicker in the reader of a screen.
+  // Drawn only when nodes or links change, since a screen reader announces each new map.
   #draw(nodes) {
     const shape = nodes.map((n) => `${n.id}/${n.state}/${n.link}`).join();
     if (shape === this.#shape)
@@ -32,32 +32,9 @@ export class Cluster {
     this.#shape = shape;
     const map = find("map");
     map.replaceChildren();
-    if (nodes.length < 2 || nodes.length > mostOnMap)
-      return;
-    const others = nodes.slice(1);
-    const places = others.map((_, i) => {
-      const angle = (others.length === 2 ? Math.PI : -Math.PI / 2) + i / others.length * 2 * Math.PI;
-      return [110 + 76 * Math.cos(angle), 68 + 50 * Math.sin(angle)];
-    });
-    const label = `${nodes[0].id} and ${others.map((n) => `${n.id} (${n.state}, link ${n.link})`).join(", ")}`;
-    map.append(makeSvg("svg", { viewBox: "0 0 220 150", role: "img", "aria-label": `Links from ${label}` },
-      ...others.map((n, i) => makeSvg("line", { class: n.link, x1: 110, y1: 68, x2: places[i][0], y2: places[i][1] })),
-      ...others.map((n, i) => makeSvg("circle", { class: n.state, cx: places[i][0], cy: places[i][1], r: 8 }, titleOf(n))),
-      makeSvg("circle", { class: `${nodes[0].state} self`, cx: 110, cy: 68, r: 11 }, titleOf(nodes[0])),
-      ...(others.length > mostLabels ? [] : [[nodes[0], [110, 71]], ...others.map((n, i) => [n, places[i]])].map(([n, [x, y]]) => labelOf(n, x, y + 22)))));
+    if (nodes.length > 1 && nodes.length <= mostOnMap)
+      map.append(mapOf(nodes));
   }
-}
-
-function titleOf(node) {
-  const title = makeSvg("title");
-  title.textContent = `${node.id}: ${node.state}`;
-  return title;
-}
-
-function labelOf(node, x, y) {
-  const label = makeSvg("text", { x, y });
-  label.textContent = node.id.length <= 14 ? node.id : `…${node.id.slice(-13)}`;
-  return label;
 }
 
 function zoneRow(first) {

@@ -49,7 +49,7 @@ export class Endpoints {
     const { endpoints, totals } = status;
     this.#rows.update(endpoints);
     this.#empty.hidden = endpoints.length > 0;
-    setText(this.#empty, isFiltered ? "No endpoint fits." : "No endpoint yet: none of the agents has registered any.");
+    setText(this.#empty, isFiltered ? "No endpoint matches." : "No agent has registered an endpoint yet.");
     this.#pager.update(endpoints.length, pageSize, totals.endpoints, status.endpointsContinue);
   }
 
@@ -121,7 +121,7 @@ export function reasonOf(endpoint) {
   if (endpoint.state === "healthy")
     return "";
   const left = endpoint.upstreams.filter((u) => u.state !== "open").length;
-  const why = endpoint.reason ?? (left ? `${number(left)} of ${number(endpoint.upstreams.length)} upstreams left out` : "");
+  const why = endpoint.reason ?? (left ? `${number(left)} of ${number(endpoint.upstreams.length)} upstreams excluded` : "");
   const since = endpoint.failingSince ? `for ${duration((Date.now() - new Date(endpoint.failingSince)) / 1000)}` : "";
   return [why, since].filter(Boolean).join(", ");
 }

@@ -3,10 +3,10 @@ import { clock, counted, number } from "./format.js";
 
 const most = 200;
 const names = {
-  nodeJoined: "Node joined", nodeDraining: "Node drains", nodeLeft: "Node left", nodeFailed: "Node failed",
+  nodeJoined: "Node joined", nodeDraining: "Node draining", nodeLeft: "Node left", nodeFailed: "Node failed",
   agentConnected: "Agent connected", agentLeft: "Agent left", agentLost: "Agent lost", agentRefused: "Agent refused",
   endpointAppeared: "Endpoint appeared", endpointDisappeared: "Endpoint gone",
-  upstreamEjected: "Upstream left out", upstreamRecovered: "Upstream recovered", limitReached: "Limit reached",
+  upstreamEjected: "Upstream ejected", upstreamRecovered: "Upstream recovered", limitReached: "Limit reached",
 };
 const ranks = { "": 0, info: 0, warning: 1, error: 2 };
 

@@ -11,6 +11,7 @@ import { Endpoints } from "./endpoints.js";
 import { Events } from "./events.js";
 import { counted, number } from "./format.js";
 import { follow, token } from "./live.js";
+import { shortNames } from "./names.js";
 import { startTheme } from "./theme.js";
 import { Totals } from "./totals.js";
 import { Tunnels } from "./tunnels.js";
@@ -99,7 +100,7 @@ function showNodes(status) {
   const select = find("node");
   const ids = [...new Set([self, node, ...status.nodes.filter((n) => n.state !== "left" && n.state !== "failed").map((n) => n.id)])].filter(Boolean).sort();
   if (ids.join() !== [...select.options].map((o) => o.value).join())
-    select.replaceChildren(...ids.map((id) => new Option(id, id)));
+    select.replaceChildren(...[...shortNames(ids, 28)].map(([id, name]) => new Option(name, id)));
   select.value = node || self || status.node;
 }
 

@@ -1,5 +1,6 @@
 import { find, make, setAttribute, setText } from "./dom.js";
 import { counted, number, rate, share } from "./format.js";
+import { shortNames } from "./names.js";
 import { Spark } from "./spark.js";
 
 /** The figures at the top. */
@@ -28,8 +29,9 @@ export class Totals {
     this.#set("endpoints", number(totals.endpoints), notes.join(", ") || "all healthy", null, failing ? "bad" : totals.endpointsDegraded ? "warn" : "");
     this.#set("flight", number(totals.requestsInFlight), "", totals.requestsInFlight);
     this.#set("tunnels", number(totals.tunnels), nodes.length > 1 ? `${number(nodes.reduce((sum, n) => sum + n.tunnels, 0))} in the cluster` : "");
+    const names = shortNames(nodes.map((n) => n.id), 14);
     const unready = nodes.filter((n) => n.state !== "ready");
-    this.#set("nodes", number(totals.nodes), unready.length === 0 ? "all ready" : unready.map((n) => `${n.id} ${n.state}`).join(", "), null,
+    this.#set("nodes", number(totals.nodes), unready.length === 0 ? "all ready" : unready.map((n) => `${names.get(n.id)} ${n.state}`).join(", "), null,
       unready.some((n) => n.state === "failed") ? "bad" : unready.length ? "warn" : "");
   }
 

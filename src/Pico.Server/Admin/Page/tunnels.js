@@ -32,7 +32,7 @@ export class Tunnels {
   update(page, isFiltered) {
     this.#rows.update(page.items);
     this.#empty.hidden = page.items.length > 0;
-    setText(this.#empty, isFiltered ? "No tunnel fits." : "No agent has a tunnel to this node.");
+    setText(this.#empty, isFiltered ? "No tunnel matches." : "No agent has a tunnel to this node.");
     this.#pager.update(page.items.length, pageSize, page.total, page.continue);
   }
 }
@@ -57,7 +57,8 @@ function tunnelRow(first) {
       setText(cells.Endpoints, number(tunnel.endpointCount));
       setAttribute(cells.Endpoints, "title", tunnel.endpoints.slice(0, 20).join(", ") || null);
       setText(cells.Age, duration(tunnel.ageSeconds));
-      setText(cells.Token, tunnel.tokenExpiresAt ? `expires in ${duration((new Date(tunnel.tokenExpiresAt) - Date.now()) / 1000)}` : tunnel.tokenSubject || "–");
+      const expiry = tunnel.tokenExpiresAt && `${duration((new Date(tunnel.tokenExpiresAt) - Date.now()) / 1000)} left`;
+      setText(cells.Token, [tunnel.tokenSubject, expiry].filter(Boolean).join(", ") || "–");
     },
   };
 }
