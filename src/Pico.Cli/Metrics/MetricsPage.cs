@@ -14,20 +14,15 @@ internal static class MetricsPage
 
         <!-- Generated from the instruments by `make docs`; do not edit. -->
 
-        Every process has `/metrics`: a server and a controller on their admin ports, an agent on its own port (`--bind-addr`), in the text format of Prometheus. Servers and controllers also
-        speak OpenMetrics, with exemplars: the durations of requests then name a trace, if the requests were traced. Servers and controllers have the metrics of the .NET runtime besides
-        (`dotnet_*`: memory, collections, threads), and in OpenMetrics a `…_created` beside each counter and histogram: when it began.
+        Servers and controllers serve `/metrics` on their admin ports, an agent on its `--bind-addr`.
+        Servers and controllers add the runtime's metrics (`dotnet_*`).
+        They also speak OpenMetrics, with `…_created` series and with exemplars that link durations to traces.
+        The chart has [dashboards and alerts](observability.md#dashboards-and-alerts).
 
-        What a node counts is what came to *it*: sum over the nodes. Counters begin at 0 when a process starts. A series of a counter is there from its first event on, if its label is not one of a
-        small set.
-
-        **Bounds.** A node tells 1,000 endpoints apart, those that had requests first; the others are `other`. One that has had no upstream for 10 minutes is forgotten, with its counters, and makes room. Histograms
-        forget none: they keep 2,000 names that came and went until the process starts again, and then have one series with `otel_metric_overflow="true"` for the rest. Names that clients make up cost nothing:
-        they are counted with an empty `endpoint`.
-
-        **Histograms** of requests have the bounds 1, 2.5, 5, 10, 25, 50, 100, 250 and 500 ms, 1, 2.5, 5, 10, 30 and 60 s; those of the controller end at 30 s.
-
-        [Dashboards and alerts](observability.md#dashboards-and-alerts) use them.
+        * Each node counts its own traffic since its start, so sum over the nodes. A labelled series can be missing until its first event.
+        * A node tracks 1,000 endpoints separately and counts the rest as `other`. Unknown names get an empty `endpoint`.
+        * Counters forget an endpoint after 10 minutes without an upstream. Histograms keep 2,000 names, then use `otel_metric_overflow="true"`.
+        * Buckets end at 1, 2.5, 5, 10, 25, 50, 100, 250 and 500 ms, and 1, 2.5, 5, 10, 30 and 60 s (controller: up to 30 s).
 
         """;
 

@@ -4,44 +4,42 @@ using Pico.Options.Definitions;
 
 namespace Pico.Configuration.Reference;
 
-/// <summary>Writes the page that documents every option, from the definitions.</summary>
+/// <summary>Writes the page that documents every option, from the definitions. An option that several verbs share is described at the first.</summary>
 public static class ReferencePage
 {
+    // A verb with more options gets a table for each group of names.
+    private const int MostInOneTable = 30;
+
     private const string Head = """
         # Configuration
 
         <!-- Generated from the definitions of the options by `make docs`; do not edit. -->
 
-        Every option has one name and can be set in three places. What comes first in this list overrules what comes later:
+        You can set every option in three places. The first one wins:
 
-        1. a flag: `--log.level debug`
-        2. an environment variable: `PICO_LOG_LEVEL=debug`
-        3. the YAML file that `--config` (or `PICO_CONFIG`) names, where a dot in the name is a level:
+        1. A flag, before or after the command: `--proxy.bind-addr :80`.
+        2. A variable, in capitals with `_` for `.` and `-`: `PICO_PROXY_BIND_ADDR=:80`.
+        3. The YAML file that `--config` or `PICO_CONFIG` names, with a level for each dot: `proxy: {bind-addr: ":80"}`.
+           It is UTF-8 or UTF-16, up to 1 MiB. [Complete files](operations.md#configure-a-server-and-an-agent)
 
-           ```yaml
-           log:
-             level: debug
-           ```
+        `--print-config` prints each option in effect with its source, hides secrets, and exits.
 
-        and then there is the default. Lists are separated by commas; flags can be repeated, and in the file a list can be a YAML
-        sequence. An unknown flag or key, or a value that is not allowed, is refused before anything starts, all of them
-        at once, and the exit code is 2. An unknown `PICO_…` variable may belong to another program: it is ignored with a warning, in the log or on standard error.
-        One that looks like a misspelt option for tokens, keys or TLS (`PICO_UPSTREAM_AUTH_PUBLIC_KEY_FILE`, without the last S) is refused like an unknown flag: without that option the door would stand open.
-        A variable that belongs to another verb is left alone, also a key of the file that `PICO_CONFIG` names, and so are the variables that Kubernetes and Docker set for
-        services whose name begins with "pico", and `PICO_TEST_…`.
+        | value | syntax |
+        | --- | --- |
+        | duration | `250ms`, `30s`, `1h30m`, `1d` |
+        | size | `512` (bytes), `64KiB`, `16MiB`, `1GiB` |
+        | list | commas, a repeated flag, or a YAML sequence |
+        | `[host]:port` | `:8000` (all addresses), `localhost:8000`, `[::1]:8000`; port 0 takes a free one |
+        | server | A URL. A bare `host:port` uses TLS only for ports 443 and 8443; on others a token travels in clear text. |
 
-        The file is UTF-8 or UTF-16, indented with spaces, and has at most 1 MiB. Flags may stand before the verb.
-        A server may be given as `host:port`: that means TLS for ports 443 and 8443, and no TLS for any other. Write `wss://` or `https://` for TLS on another port: without it a token travels in clear text.
+        Pico reports all unknown flags, unknown keys and invalid values together, before it starts.
+        An unknown `PICO_…` variable only causes a warning, unless it looks like a misspelt option for tokens, keys or TLS.
+        Pico ignores other commands' variables, their keys in the `PICO_CONFIG` file, `PICO_TEST_…`, and the service variables of Kubernetes and Docker.
 
-        `--print-config` prints the options in effect with the source of each, secrets not shown, and exits.
+        The exit code is 0 after a clean stop, 1 after a failure, and 2 for an invalid configuration.
+        SIGINT and SIGTERM drain; a second signal exits at once with 1.
 
-        Durations are written as `250ms`, `30s`, `5m`, `1h30m` or `1d`, sizes as `512` (bytes), `64KiB`, `16MiB` or `1GiB`, addresses to listen on as
-        `[host]:port` (all addresses if there is no host; port 0 takes a free one).
-
-        The exit code is 0 after a clean end (also by SIGINT or SIGTERM, which drain; a second signal ends at once with 1), 1 after a failure
-        and 2 when the configuration is not valid.
-
-        For other tools, [reference.json](reference.json) has the names of everything that can be written down: options, metrics, error codes, paths, fields, annotations and values of the chart.
+        For tools, [reference.json](reference.json) lists all options, variables, metrics, error codes, paths, fields, annotations and chart values.
 
         """;
 
@@ -49,24 +47,26 @@ public static class ReferencePage
     public static string Write(string program, IEnumerable<Verb> verbs)
     {
         ArgumentNullException.ThrowIfNull(verbs);
+        var shown = verbs.SelectMany(v => v.Runnable).Where(v => !v.IsHidden).ToList();
         var page = new StringBuilder(Head.ReplaceLineEndings("\n"));
-        foreach (var verb in verbs.SelectMany(v => v.Runnable).Where(v => !v.IsHidden))
+        page.Append("\nCommands: ").AppendJoin(", ", shown.Select(v => Link(program, v))).Append(".\n");
+        var describedAt = new Dictionary<string, Verb>(StringComparer.Ordinal);
+        foreach (var verb in shown)
         {
-            page.Append('\n').Append($"## {program} {verb.Path}\n\n{verb.Text.Details}\n");
-            foreach (var option in verb.Options)
-                WriteOption(page, option);
+            page.Append($"\n## {program} {verb.Path}\n\n{verb.Text.Details}\n");
+            var own = verb.Options.Where(o => describedAt.TryAdd(Identity(o), verb)).ToList();
+            foreach (var shared in verb.Options.Except(own).GroupBy(o => describedAt[Identity(o)]))
+                page.Append($"\nAs for {Link(program, shared.Key)}: ").AppendJoin(", ", shared.Select(o => $"`{o.Flag}`")).Append(".\n");
+            foreach (var group in own.GroupBy(o => own.Count > MostInOneTable ? $"\n### {verb.Path}: {GroupOf(o)}\n" : ""))
+                OptionTable.Write(page.Append(group.Key), group);
         }
 
         return page.ToString();
     }
 
-    private static void WriteOption(StringBuilder page, OptionDefinition option)
-    {
-        page.Append($"\n### {option.Flag}\n\n{option.Description}\n\n");
-        page.Append($"* environment: `{option.Variable}`\n");
-        page.Append($"* allowed: {option.Allowed}\n");
-        page.Append(option.DefaultText.Length == 0 ? "* default: none\n" : $"* default: `{option.DefaultText}`\n");
-        if (option.IsSecret)
-            page.Append("* secret: never shown\n");
-    }
+    private static string Identity(OptionDefinition option) => option.Name + OptionTable.Cells(option);
+
+    private static string GroupOf(OptionDefinition option) => option.Name.Split('.') is [.., var group, _] ? group : "general";
+
+    private static string Link(string program, Verb verb) => $"[{verb.Path}](#{program}-{verb.Path.Replace(' ', '-')})";
 }
