@@ -17,6 +17,9 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     /// <summary>Where the pages' own services are.</summary>
     internal const string Namespace = "shop";
 
+    /// <summary>Its commands need the files of a release, which these tests do not build.</summary>
+    private const string ReleasePage = "docs/install.md";
+
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(6);
     private static readonly TimeSpan InAMoment = TimeSpan.FromSeconds(10);
 
@@ -26,7 +29,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     /// <summary>Commands that are not run here, by how they begin.</summary>
     private static readonly (string Pattern, string Why)[] Left =
     [
-        ("^(make|KUBECONFIG=)", "makes the images, or runs these tests"),
+        ("^make ", "makes the images"),
         ("^kubectl -n pico create secret generic pico-gossip ", "where no Helm is: AppliedManifestsTests"),
     ];
 
@@ -41,8 +44,8 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
         {
             foreach (var page in Pages)
             {
-                foreach (Match file in ShownFile().Matches(await File.ReadAllTextAsync(Path.Combine(Repository.Root, page))))
-                    folder.Write(file.Groups["name"].Value, file.Groups["text"].Value);
+                foreach (var (name, text) in DocumentedCommand.FilesOf(page))
+                    folder.Write(name, text);
                 foreach (var command in Commands(page))
                     await RunAsync(command, folder, kubectl, staying);
             }
@@ -59,7 +62,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     [Fact]
     public void EveryCommandThatNeedsACluster_IsOnOneOfThesePages()
     {
-        var elsewhere = DocumentedCommand.Pages.Except(Pages).SelectMany(DocumentedCommand.Of).Where(c => NeedsCluster().IsMatch(c.Text));
+        var elsewhere = DocumentedCommand.Pages.Except([.. Pages, ReleasePage]).SelectMany(DocumentedCommand.Of).Where(c => NeedsCluster().IsMatch(c.Text));
         var all = Pages.SelectMany(DocumentedCommand.Of).ToArray();
 
         Assert.Empty(elsewhere);
@@ -102,9 +105,6 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
 
     [GeneratedRegex("^(kubectl|helm) ")]
     private static partial Regex NeedsCluster();
-
-    [GeneratedRegex(@"^```yaml\n# (?<name>[a-z]+\.yaml)\n(?<text>.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
-    private static partial Regex ShownFile();
 
     [GeneratedRegex("(created|patched|exposed|deleted|uninstalled|condition met|successfully rolled out)$")]
     private static partial Regex Outcome();

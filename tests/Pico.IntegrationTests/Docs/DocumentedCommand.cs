@@ -54,6 +54,10 @@ internal sealed partial record DocumentedCommand(string Page, int Line, string T
         return commands;
     }
 
+    /// <summary>The files that a page shows: YAML blocks whose first line is a comment with the file's name.</summary>
+    public static IEnumerable<(string Name, string Text)> FilesOf(string page) =>
+        ShownFile().Matches(File.ReadAllText(Path.Combine(Repository.Root, page))).Select(m => (m.Groups["name"].Value, m.Groups["text"].Value));
+
     private static IEnumerable<List<(int Number, string Text)>> Blocks(string[] lines)
     {
         for (var i = 0; i < lines.Length; i++)
@@ -82,6 +86,9 @@ internal sealed partial record DocumentedCommand(string Page, int Line, string T
         [.. block.Skip(command + 1).Select(l => l.Text).TakeWhile(t => !t.StartsWith("$ ", StringComparison.Ordinal))];
 
     private static bool IsIndented(string line) => line.StartsWith("    ", StringComparison.Ordinal) && line.Length > 4;
+
+    [GeneratedRegex(@"^```yaml\n# (?<name>[a-z]+\.yaml)\n(?<text>.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
+    private static partial Regex ShownFile();
 
     [GeneratedRegex("^ *```(?<language>[a-z]*)")]
     private static partial Regex Fence();

@@ -15,7 +15,8 @@ public sealed class DocumentedCommandsTests
     {
         ["docs/kubernetes.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/getting-started.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
-        ["docs/performance.md"] = "builds and measures for minutes: the benchmarks",
+        ["docs/install.md"] = "needs the files of a release",
+        ["docs/development.md"] = "builds, and runs these tests",
         ["docs/benchmarks.md"] = "builds and measures for minutes: the benchmarks",
         ["docs/configuration.md"] = "is made of the options' definitions; the help of each verb is tested",
     };
@@ -46,6 +47,16 @@ public sealed class DocumentedCommandsTests
             "pico server",
             "pico agent --name edge-berlin --endpoints printers/localhost:1,my-endpoint/localhost:4000",
         ],
+        ["docs/operations.md"] =
+        [
+            "pico token key --out keys",
+            "pico token mint --key keys/pico.key --endpoints orders --out agent.token",
+            "openssl rand -base64 32 > gossip.key",
+            "openssl req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.pem -subj /CN=pico -addext subjectAltName=DNS:server.example.com",
+            "cp tls.pem ca.pem",
+        ],
+        ["docs/endpoints.md"] = ["pico server"],
+        ["docs/admin-api.md"] = ["pico server --node-id pico-1"],
         ["docs/runbook.md"] = ["pico server", "pico agent --endpoints my-endpoint/localhost:4000"],
     };
 
@@ -56,7 +67,7 @@ public sealed class DocumentedCommandsTests
 
         var results = await Task.WhenAll(pages.Select(p => RunAsync(p.Page, p.Commands)));
 
-        Assert.Superset(new HashSet<string>(["README.md", "docs/clustering.md", "docs/observability.md", "docs/security.md", "docs/tutorial.md"]), pages.Select(p => p.Page).ToHashSet());
+        Assert.Superset(new HashSet<string>(["README.md", "docs/clustering.md", "docs/observability.md", "docs/security.md", "docs/endpoints.md", "docs/operations.md"]), pages.Select(p => p.Page).ToHashSet());
         Assert.All(results, r => Assert.True(r.ExitCode == 0, $"{r.Error}\nIt ran until there:\n{r.Text}\nA command that cannot run on one machine belongs in DocumentedCommandsTests, with the reason."));
     }
 
@@ -83,6 +94,8 @@ public sealed class DocumentedCommandsTests
             events { worker_connections 1024; }
             http { access_log off; server { listen 4000; root {{folder.Path}}; } }
             """);
+        foreach (var (name, text) in DocumentedCommand.FilesOf(page))
+            folder.Write(name, text);
         var before = Before.GetValueOrDefault(page, []).Select(c => new DocumentedCommand(page, 0, c));
         var script = folder.Write("page.sh", Script(folder.Path, before.Concat(commands)));
 
@@ -94,6 +107,7 @@ public sealed class DocumentedCommandsTests
             {
                 ["PATH"] = ProgramFolder.Fill(folder.File(".programs")),
                 ["no_proxy"] = "*",
+                ["PICO_TIMEOUT"] = "1m", // all pages start their programs at once
             },
         }.RunAsync();
     }
