@@ -2,7 +2,7 @@
 // kubernetes-models is pinned to the schemas of Kubernetes 1.27, so a newer field counts as unknown.
 const { readFileSync } = require('node:fs');
 const { createRequire } = require('node:module');
-const { ajv } = createRequire(require.resolve('kubernetes-models'))('@kubernetes-models/validate');
+const schemas = createRequire(require.resolve('kubernetes-models'))('@kubernetes-models/validate');
 
 const operators = {
   'cert-manager.io': '@kubernetes-models/cert-manager',
@@ -11,8 +11,9 @@ const operators = {
 };
 
 // The published schemas of Kubernetes allow any further field. The API server does not.
-const addSchema = ajv.addSchema.bind(ajv);
-ajv.addSchema = (schema, ...rest) => addSchema(schema.properties ? { additionalProperties: false, ...schema } : schema, ...rest);
+// Those of a CRD stay open, because the package lacks their fields description and x-kubernetes-*.
+const { register } = schemas;
+schemas.register = (id, schema) => register(id, schema.properties && !id.includes('apiextensions') ? { additionalProperties: false, ...schema } : schema);
 
 for (const object of JSON.parse(readFileSync(process.argv[2], 'utf8'))) {
   try {
