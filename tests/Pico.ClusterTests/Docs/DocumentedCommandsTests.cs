@@ -30,7 +30,6 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     private static readonly (string Pattern, string Why)[] Left =
     [
         ("^make ", "makes the images"),
-        ("^kubectl -n pico create secret generic pico-gossip ", "where no Helm is: AppliedManifestsTests"),
     ];
 
     [Fact]
