@@ -23,6 +23,10 @@ public sealed partial class PicoAgent : IAsyncDisposable
     /// </summary>
     private static readonly TimeSpan EndAfterDrain = TimeSpan.FromSeconds(5);
 
+    /// <summary>TCP streams that carry nothing for this long are idle.</summary>
+    private static readonly TimeSpan IdleAfter = TimeSpan.FromSeconds(1);
+
+    private readonly ForwardingStatistics _traffic = new();
     private readonly AgentOptions _options;
     private readonly ILogger _logger;
     private readonly Readiness _readiness;
@@ -56,17 +60,16 @@ public sealed partial class PicoAgent : IAsyncDisposable
         _table = new EndpointTable(time);
         UpdateEndpoints();
 
-        var traffic = new ForwardingStatistics();
-        var pump = new BytePump(new ReceiveBuffers(ReceiveBudgetBytes), time, traffic);
+        var pump = new BytePump(new ReceiveBuffers(ReceiveBudgetBytes), time, _traffic);
         var connector = new ServerConnector(options.ServerTls, options.HttpProxy, options.ServerConnectTimeout, time);
         _credentials = new CredentialSource(options.Token, options.TokenFile, time, _logger);
         var dialer = new TunnelDialer(options.Servers, TunnelPath, connector, _credentials, time);
         _readiness = new Readiness(time);
-        _forwarder = new StreamForwarder(pump, traffic, options.ServiceConnectTimeout, options.MaxConcurrentConnects, time, _logger);
+        _forwarder = new StreamForwarder(pump, _traffic, options.ServiceConnectTimeout, options.MaxConcurrentConnects, time, _logger);
         _tunnels = new TunnelSet(options, dialer, _table, _forwarder, _readiness, time, _logger);
         _health = new HealthMonitor(_table, time, _logger);
         if (ListenPoint.Parse(options.BindAddress) is { } address)
-            _local = new LocalServer(address, new AgentPages(options, _table, _tunnels, traffic, _readiness, time, DrainAsync).AnswerAsync, time, _logger);
+            _local = new LocalServer(address, new AgentPages(options, _table, _tunnels, _traffic, _readiness, time, DrainAsync).AnswerAsync, time, _logger);
         if (_table.Endpoints.Count == 0)
             _readiness.SetReady();
     }
@@ -107,11 +110,19 @@ public sealed partial class PicoAgent : IAsyncDisposable
     /// <summary>
     /// Begins to drain, as at its end, and completes when every endpoint is withdrawn and no stream is left, or the grace period is over. The agent then waits for
     /// the end of <see cref="RunAsync"/> to be asked for.
+    /// Idle TCP streams are not waited for: the application's stop may wait for this call, and the application closes them best itself.
     /// </summary>
     public async Task DrainAsync(CancellationToken cancellationToken)
     {
         await _drain.CancelAsync();
-        await _drained.Task.WaitAsync(cancellationToken);
+        while (!_drained.Task.IsCompleted)
+        {
+            var bytes = _traffic.ToService + _traffic.FromService;
+            await _drained.Task.WaitAsync(IdleAfter, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (bytes == _traffic.ToService + _traffic.FromService && Array.TrueForAll(_tunnels.Sessions, static s => s.HasOnlyTcpLeft))
+                return;
+        }
     }
 
     /// <summary>Frees the own port. Cancel <see cref="RunAsync"/> and await it first.</summary>

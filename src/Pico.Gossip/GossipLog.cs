@@ -44,4 +44,7 @@ internal static partial class GossipLog
 
     [LoggerMessage(1111, LogLevel.Error, "The gossip's loop failed and goes on")]
     public static partial void LoopFailed(ILogger logger, Exception exception);
+
+    [LoggerMessage(1113, LogLevel.Warning, "The cluster knows a run of this node that started {Seconds} s later than this one. This machine's clock is behind, or was ahead then. The node joins as {Life}")]
+    public static partial void StartMoved(ILogger logger, long seconds, NodeLife life);
 }

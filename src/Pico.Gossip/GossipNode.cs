@@ -31,6 +31,8 @@ public sealed class GossipNode : IAsyncDisposable
     /// <summary>How many keys a member may have.</summary>
     public const int MaxKeys = 200_000;
 
+    private const int MaxAsked = 16;
+
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(2);
 
     private readonly CancellationTokenSource _stopping = new();
@@ -154,6 +156,16 @@ public sealed class GossipNode : IAsyncDisposable
             lock (_shell.Core.Gate)
                 _shell.Core.Stop(); // nobody answers: they will find out
         }
+    }
+
+    /// <summary>Asks join targets by TCP why this node has not joined them. Gives the most promising of those that answer; null if none does, or once the node has joined.</summary>
+    public async Task<UnjoinedNode?> FindUnjoinedAsync(CancellationToken cancellation)
+    {
+        if (Joined.IsCompleted)
+            return null;
+        var (targets, self) = _shell.Change(core => (core.JoinAddresses, core.Self.Record), wake: false);
+        var asking = Task.WhenAll(targets.Except([self.Address]).Shuffle().Take(MaxAsked).Select(target => KeyCheck.AskAsync(target, _ring, self.Tag, _time, cancellation)));
+        return await Task.WhenAny(Joined, asking) == asking ? (await asking).OfType<UnjoinedNode>().MinBy(node => node.Obstacle) : null;
     }
 
     /// <summary>Says that a life is over: it is down everywhere at once, and never comes back. Nothing for this node's own life and for one that is known to be over.</summary>

@@ -32,4 +32,9 @@ public interface ITunnelHandler
 
     /// <summary>The peer will take no new streams; those that are open may finish. Called once at the most.</summary>
     void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message);
+
+    /// <summary>The peer has become silent (<see cref="TunnelConnection.IsSilent"/>), or answers again. Unlike the others this is called by a timer.</summary>
+    void OnSilenceChanged(TunnelConnection tunnel, bool isSilent)
+    {
+    }
 }

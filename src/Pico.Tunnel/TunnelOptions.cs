@@ -14,6 +14,9 @@ public sealed record TunnelOptions
     /// <summary>The tunnel ends when nothing was received for this long after a ping. Default 15 s.</summary>
     public TimeSpan PingTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
+    /// <summary>A peer that leaves a ping unanswered for this long is silent (<see cref="TunnelConnection.WatchForSilence"/>). Default: nobody looks.</summary>
+    public TimeSpan? SilentAfter { get; init; }
+
     /// <summary>Both HELLOs must have come within this time. Default 10 s.</summary>
     public TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(10);
 

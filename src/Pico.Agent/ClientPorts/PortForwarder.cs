@@ -7,6 +7,7 @@ using Pico.Agent.Net;
 using Pico.Options;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.ClientPorts;
 
@@ -120,6 +121,8 @@ public sealed partial class PortForwarder : IAsyncDisposable
         using var client = new SocketConnection(socket);
         try
         {
+            if (!FileDescriptors.MayKeep(socket, SocketPriority.Low))
+                throw new IOException($"this process is near its limit of {FileDescriptors.Limit} file descriptors; raise it (ulimit -n)");
             var open = new StreamOpen { EndpointId = _options.EndpointId.ToLowerInvariant(), Protocol = EndpointProtocol.Tcp };
             var stream = await _tunnel.OpenAsync(open, stop);
             if (_failure.Clear())

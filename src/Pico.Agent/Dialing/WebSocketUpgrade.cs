@@ -32,6 +32,8 @@ internal static class WebSocketUpgrade
         var answer = await AnswerHead.ReadAsync(stream, server.Authority, cancellationToken);
         if (answer.Header("x-pico-error") is "not_found" and var code && WrongPort.Explain(path, code, await answer.ReadProblemAsync(stream, cancellationToken)) is { } advice)
             throw new TunnelException(TunnelError.ProtocolError, $"{server.Authority}: {advice}");
+        if (answer.Status == "401" && token.Length == 0)
+            throw new TunnelException(TunnelError.Unauthorized, $"{server.Authority} wants a token, and none was given: use --token-file or --token (HTTP 401)");
         Check(answer, server, key);
     }
 

@@ -3,7 +3,8 @@ namespace Pico.Agent.Forwarding;
 /// <summary>What an agent that stops needs to know of a stream.</summary>
 /// <param name="RegistrationId">The registration that it was opened for.</param>
 /// <param name="IsLong">It has no end of its own: a TCP stream, an upgraded connection or an event stream.</param>
-internal readonly record struct StreamKind(uint RegistrationId, bool IsLong);
+/// <param name="IsTcp">It belongs to a TCP endpoint.</param>
+internal readonly record struct StreamKind(uint RegistrationId, bool IsLong, bool IsTcp = false);
 
 /// <summary>
 /// Counts streams, those of one tunnel or of all, that still move bytes to or from a service. A stream may be over on the tunnel while its last bytes are on their

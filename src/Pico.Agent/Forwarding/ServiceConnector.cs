@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
 
@@ -17,10 +18,10 @@ internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time)
     /// <summary>
     /// Throws what the last address did. <paramref name="timeout"/> is for all addresses together; the caller bounds the rest of the time.
     /// </summary>
-    public async Task<ServiceConnection> ConnectAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<ServiceConnection> ConnectAsync(TimeSpan timeout, CancellationToken cancellationToken, SocketPriority priority = SocketPriority.Own)
     {
         var addresses = await ResolveAsync(cancellationToken);
-        var socket = await TcpConnector.ConnectAsync(addresses, spec.Port, timeout / addresses.Length, time, cancellationToken);
+        var socket = await TcpConnector.ConnectAsync(addresses, spec.Port, timeout / addresses.Length, time, cancellationToken, priority);
         if (addresses.Length > 1)
             Prefer(((IPEndPoint)socket.RemoteEndPoint!).Address);
         return spec.Tls is null

@@ -1,9 +1,12 @@
+using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Endpoints;
 using Pico.Options;
 using Pico.Tunnel;
+using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
 
@@ -11,6 +14,7 @@ namespace Pico.Agent.Forwarding;
 internal sealed partial class StreamForwarder(
     BytePump pump, ForwardingStatistics statistics, TimeSpan connectTimeout, int maxConcurrentConnects, TimeProvider time, ILogger logger) : IDisposable
 {
+    private readonly MemoryReserve _memory = new(time);
     private readonly SemaphoreSlim _connects = new(maxConcurrentConnects);
 
     // Half of them, so that a service that hangs holds up no other.
@@ -22,7 +26,8 @@ internal sealed partial class StreamForwarder(
     /// </summary>
     public void Forward(TunnelStream stream, StreamOpen open, Endpoint endpoint, RunningStreams running)
     {
-        var kind = new StreamKind(open.RegistrationId, IsLong: open.ClientAddress is not null || open.Protocol == EndpointProtocol.Tcp);
+        var isTcp = open.Protocol == EndpointProtocol.Tcp;
+        var kind = new StreamKind(open.RegistrationId, IsLong: open.ClientAddress is not null || isTcp, isTcp);
         running.Begin(kind);
         // A stream of one client can be anything; one that names none carries requests.
         var carriesRequests = open is { Protocol: EndpointProtocol.Http, ClientAddress: null };
@@ -36,7 +41,9 @@ internal sealed partial class StreamForwarder(
     {
         try
         {
-            if (await ConnectAsync(stream, endpoint) is { } service)
+            if (_memory.IsReached())
+                Refuse(stream, endpoint, StreamError.TooManyStreams, $"the agent is near its limit of {MemoryReserve.Limit >> 20} MiB of memory");
+            else if (await ConnectAsync(stream, endpoint, kind.IsLong ? SocketPriority.Low : SocketPriority.Normal) is { } service)
                 await PumpAsync(stream, endpoint, service, carriesRequests ? new DeliveredBytes(time) : null);
         }
         finally
@@ -66,7 +73,7 @@ internal sealed partial class StreamForwarder(
         }
     }
 
-    private async Task<ServiceConnection?> ConnectAsync(TunnelStream stream, Endpoint endpoint)
+    private async Task<ServiceConnection?> ConnectAsync(TunnelStream stream, Endpoint endpoint, SocketPriority priority)
     {
         using var timeout = new CancellationTokenSource(connectTimeout, time);
         try
@@ -78,7 +85,7 @@ internal sealed partial class StreamForwarder(
                 await _connects.WaitAsync(timeout.Token);
                 try
                 {
-                    return await endpoint.Connector.ConnectAsync(connectTimeout, timeout.Token);
+                    return await endpoint.Connector.ConnectAsync(connectTimeout, timeout.Token, priority);
                 }
                 finally
                 {
@@ -89,6 +96,11 @@ internal sealed partial class StreamForwarder(
             {
                 own.Release();
             }
+        }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.TooManyOpenSockets)
+        {
+            // Full is not broken: the node goes on using the streams that it has.
+            Refuse(stream, endpoint, StreamError.TooManyStreams, $"the agent is near its limit of {FileDescriptors.Limit} file descriptors; raise it (ulimit -n, LimitNOFILE)");
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -27,6 +28,10 @@ internal sealed partial class LocalServer : IDisposable
     private const int MaxConnections = 32;
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>The time for a request while all connections are taken. Idle clients must not keep out a liveness probe.</summary>
+    private static readonly TimeSpan RequestTimeoutWhenFull = TimeSpan.FromMilliseconds(50);
+
+    private readonly ConcurrentDictionary<Socket, byte> _withoutRequest = new();
     private readonly Socket[] _listeners;
     private readonly Func<LocalRequest, CancellationToken, Task<LocalResponse?>> _answer;
     private readonly TimeProvider _time;
@@ -72,7 +77,12 @@ internal sealed partial class LocalServer : IDisposable
     {
         while (true)
         {
-            await connections.WaitAsync(stop);
+            while (!await connections.WaitAsync(RequestTimeoutWhenFull, stop))
+            {
+                foreach (var (idle, _) in _withoutRequest)
+                    idle.Dispose();
+            }
+
             var socket = await ListeningSocket.AcceptAsync(listener, _time, stop);
             _ = ServeAsync(socket, connections, stop);
         }
@@ -83,7 +93,9 @@ internal sealed partial class LocalServer : IDisposable
         using var owned = socket;
         try
         {
+            _withoutRequest.TryAdd(socket, 0);
             var head = await InTimeAsync(token => ReadHeadAsync(socket, token), stop);
+            _withoutRequest.TryRemove(socket, out _);
             if (head is null)
                 return;
             var response = await AnswerAsync(head, IsLocal(socket), stop);
@@ -97,6 +109,7 @@ internal sealed partial class LocalServer : IDisposable
         }
         finally
         {
+            _withoutRequest.TryRemove(socket, out _);
             // Once the port is closed nobody waits for it.
             if (!stop.IsCancellationRequested)
                 connections.Release();

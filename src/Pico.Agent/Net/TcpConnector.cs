@@ -28,7 +28,7 @@ internal static class TcpConnector
     /// <see cref="TimeoutException"/> is a time-out of <paramref name="perAddress"/>.
     /// </summary>
     public static async Task<Socket> ConnectAsync(
-        ReadOnlyMemory<IPAddress> addresses, int port, TimeSpan perAddress, TimeProvider time, CancellationToken cancellationToken)
+        ReadOnlyMemory<IPAddress> addresses, int port, TimeSpan perAddress, TimeProvider time, CancellationToken cancellationToken, SocketPriority priority = SocketPriority.Own)
     {
         Exception? told = null;
         for (var i = 0; i < addresses.Length; i++)
@@ -40,6 +40,8 @@ internal static class TcpConnector
             try
             {
                 socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+                if (!FileDescriptors.MayKeep(socket, priority))
+                    throw new SocketException((int)SocketError.TooManyOpenSockets);
                 await socket.ConnectAsync(endPoint, either.Token);
                 TcpKeepAlive.Enable(socket);
                 return socket;

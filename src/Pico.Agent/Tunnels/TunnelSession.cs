@@ -24,6 +24,7 @@ internal sealed class TunnelSession : ITunnelHandler
     private Task _registration = Task.CompletedTask;
     private int _finishing;
     private int _nodeGivenUp;
+    private volatile bool _isWithdrawn;
 
     private TunnelSession(StreamForwarder forwarder, Credential credential, TimeProvider time)
     {
@@ -57,6 +58,12 @@ internal sealed class TunnelSession : ITunnelHandler
 
     /// <summary>What is registered on it.</summary>
     public Registrar Registrar => _registrar;
+
+    /// <summary>True if its node drains. The node then ends the tunnel within its own grace period.</summary>
+    public bool IsNodeDraining => _goAway.Task is { IsCompletedSuccessfully: true, Result.Error: TunnelError.Draining };
+
+    /// <summary>True if it gets no new streams, and has only those of TCP endpoints.</summary>
+    public bool HasOnlyTcpLeft => _isWithdrawn && Array.TrueForAll(Streams, static kind => kind.IsTcp);
 
     /// <summary>The kinds of streams that it has.</summary>
     public StreamKind[] Streams => _running.Kinds;
@@ -104,6 +111,7 @@ internal sealed class TunnelSession : ITunnelHandler
         {
             await StopRegisteringAsync();
             await _registrar.WithdrawAllAsync(patience);
+            _isWithdrawn = true;
             Tunnel.GoAway(TunnelError.None, reason);
             await Tunnel.WhenIdleAsync(patience);
             await _running.WhenNoneAsync(patience);

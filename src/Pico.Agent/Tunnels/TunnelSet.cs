@@ -129,11 +129,11 @@ internal sealed partial class TunnelSet(
 
     /// <summary>
     /// A tunnel that was left for a new token may serve its streams for as long as the old token would have let it, so that long ones outlive rotations; one that
-    /// moves for as long as they last, since its node goes on.
+    /// moves for as long as they last, since its node goes on. A node that drains decides itself when its streams end.
     /// </summary>
     private TimeSpan Patience(TunnelSession session)
     {
-        if (session.IsMoving)
+        if (session.IsMoving || session.IsNodeDraining)
             return LongestPatience;
         if (!session.IsOutdated)
             return options.GracePeriod;

@@ -216,6 +216,8 @@ internal sealed partial class TunnelSlot
             LogReplacing(delay.TotalSeconds);
         else if (!_failure.ShouldSay(kind))
             LogFailedAgain(failure.Message, delay.TotalSeconds);
+        else if (IsRejected(failure) && _tried is { Token: "" })
+            LogNoToken(failure.Message, delay.TotalSeconds);
         else if (IsRejected(failure))
             LogRejected(failure.Message, delay.TotalSeconds);
         else
@@ -265,4 +267,7 @@ internal sealed partial class TunnelSlot
 
     [LoggerMessage(3317, LogLevel.Debug, "There is still no other node: {Reason}")]
     private partial void LogNoDistinct(string reason);
+
+    [LoggerMessage(3318, LogLevel.Error, "No tunnel: {Reason}. Next try in {Seconds:0} s.")]
+    private partial void LogNoToken(string reason, double seconds);
 }

@@ -17,7 +17,7 @@ internal sealed class StatusTables(Screen screen, bool isWide, TimeProvider time
         switch (section)
         {
             case StatusSection.Nodes:
-                List(StatusColumns.Nodes(Now), Read(answer, StatusJson.Default.StatusPageNodeStatus).Items);
+                Nodes(Read(answer, StatusJson.Default.StatusPageNodeStatus).Items);
                 break;
             case StatusSection.Endpoints:
                 List(StatusColumns.Endpoints, Read(answer, StatusJson.Default.StatusPageEndpointStatus).Items);
@@ -54,6 +54,12 @@ internal sealed class StatusTables(Screen screen, bool isWide, TimeProvider time
 
     private void List<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<T> rows) => FittedTable.Write(screen, isWide, columns, rows);
 
+    private void Nodes(IReadOnlyList<NodeStatus> nodes)
+    {
+        List(StatusColumns.Nodes(Now), nodes);
+        Facts(nodes.Select(node => ("not ready", node.Reason ?? "")));
+    }
+
     private void Upstreams(IEnumerable<EndpointStatus> endpoints) => List(StatusColumns.Upstreams, [.. endpoints.SelectMany(e => e.Upstreams.Select(u => (e.Id, u)))]);
 
     private void Overview(ServerStatus status)
@@ -65,7 +71,7 @@ internal sealed class StatusTables(Screen screen, bool isWide, TimeProvider time
             ("endpoints", $"{totals.Endpoints}, of which {totals.EndpointsFailing} failing, {totals.EndpointsDegraded} degraded"),
             ("cluster", $"{totals.Nodes} {(totals.Nodes == 1 ? "node" : "nodes")}; tunnels at this one: {totals.Tunnels}"));
         screen.Out.WriteLine();
-        List(StatusColumns.Nodes(Now), status.Nodes);
+        Nodes(status.Nodes);
         screen.Out.WriteLine();
         List(StatusColumns.Endpoints, status.Endpoints);
         More(status.EndpointsContinue, totals.Endpoints - status.Endpoints.Count, "pico status endpoints");

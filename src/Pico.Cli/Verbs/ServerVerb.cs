@@ -60,8 +60,9 @@ internal static class ServerVerb
             await using var server = new PicoServer(settings.Server, loggers, TimeProvider.System);
             await server.StartAsync(context.Stopping);
             await Task.WhenAny(context.WaitForStopAsync(), server.DrainRequested);
+            var failure = server.Failure;
             await server.StopAsync(CancellationToken.None);
-            return ExitCode.Clean;
+            return failure is null ? ExitCode.Clean : context.Fail(failure);
         }
         catch (Exception e) when (e is ServerStartException or InvalidOptionsException)
         {

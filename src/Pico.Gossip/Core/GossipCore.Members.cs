@@ -110,6 +110,7 @@ internal sealed partial class GossipCore
             return;
         }
 
+        _hasMet = true;
         _graves.Open(peer.Tag);
         peer.Member.State = MemberState.Alive;
         peer.HotRounds = 0;

@@ -34,6 +34,9 @@ internal sealed partial class GossipCore
             return;
         }
 
+        if (TryMoveStart(payload, from))
+            return;
+
         _notices.Clear();
         _wants.Clear();
         _pulls.Clear();
@@ -269,6 +272,7 @@ internal sealed partial class GossipCore
             writer.End();
         }
 
+        WriteLaterStart(ref writer, record);
         _output.Send(from, tag, writer.Written);
     }
 
@@ -277,6 +281,7 @@ internal sealed partial class GossipCore
     {
         if (MemberUpdate.ReadRecord(ref body, out var incarnation) is not { } record || record.Tag != tag)
             return;
+        TellLaterStart(record);
         HearAlive(record, incarnation, isFirstHand: true);
         if (_table.Find(tag) is not { } peer)
             return;

@@ -56,7 +56,7 @@ internal sealed partial class GossipCore
         _output = output;
         _counters = counters;
         _random = random;
-        _now = _tickedAt = now;
+        _now = _tickedAt = _startedAt = now;
         Self = new Peer(self, 0, Gate);
         _table = new MemberTable(Self);
         _table.Rehash(Self);
@@ -74,6 +74,9 @@ internal sealed partial class GossipCore
 
     /// <summary>This node.</summary>
     public Peer Self { get; }
+
+    /// <summary>Where it looks for members.</summary>
+    public IReadOnlyList<IPEndPoint> JoinAddresses => _joinAddresses;
 
     /// <summary>Who is a member.</summary>
     public MemberTable Table => _table;
@@ -234,6 +237,8 @@ internal sealed partial class GossipCore
         var known = _table.Up.Select(p => p.Record.Address).ToHashSet();
         var strangers = Array.FindAll(_joinAddresses, a => !known.Contains(a));
         _random.Shuffle(strangers);
+        if (_greetFirst is not null)
+            (strangers, _greetFirst) = ([_greetFirst, .. strangers], null);
         Span<byte> buffer = stackalloc byte[MaxPayload];
         foreach (var stranger in strangers.AsSpan(0, Math.Min(strangers.Length, GreetingsPerTurn)))
         {

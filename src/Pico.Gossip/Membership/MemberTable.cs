@@ -73,6 +73,14 @@ internal sealed class MemberTable(Peer self)
         Revision++;
     }
 
+    /// <summary>This node goes on as <paramref name="life"/>, with its values.</summary>
+    public void RenameSelf(NodeLife life)
+    {
+        Remove(self);
+        self.Rename(life);
+        Add(self);
+    }
+
     /// <summary>Forgets a life.</summary>
     public void Remove(Peer peer)
     {

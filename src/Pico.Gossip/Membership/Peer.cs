@@ -55,6 +55,13 @@ internal sealed class Peer : IMemberValues
     /// <summary>When it was last asked, or told, because somebody's word about it contradicts this node's.</summary>
     public long ContradictedAt { get; set; } = long.MinValue / 2;
 
+    /// <summary>Changes this node's own life, while it is in no table.</summary>
+    public void Rename(NodeLife life)
+    {
+        Record = Record with { Life = life, Tag = MemberUpdate.TagOf(life) };
+        Member = new Member(life, Record.Address, this, MemberState.Alive);
+    }
+
     /// <summary>Changes the address of a life that no observer has heard of yet.</summary>
     public void Relocate(System.Net.IPEndPoint address)
     {

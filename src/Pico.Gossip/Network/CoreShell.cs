@@ -267,7 +267,12 @@ internal sealed class CoreShell : IGossipOutput, IDisposable
 
         if (opened.IsGreeting)
             LearnAddress(from);
+        var start = Core.Self.Record.Life.Start;
         Core.Receive(Now, from, opened.Sender, opened.IsGreeting, _payload.AsSpan(0, opened.Length));
+        if (Core.Self.Record.Life.Start == start)
+            return;
+        _sealer.SetTag(Core.Self.Tag);
+        GossipLog.StartMoved(_logger, (Core.Self.Record.Life.Start - start) / 1000, Core.Self.Record.Life);
     }
 
     private void LogDrop(PacketDrop reason, EndPoint from)

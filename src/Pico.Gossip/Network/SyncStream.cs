@@ -43,8 +43,8 @@ internal sealed class SyncStream : IDisposable
 
     public long BytesSent { get; private set; }
 
-    /// <summary>Opens the caller's side. Throws <see cref="InvalidDataException"/> and <see cref="IOException"/>.</summary>
-    public static async Task<SyncStream> CallAsync(Stream stream, KeyRing ring, ulong tag, CancellationToken cancellation)
+    /// <summary>The caller's first bytes.</summary>
+    public static byte[] CallTo(ulong tag, KeyRing ring)
     {
         var call = new byte[CallSize];
         Magic.CopyTo(call);
@@ -56,6 +56,13 @@ internal sealed class SyncStream : IDisposable
 
         BinaryPrimitives.WriteUInt64BigEndian(call.AsSpan(9), tag);
         RandomNumberGenerator.Fill(call.AsSpan(CallSize - RandomSize));
+        return call;
+    }
+
+    /// <summary>Opens the caller's side. Throws <see cref="InvalidDataException"/> and <see cref="IOException"/>.</summary>
+    public static async Task<SyncStream> CallAsync(Stream stream, KeyRing ring, ulong tag, CancellationToken cancellation)
+    {
+        var call = CallTo(tag, ring);
         await stream.WriteAsync(call, cancellation);
         var answer = new byte[AnswerSize];
         await stream.ReadExactlyAsync(answer, cancellation);
@@ -65,14 +72,20 @@ internal sealed class SyncStream : IDisposable
         return new SyncStream(stream, cipher, isCaller: true);
     }
 
-    /// <summary>Opens the callee's side. Gives the reason when the caller is turned away.</summary>
-    public static async Task<(SyncStream? Stream, PacketDrop Reason)> AnswerAsync(Stream stream, KeyRing ring, ulong tag, CancellationToken cancellation)
+    /// <summary>Opens the callee's side. Gives the reason when the caller is turned away; neither stream nor reason after a <see cref="KeyCheck"/>.</summary>
+    public static async Task<(SyncStream? Stream, PacketDrop? Reason)> AnswerAsync(Stream stream, KeyRing ring, ulong tag, CancellationToken cancellation)
     {
         var call = new byte[CallSize];
         await stream.ReadExactlyAsync(call, cancellation);
         if (!call.AsSpan().StartsWith(Magic) || call[4] > 1)
             return (null, PacketDrop.Malformed);
         var key = ring.Find(BinaryPrimitives.ReadUInt32BigEndian(call.AsSpan(5)));
+        if (BinaryPrimitives.ReadUInt64BigEndian(call.AsSpan(9)) == KeyCheck.Tag)
+        {
+            await stream.WriteAsync(KeyCheck.Answer(ring, tag, understands: call[4] == 1 ? key is not null : !ring.IsSealing), cancellation);
+            return (null, null);
+        }
+
         if (call[4] == 1 && key is null)
             return (null, PacketDrop.UnknownKey);
         if (call[4] == 0 && ring.IsSealing)

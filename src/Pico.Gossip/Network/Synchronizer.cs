@@ -34,9 +34,9 @@ internal sealed class Synchronizer(CoreShell shell, Func<KeyRing> ring, TimeProv
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping.Token);
             using var deadline = new Deadline(time, stop.Token);
             var (stream, reason) = await SyncStream.AnswerAsync(connection, ring(), shell.Core.Self.Tag, deadline.Within(ConnectTimeout));
-            if (stream is null)
-                shell.Drop(reason, remote);
-            else
+            if (reason is { } drop)
+                shell.Drop(drop, remote);
+            else if (stream is not null)
                 await AnswerAsync(stream, remote, deadline, stop.Token);
         }
         catch (Exception exception) when (IsOfTheConnection(exception))

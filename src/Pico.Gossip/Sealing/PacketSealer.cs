@@ -37,7 +37,7 @@ internal sealed class PacketSealer : IDisposable
     private readonly Dictionary<(ulong Salt, ulong Tag), Sender> _senders = [];
     private readonly GossipCounters _counters;
     private readonly ulong _salt;
-    private readonly ulong _tag;
+    private ulong _tag;
     private KeyRing _ring;
     private AesGcm? _cipher;
     private ulong _number;
@@ -64,6 +64,13 @@ internal sealed class PacketSealer : IDisposable
         _ring = ring;
         _cipher?.Dispose();
         _cipher = ring.IsSealing ? Derive(ring.Hint, _salt, _tag) : null;
+    }
+
+    /// <summary>This node has another life from now on.</summary>
+    public void SetTag(ulong tag)
+    {
+        _tag = tag;
+        SetKeys(_ring);
     }
 
     /// <summary>Makes a packet of a payload. Gives its length.</summary>

@@ -47,4 +47,7 @@ internal enum Section : byte
 
     /// <summary>On TCP: the sender has said everything of its turn.</summary>
     EndOfTurn = 15,
+
+    /// <summary>The sender knows a run of the receiver's node with a later start: that run's record. Sent with or after a <see cref="HelloAck"/>.</summary>
+    LaterStart = 16,
 }

@@ -17,7 +17,7 @@ internal static class ClusterDefinitions
             + "This node may be among them. The first node needs none: it is alone until others join it.")
         .Add(
             "cluster.join-timeout", OptionTypes.Duration(TimeSpan.Zero), o => o.JoinTimeout, (o, v) => o.JoinTimeout = v,
-            "A node that finds no other for this long is ready alone, and goes on looking.")
+            "A node that finds no other for this long is ready alone, and goes on looking. It stays not ready while it finds a node that it cannot join, as with a wrong key.")
         .Add(
             "cluster.bind-addr", OptionTypes.OptionalAddress, o => o.BindAddress, (o, v) => o.BindAddress = v,
             "Where other nodes reach this one, by UDP and TCP. For nodes only. A node without cluster.join and cluster.kubernetes starts also when the port is taken, and stays alone.")

@@ -6,9 +6,11 @@ using Pico.Server.Node;
 
 namespace Pico.Server.Cluster;
 
-/// <summary>Makes the node ready when it has joined the cluster, or has waited long enough for that; asks for its end if the cluster holds its life to be over.</summary>
+/// <summary>Makes the node ready when it has joined the cluster, or has found nobody for long enough; asks for its end if the cluster holds its life to be over.</summary>
 internal sealed partial class Joining(ClusterOptions options, NodeLifecycle lifecycle, Rebalancer rebalancer, NodeSeeker seeker, NodeEvictor evictor, TimeProvider time, ILogger<Joining> logger) : IDisposable
 {
+    private static readonly TimeSpan AskInterval = TimeSpan.FromSeconds(1);
+
     private readonly CancellationTokenSource _over = new();
 
     /// <summary>Begins to wait.</summary>
@@ -31,13 +33,10 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
     {
         try
         {
-            await gossip.Joined.WaitAsync(options.JoinTimeout, time, _over.Token);
-            if (options.ExpectsOthers)
+            if (!await JoinAsync(gossip, _over.Token))
+                LogAlone(string.Join(", ", options.Join.Concat(options.Discovery is null ? [] : ["the Kubernetes API"])), options.JoinTimeout.TotalSeconds);
+            else if (options.ExpectsOthers)
                 LogJoined(gossip.Members.Count(m => m.IsUp));
-        }
-        catch (TimeoutException)
-        {
-            LogAlone(string.Join(", ", options.Join.Concat(options.Discovery is null ? [] : ["the Kubernetes API"])), options.JoinTimeout.TotalSeconds);
         }
         catch (OperationCanceledException)
         {
@@ -48,13 +47,51 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
         rebalancer.Start();
     }
 
+    // False if nobody is there to join. Only this node's own TCP connections to its join targets decide that, since anybody can send packets.
+    private async Task<bool> JoinAsync(GossipNode gossip, CancellationToken over)
+    {
+        var began = time.GetTimestamp();
+        JoinObstacle? logged = null;
+        for (var pause = options.JoinTimeout < AskInterval ? options.JoinTimeout : AskInterval; ; pause = AskInterval)
+        {
+            await gossip.Joined.WaitAsync(pause, time, over).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var found = await gossip.FindUnjoinedAsync(over);
+            over.ThrowIfCancellationRequested();
+            if (gossip.Joined.IsCompleted)
+                return gossip.Joined.IsCompletedSuccessfully ? true : throw new OperationCanceledException();
+
+            var isLate = pause == options.JoinTimeout || time.GetElapsedTime(began) >= options.JoinTimeout;
+            if (found is { Obstacle: JoinObstacle.None or JoinObstacle.Unknown } && !isLate)
+                continue;
+
+            lifecycle.TakeClients();
+            lifecycle.JoinProblem = found is null ? null : Explain(found);
+            if (found is null && isLate)
+                return false;
+            if (found is not null && found.Obstacle != logged)
+                LogCannotJoin(lifecycle.JoinProblem!);
+            logged = found?.Obstacle ?? logged;
+        }
+    }
+
+    private string Explain(UnjoinedNode other) => $"The node cannot join the cluster: {other.Address} " + other.Obstacle switch
+    {
+        JoinObstacle.OtherKey => $"{(options.HasKey ? "has another gossip key" : "has a gossip key, and this node has none")}. Give all nodes the same key (cluster.key-files or cluster.key).",
+        JoinObstacle.NoKey => "has no gossip key, and this node has one. Give all nodes the same key (cluster.key-files or cluster.key).",
+        JoinObstacle.None => "answers by TCP, but not by UDP. Open the gossip port for both, and check cluster.advertise-addr.",
+        _ => "answers by TCP, but does not let it in. Give all nodes the same gossip key (cluster.key-files or cluster.key), and open the gossip port for UDP too.",
+    };
+
     // It hears and tells nothing any more. Started anew it is another life.
     private async Task WatchLifeAsync(GossipNode gossip)
     {
         try
         {
-            LogExpelled(await gossip.Expelled.WaitAsync(_over.Token));
-            lifecycle.RequestDrain();
+            var reason = await gossip.Expelled.WaitAsync(_over.Token);
+            LogExpelled(reason);
+            lifecycle.Fail(reason == MemberDownReason.Replaced
+                ? $"the cluster knows a later start of the node '{gossip.Self.Life.NodeId}'. Give each node its own node-id, and check this machine's clock"
+                : $"the cluster has declared the node '{gossip.Self.Life.NodeId}' dead. It can join again after a restart");
         }
         catch (OperationCanceledException)
         {
@@ -70,4 +107,7 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
 
     [LoggerMessage(2693, LogLevel.Error, "The cluster holds this node's life to be over ({Reason}): it drains and ends.")]
     private partial void LogExpelled(MemberDownReason reason);
+
+    [LoggerMessage(2694, LogLevel.Error, "{Problem} The node is not ready, and goes on trying.")]
+    private partial void LogCannotJoin(string problem);
 }

@@ -10,9 +10,9 @@ namespace Pico.Server.Hosting;
 /// <code>
 ///   1 not ready, and the other nodes are told; agents are not admitted; HTTP/1.1 responses end their connections
 ///   2 for the drain delay, and up to three times that as long as clients still connect or ask on what they kept, new connections are accepted: load balancers need a moment to notice
-///   3 the ports of clients close; connections end after what they do (HTTP/2: GOAWAY), idle ones in a moment
+///   3 the ports of clients close, after what the kernel has queued is accepted; connections end after what they do (HTTP/2: GOAWAY), idle ones in a moment
 ///   4 agents are told to go elsewhere (GO_AWAY, Draining)
-///   5 what runs finishes: the connections of clients, and with them the streams of tunnels; meanwhile agents register elsewhere, and leave
+///   5 what runs finishes: the connections of clients, and with them the streams of tunnels; meanwhile agents register elsewhere, and leave; idle TCP connections are closed one by one
 ///   6 the other nodes are told that nothing is left here; each tunnel closes when its last stream has ended, those relayed for other nodes included
 ///   7 the other nodes are told that this one is gone, and the links to them close
 /// </code>
@@ -40,9 +40,10 @@ internal sealed partial class Drain(
                 await clientPorts.Lone.ServeOnAsync(options.GracePeriod - LoneDrain.Moment - time.GetElapsedTime(began), patience);
             await clientPorts.CloseAsync(patience); // 3
             agents.GoAway(); // 4
+            var raw = isAlone ? Task.CompletedTask : clientPorts.CloseRawAsync(options.GracePeriod - time.GetElapsedTime(began), patience);
             var finishing = clientPorts.FinishAsync(patience);
             await Task.WhenAll(finishing, isAlone ? clientPorts.Lone.CutLongAsync(finishing) : cluster.WhenReplacedAsync(patience)); // 5
-            await agents.CloseAsync(patience); // 6
+            await Task.WhenAll(agents.CloseAsync(patience), raw); // 6
             await cluster.LeaveAsync(patience); // 7
             return true;
         }

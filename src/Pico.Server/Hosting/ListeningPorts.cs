@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
+using Pico.Server.Node;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Hosting;
@@ -13,45 +14,49 @@ namespace Pico.Server.Hosting;
 /// Kestrel's socket transport, with listeners that can be closed one by one: a draining node stops to listen for clients while its admin port
 /// still answers.
 /// </summary>
-internal sealed class ListeningPorts(IOptions<SocketTransportOptions> options, ILoggerFactory loggers) : IConnectionListenerFactory, IConnectionListenerFactorySelector
+internal sealed class ListeningPorts(
+    Listeners listeners, PortAdmission admission, TimeProvider time, ILoggerFactory loggers) : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
-    private readonly SocketTransportFactory _sockets = new(Inline(options), loggers);
-    private readonly ConcurrentBag<IConnectionListener> _listeners = [];
+    /// <summary>Clients wait in this queue while the node learns its routes. It is what Linux allows by default.</summary>
+    private const int Backlog = 4096;
+
+    private readonly ConcurrentBag<PortListener> _listeners = [];
 
     /// <inheritdoc/>
     public bool CanBind(EndPoint endpoint) => endpoint is IPEndPoint;
 
     /// <inheritdoc/>
-    public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
+    public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
-        var listener = await _sockets.BindAsync(endpoint, cancellationToken);
+        // Whatever a connection does is done where its socket reports: nothing here blocks, and each hop to another thread costs more than most of it.
+        var options = new SocketConnectionFactoryOptions { UnsafePreferInlineScheduling = true };
+        SetMemory(options, new TransportMemory());
+        var listener = new PortListener(
+            Listen(endpoint), listeners.PortOf(endpoint), new(options, loggers.CreateLogger<SocketConnectionContextFactory>()), admission, time);
         _listeners.Add(listener);
-        return listener;
+        return ValueTask.FromResult<IConnectionListener>(listener);
     }
 
-    /// <summary>Stops to listen on <paramref name="port"/>; connections that were accepted live on. Kestrel's accept loop ends by itself.</summary>
-    public async Task CloseAsync(int port, CancellationToken cancellationToken)
-    {
-        foreach (var listener in _listeners)
-        {
-            if (listener.EndPoint is IPEndPoint endpoint && endpoint.Port == port)
-                await listener.UnbindAsync(cancellationToken);
-        }
-    }
+    /// <summary>Stops to listen for clients; connections that the kernel has accepted live on. Kestrel's accept loop ends by itself.</summary>
+    public Task CloseForClientsAsync(CancellationToken patience) => Task.WhenAll(_listeners.Where(l => l.Port.IsForClients).Select(l => l.CloseAsync(patience)));
 
     // Accepted sockets inherit the options of their listener.
     private static Socket Listen(EndPoint endpoint)
     {
-        var socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
-        TcpKeepAlive.Enable(socket);
-        return socket;
+        try
+        {
+            var socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
+            TcpKeepAlive.Enable(socket);
+            socket.Listen(Backlog);
+            return socket;
+        }
+        catch (SocketException exception) when (exception.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        {
+            throw new AddressInUseException(exception.Message, exception); // after any other error Kestrel tries IPv4 alone
+        }
     }
 
-    // Whatever a connection does is done where its socket reports: nothing here blocks, and each hop to another thread costs more than most of it.
-    private static IOptions<SocketTransportOptions> Inline(IOptions<SocketTransportOptions> options)
-    {
-        options.Value.UnsafePreferInlineScheduling = true;
-        options.Value.CreateBoundListenSocket = Listen;
-        return options;
-    }
+    // The framework gives its own listener the registered pool, and has no public way for others.
+    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "set_MemoryPoolFactory")]
+    private static extern void SetMemory(SocketConnectionFactoryOptions options, IMemoryPoolFactory<byte> memory);
 }

@@ -65,6 +65,9 @@ public sealed partial class PicoServer : IAsyncDisposable
     /// <summary>Completes when an operator has asked on the admin port for the node's end: the owner then calls <see cref="StopAsync"/>.</summary>
     public Task DrainRequested => _app?.Services.GetRequiredService<NodeLifecycle>().DrainRequested ?? throw new InvalidOperationException("The server was not started.");
 
+    /// <summary>Why the node itself has asked for its end (<see cref="DrainRequested"/>); null if it has not.</summary>
+    public string? Failure => _app?.Services.GetRequiredService<NodeLifecycle>().Failure;
+
     /// <summary>The names by which clients and tools know a server. Nothing is started for that.</summary>
     public static async Task<ServerNames> DescribeNamesAsync()
     {
@@ -108,6 +111,7 @@ public sealed partial class PicoServer : IAsyncDisposable
             throw new ServerStartException(_listeners.Explain(exception), exception);
         }
 
+        _app.Services.GetRequiredService<PortAdmission>().CheckLimit();
         LogStarted(_app.Services.GetRequiredService<NodeIdentity>().Id, ProxyAddress, UpstreamAddress, AdminAddress);
     }
 

@@ -44,7 +44,13 @@ internal static class PortPipelines
     public static void UseClientConnections(this ListenOptions listening, bool inClear)
     {
         var connections = listening.ApplicationServices.GetRequiredService<ClientConnections>();
-        listening.Use(next => connection => connections.OnConnectionAsync(connection, inClear, next));
+        listening.Use(next => connection =>
+        {
+            var listener = connection.Features.Get<PortListener>();
+            var serving = connections.OnConnectionAsync(connection, inClear, next);
+            listener?.NoteCounted();
+            return serving;
+        });
     }
 
     /// <summary>Bounds the port's connections as those of agents.</summary>

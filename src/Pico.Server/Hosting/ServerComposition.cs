@@ -114,6 +114,7 @@ internal static class ServerComposition
         .AddSingleton<AuthMetrics>()
         .AddSingleton<Drain>()
         .AddSingleton<LoneDrain>()
+        .AddSingleton<PortAdmission>()
         .AddSingleton<ListeningPorts>()
         .AddSingleton<IConnectionListenerFactory>(provider => provider.GetRequiredService<ListeningPorts>());
 

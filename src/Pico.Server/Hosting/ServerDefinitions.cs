@@ -28,6 +28,6 @@ public static class ServerDefinitions
             "How long requests and streams in flight may take to finish when the server stops.")
         .Add(
             "drain-delay", OptionTypes.Duration(TimeSpan.Zero), o => o.DrainDelay, (o, v) => o.DrainDelay = v,
-            "How long a stopping server still accepts connections, while /ready says no, until load balancers have noticed; up to three times as long while clients still come. Part of the grace period.")
+            "How long a stopping server still accepts connections, while /ready says no, until load balancers have noticed (HAProxy's default checks need 6 s); up to three times as long while clients still come. Part of the grace period.")
         .Rules(ServerOptionsValidator.Validate);
 }

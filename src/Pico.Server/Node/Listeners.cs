@@ -10,6 +10,7 @@ namespace Pico.Server.Node;
 internal sealed class Listeners(IReadOnlyDictionary<ServerPort, string> configured)
 {
     private readonly Dictionary<ServerPort, ListenOptions> _bound = [];
+    private readonly List<(ListenOptions Options, ServerPort Port)> _all = [];
 
     /// <summary>Tells Kestrel to listen on <paramref name="port"/>, if it is configured.</summary>
     public void Listen(KestrelServerOptions kestrel, ServerPort port, Action<ListenOptions> configure)
@@ -23,7 +24,8 @@ internal sealed class Listeners(IReadOnlyDictionary<ServerPort, string> configur
         // Listening on any address is both families' where the machine has both, else that of the one it has.
         Action<ListenOptions> listen = listening =>
         {
-            _bound[port] = listening;
+            _bound.TryAdd(port, listening);
+            _all.Add((listening, port));
             configure(listening);
         };
         if (address.IsAny)
@@ -34,11 +36,14 @@ internal sealed class Listeners(IReadOnlyDictionary<ServerPort, string> configur
         // localhost is both loopbacks, for programs differ in which they try; ::1 only where it can be had, and no other port of this server is meant to be there.
         var second = new IPEndPoint(IPAddress.IPv6Loopback, address.EndPoint.Port);
         if (address.IsLocalhost && second.Port != 0 && !IsTaken(second) && Try(second) is null)
-            kestrel.Listen(second, configure);
+            kestrel.Listen(second, listen);
     }
 
     private bool IsTaken(IPEndPoint address) =>
         configured.Values.Any(value => BindAddress.TryParse(value, out var other) && !other.IsAny && other.EndPoint.Equals(address));
+
+    /// <summary>The port that Kestrel is about to bind at <paramref name="endpoint"/>. Addresses with port 0 can be equal, so the object counts.</summary>
+    public ServerPort PortOf(EndPoint endpoint) => _all.First(l => ReferenceEquals(l.Options.EndPoint, endpoint)).Port;
 
     /// <summary>Where <paramref name="port"/> listens.</summary>
     public IPEndPoint AddressOf(ServerPort port) =>

@@ -6,6 +6,7 @@ internal sealed class NodeLifecycle : IDisposable
     private readonly CancellationTokenSource _stopped = new();
     private readonly TimeProvider _time;
     private readonly TaskCompletionSource _drainRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _takesClients = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _listening;
     private volatile bool _joined;
     private volatile bool _draining;
@@ -39,10 +40,19 @@ internal sealed class NodeLifecycle : IDisposable
     public CancellationToken Stopped { get; }
 
     /// <summary>Why the node is not ready, in words.</summary>
-    public string Reason => IsDraining ? "The node is draining." : !_listening ? "The node is starting." : !_joined ? "The node is joining the cluster." : HasKeys() ? "" : "The node has read no keys yet that verify tokens: the log says why.";
+    public string Reason => IsDraining ? "The node is draining." : !_listening ? "The node is starting." : !_joined ? JoinProblem ?? "The node is joining the cluster." : HasKeys() ? "" : "The node has read no keys yet that verify tokens: the log says why.";
 
     /// <summary>Completes when an operator has asked for the node's end.</summary>
     public Task DrainRequested => _drainRequested.Task;
+
+    /// <summary>What keeps the node from joining its cluster; null if nothing is known to.</summary>
+    public string? JoinProblem { get; set; }
+
+    /// <summary>Why the node cannot go on; null while it can.</summary>
+    public string? Failure { get; private set; }
+
+    /// <summary>Completes when clients need not wait any longer: the routes are known, or will not be soon.</summary>
+    public Task TakesClients => _takesClients.Task;
 
     /// <summary>When the ports were opened.</summary>
     public DateTimeOffset? StartedAt { get; private set; }
@@ -55,7 +65,21 @@ internal sealed class NodeLifecycle : IDisposable
     }
 
     /// <summary>The node has joined its cluster, has none, or waits no longer for it. Idempotent.</summary>
-    public void EndJoining() => _joined = true;
+    public void EndJoining()
+    {
+        _joined = true;
+        TakeClients();
+    }
+
+    /// <summary>Completes <see cref="TakesClients"/>. Idempotent.</summary>
+    public void TakeClients() => _takesClients.TrySetResult();
+
+    /// <summary>The node cannot go on, and asks for its end.</summary>
+    public void Fail(string reason)
+    {
+        Failure = reason;
+        RequestDrain();
+    }
 
     /// <summary>An operator asks for the node's end. Idempotent.</summary>
     public void RequestDrain() => _drainRequested.TrySetResult();
@@ -65,6 +89,7 @@ internal sealed class NodeLifecycle : IDisposable
     {
         if (Interlocked.Exchange(ref _draining, true))
             return;
+        TakeClients();
         DrainBegan?.Invoke();
     }
 

@@ -14,4 +14,7 @@ internal sealed record ServerPort(string Name, string OptionKey)
 
     /// <summary>Clients over TLS that is passed through.</summary>
     public static readonly ServerPort TlsPassthrough = new("tls-passthrough", "proxy.tls-passthrough-bind-addr");
+
+    /// <summary>True if clients of endpoints connect to it.</summary>
+    public bool IsForClients => this == Proxy || this == TlsPassthrough;
 }

@@ -66,7 +66,7 @@ internal static class ProxyDefinitions
             "The greatest size of a response's head.")
         .Add(
             "proxy.max-connections", OptionTypes.Number(0, int.MaxValue), o => o.MaxConnections, (o, v) => o.MaxConnections = v,
-            "How many connections of clients may be open; further ones are answered with 503 overloaded. 0: no limit.")
+            "How many connections of clients may be open; further ones are answered with 503 overloaded. The limit of file descriptors (ulimit -n) bounds them too. 0: no other limit.")
         .Include(TlsDefinitions.Of("proxy.tls"), o => o.Tls)
         .Include(TokenAuthDefinitions.Of("proxy.auth", "clients"), o => o.Auth)
         .Add(

@@ -9,6 +9,8 @@ namespace Pico.Server.Proxy;
 /// <summary>The proxy port. What each option does, and what it may be, stands in <see cref="ProxyDefinitions"/>.</summary>
 public sealed class ProxyOptions
 {
+    internal const int DefaultMaxConnections = 50_000;
+
     /// <summary>What <see cref="RestartWait"/> is if it is not set. Tools that wait for an error allow for it.</summary>
     public static readonly TimeSpan DefaultRestartWait = TimeSpan.FromSeconds(5);
 
@@ -67,7 +69,7 @@ public sealed class ProxyOptions
     public IReadOnlyList<string> OpenEndpoints { get; set; } = [];
 
     /// <summary><c>proxy.max-connections</c>.</summary>
-    public int MaxConnections { get; set; } = 50_000;
+    public int MaxConnections { get; set; } = DefaultMaxConnections;
 
     /// <summary>TLS on the port, with HTTP/2 by ALPN, <c>proxy.tls.*</c>. Default: none.</summary>
     public TlsOptions Tls { get; } = new();

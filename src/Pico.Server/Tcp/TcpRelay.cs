@@ -25,7 +25,7 @@ internal readonly record struct TcpCaller(IPEndPoint? Peer, IPAddress? Address, 
 /// (<see cref="UpstreamConnector"/>), and joins the two until both directions have ended.
 /// </summary>
 internal sealed partial class TcpRelay(
-    RouteTable routes, RequestLimits limits, UpstreamConnector connector, RequestObserver observer, ProxyOptions options, TimeProvider time, ILogger<TcpRelay> logger)
+    RouteTable routes, RequestLimits limits, UpstreamConnector connector, RawConnections raw, RequestObserver observer, ProxyOptions options, TimeProvider time, ILogger<TcpRelay> logger)
 {
     /// <summary>
     /// Gives a stream to a service of <paramref name="endpointId"/>, or what to refuse the client with. The caller then owes
@@ -52,13 +52,13 @@ internal sealed partial class TcpRelay(
     {
         var (upstream, stream) = (relayed.Connected.Upstream!, relayed.Connected.Stream!);
         var permit = relayed.Permit;
-        var bytes = relayed.Watch is null ? null : new SpliceBytes();
+        var bytes = new SpliceBytes();
         var end = StreamError.Internal;
         try
         {
             await using (stream)
             {
-                end = await StreamSplice.RunAsync(client, new TunnelStreamEnd(stream), relayed.IdleTimeout, bytes, time, cancellationToken);
+                end = await raw.SpliceAsync(client, new TunnelStreamEnd(stream), relayed.IdleTimeout, bytes, cancellationToken);
                 if (end != StreamError.None)
                     LogBroken(upstream.EndpointId, end);
             }
@@ -69,7 +69,7 @@ internal sealed partial class TcpRelay(
             permit.Exit();
             if (relayed.Watch is { } watch)
             {
-                watch.AddIn(bytes!.There);
+                watch.AddIn(bytes.There);
                 watch.AddOut(bytes.Back);
                 watch.End(upstream.EndpointId, status: 0, StreamErrors.OfEnd(end));
             }

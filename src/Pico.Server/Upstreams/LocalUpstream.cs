@@ -28,6 +28,9 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
     public override bool IsOpen => base.IsOpen && Tunnel.IsOpen;
 
     /// <inheritdoc/>
+    public override bool IsSilent => Tunnel.IsSilent;
+
+    /// <inheritdoc/>
     public override string AgentName => Tunnel.Remote.Name;
 
     /// <inheritdoc/>
@@ -46,6 +49,7 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
     /// <inheritdoc/>
     public override ProxyError BeginRequest()
     {
+        Tunnel.WatchForSilence();
         var error = share?.Enter() ?? ProxyError.None;
         return error == ProxyError.None ? base.BeginRequest() : error;
     }

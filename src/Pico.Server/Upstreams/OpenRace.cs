@@ -18,6 +18,9 @@ internal sealed class OpenRace(IPEndPoint? client, ActivityContext trace, Cancel
     /// <summary>True while none is under way.</summary>
     public bool IsOver => _running.Count == 0;
 
+    /// <summary>True if one is under way that is likely to be answered: its upstream is neither silent nor withdrawn.</summary>
+    public bool HasHope => _running.Exists(static a => !a.Upstream.IsSilent && !a.Upstream.IsWithdrawn);
+
     /// <summary>Begins an open.</summary>
     public void Begin(Upstream upstream) => _running.Add(new OpenAttempt(upstream, time.GetTimestamp(), OpenAsync(upstream)));
 

@@ -174,6 +174,18 @@ internal sealed class RouteTable
         upstream.Withdraw();
     }
 
+    /// <summary>An upstream of this node has become silent, or answers again. Other nodes close their idle streams, which may lead to it.</summary>
+    public void NoteSilenceChanged(Upstream upstream)
+    {
+        lock (_writing)
+        {
+            if (upstream.IsSilent && _endpoints.TryGetValue(upstream.EndpointId, out var endpoint))
+                endpoint.Withdrawals = ++_withdrawals;
+        }
+
+        ChangedHere?.Invoke(upstream.EndpointId);
+    }
+
     /// <summary>Puts the upstreams of an endpoint in order again after the proximity of one has changed.</summary>
     public void Sort(EndpointUpstreams endpoint)
     {

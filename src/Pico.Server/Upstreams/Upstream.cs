@@ -13,6 +13,9 @@ namespace Pico.Server.Upstreams;
 /// </summary>
 internal abstract class Upstream(string endpointId, EndpointProtocol protocol, TimeProvider time)
 {
+    /// <summary>How long a ping may go unanswered before the upstreams behind it are left out.</summary>
+    public static readonly TimeSpan SilentAfter = TimeSpan.FromSeconds(2);
+
     private IdleStreams? _idle;
     private Ejection? _ejection; // made by the first failure
     private Action? _onWithdrawn;
@@ -70,14 +73,17 @@ internal abstract class Upstream(string endpointId, EndpointProtocol protocol, T
     /// <summary>For logs and status: agent, tunnel, address.</summary>
     public abstract string Description { get; }
 
+    /// <summary>True while its agent or node does not answer pings. It is then the last choice, and so are its idle streams.</summary>
+    public virtual bool IsSilent => false;
+
     /// <summary>True while the upstream is to be left out unless there is no other.</summary>
-    public virtual bool IsEjected => Volatile.Read(ref _ejection)?.IsEjected ?? false;
+    public virtual bool IsEjected => IsSilent || (Volatile.Read(ref _ejection)?.IsEjected ?? false);
 
     /// <summary>The timestamp until which it is left out: of ejected ones the earliest is used first.</summary>
-    public virtual long EjectedUntil => Volatile.Read(ref _ejection)?.Until ?? 0;
+    public virtual long EjectedUntil => IsSilent ? long.MaxValue - 1 : Volatile.Read(ref _ejection)?.Until ?? 0;
 
     /// <summary>True if the upstream may be used: it isn't left out, or the caller is now the one that probes it.</summary>
-    public virtual bool TryTake() => Volatile.Read(ref _ejection)?.TryTake() ?? true;
+    public virtual bool TryTake() => !IsSilent && (Volatile.Read(ref _ejection)?.TryTake() ?? true);
 
     /// <summary>An open succeeded. True if the upstream was left out until now.</summary>
     public bool OpenSucceeded() => Volatile.Read(ref _ejection)?.Succeeded() ?? false;

@@ -73,7 +73,7 @@ internal readonly ref struct UpstreamChoice
         Upstream? best = null;
         foreach (var upstream in _upstreams)
         {
-            if (upstream.AgentKey == key && IsLeft(upstream) && (mayBeLeaving || !upstream.IsLeaving) && Rank(upstream) < (best is null ? long.MaxValue : Rank(best)))
+            if (upstream.AgentKey == key && IsLeft(upstream) && (mayBeLeaving || !(upstream.IsLeaving || upstream.IsSilent)) && Rank(upstream) < (best is null ? long.MaxValue : Rank(best)))
                 best = upstream;
         }
 

@@ -176,7 +176,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
                         ended.Upstream.OpenAbandoned();
                 }
 
-                var isBeside = !opens.IsOver;
+                var isBeside = opens.HasHope;
                 upstream = Next(endpoint, ref tried, onlyHere, isBeside); // 4, 5
                 beside += isBeside && upstream is not null ? 1 : 0;
             }
@@ -218,10 +218,11 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     }
 
     // Silent for all of its share while another accepted, or to the end, it is left out as one that failed. One that had no time is not to blame.
+    // One that answers no pings is left out already, and is to be back with its first answer.
     private void GiveUp(OpenAttempt attempt, TimeSpan share, CancellationToken client)
     {
         attempt.Upstream.EndRequest();
-        if (!client.IsCancellationRequested && time.GetElapsedTime(attempt.Began) >= share)
+        if (!client.IsCancellationRequested && !attempt.Upstream.IsSilent && time.GetElapsedTime(attempt.Began) >= share)
             Refused(attempt.Upstream, StreamError.ServiceTimeout);
         else
             attempt.Upstream.OpenAbandoned();

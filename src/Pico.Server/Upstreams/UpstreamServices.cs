@@ -27,6 +27,7 @@ internal static class UpstreamServices
         .AddSingleton<UpstreamMetrics>()
         .AddSingleton(new EndpointOwnership(options.Claims, options.Unclaimed))
         .AddSingleton<RegistrationKeeper>()
+        .AddSingleton<RawConnections>()
         .AddSingleton<TunnelAcceptor>();
 
     public static void UseTunnels(this IApplicationBuilder upstream) => upstream

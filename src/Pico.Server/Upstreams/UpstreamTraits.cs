@@ -12,4 +12,7 @@ internal enum UpstreamTraits : byte
 
     /// <summary>The agent is stopping: it gets only what no other upstream takes.</summary>
     Leaving = 2,
+
+    /// <summary>The agent does not answer its node's pings. Only nodes say this, to each other.</summary>
+    Silent = 4,
 }

@@ -26,6 +26,12 @@ internal sealed class KeepAlive(long interval, long timeout, long sampleEvery, l
     /// </summary>
     public long PathRoundTrip => Volatile.Read(ref _pathRoundTrip);
 
+    /// <summary>When the peer was last heard. From any thread.</summary>
+    public long LastReceived => Volatile.Read(ref _lastReceived);
+
+    /// <summary>True while a ping is unanswered.</summary>
+    public bool AwaitsPong => _pingOutstanding != 0;
+
     /// <summary>On the tunnel's reader: the peer is alive.</summary>
     public void OnReceived(long now) => Volatile.Write(ref _lastReceived, now);
 

@@ -75,6 +75,7 @@ public sealed class StreamSplice
                 for (var rest = result.Buffer; !rest.IsEmpty;) // 1
                 {
                     var piece = rest.Slice(0, Math.Min(rest.Length, MaxPiece));
+                    _bytes?.Begin(from == _a);
                     await to.WriteAsync(piece);
                     NoteBytes();
                     _bytes?.Add(from == _a, piece.Length);

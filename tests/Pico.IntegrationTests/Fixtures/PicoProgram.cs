@@ -19,6 +19,8 @@ internal static class PicoProgram
     public static BackgroundProcess Start(string verb, Surroundings surroundings, IEnumerable<string> arguments)
     {
         string[] command = [.. CommandOf(verb, surroundings), verb, .. arguments];
+        if (surroundings.OpenFiles is { } limit)
+            command = ["sh", "-c", $"ulimit -n {limit} && exec \"$@\"", "sh", .. command];
         if (surroundings.Namespace is { } place)
             command = ["ip", "netns", "exec", place, .. command]; // becomes the program
         return BackgroundProcess.Start(command[0], command[1..], surroundings.Environment);

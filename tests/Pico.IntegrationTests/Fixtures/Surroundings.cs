@@ -12,6 +12,9 @@ internal sealed record Surroundings
     /// <summary>The network namespace; null is that of the tests.</summary>
     public string? Namespace { get; init; }
 
+    /// <summary>Its limit of file descriptors; null: that of the tests.</summary>
+    public int? OpenFiles { get; init; }
+
     /// <summary>Added to the environment.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
 

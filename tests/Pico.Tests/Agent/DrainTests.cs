@@ -19,7 +19,7 @@ public sealed class DrainTests
     {
         await using var node = new TestNode();
         using var service = new TestService();
-        await using var agent = Start(node, service);
+        await using var agent = Start(node, service, protocol: EndpointProtocol.Http);
         using var soon = new CancellationTokenSource(Patience, TimeProvider.System);
         var (tunnel, handler) = await node.NextTunnelAsync(soon.Token);
         var registration = await handler.Registered.Reader.ReadAsync(soon.Token);
@@ -115,9 +115,45 @@ public sealed class DrainTests
         Assert.Equal(expected, (await http.GetAsync("/ready", TestContext.Current.CancellationToken)).StatusCode);
     }
 
-    private static RunningAgent Start(TestNode node, TestService service, bool isStrict = false) => new(new AgentOptions
+    [Fact]
+    public async Task Drain_WithOnlyAnIdleTcpStream_IsAnsweredWhileTheStreamLives()
     {
-        Endpoints = [service.Spec("good")],
+        await using var node = new TestNode();
+        using var service = new TestService { Serve = TestService.EchoAsync };
+        await using var agent = Start(node, service);
+        using var soon = new CancellationTokenSource(Patience, TimeProvider.System);
+        var (tunnel, handler) = await node.NextTunnelAsync(soon.Token);
+        var registration = await handler.Registered.Reader.ReadAsync(soon.Token);
+        await using var stream = await tunnel.OpenAsync(new() { RegistrationId = registration.Id, Protocol = registration.Protocol }, soon.Token);
+        using var http = Client(agent);
+
+        Assert.Equal("drained\n", await http.GetStringAsync("/drain/" + Key, soon.Token));
+
+        await stream.WriteAsync(new byte[1], soon.Token);
+        Assert.Equal(1, (await stream.Input.ReadAsync(soon.Token)).Buffer.Length);
+    }
+
+    [Fact]
+    public async Task NodeDrains_AgentHasNoGracePeriod_ItsStreamsLiveOn()
+    {
+        await using var node = new TestNode();
+        using var service = new TestService { Serve = TestService.EchoAsync };
+        await using var agent = new RunningAgent(new() { Endpoints = [service.Spec()], Servers = [node.Url], Connections = 1, GracePeriod = TimeSpan.Zero });
+        using var soon = new CancellationTokenSource(Patience, TimeProvider.System);
+        var (tunnel, handler) = await node.NextTunnelAsync(soon.Token);
+        var registration = await handler.Registered.Reader.ReadAsync(soon.Token);
+        await using var stream = await tunnel.OpenAsync(new() { RegistrationId = registration.Id, Protocol = registration.Protocol }, soon.Token);
+
+        tunnel.GoAway(TunnelError.Draining, "the node drains");
+        await handler.GoneAway.Task.WaitAsync(soon.Token);
+
+        await stream.WriteAsync(new byte[1], soon.Token);
+        Assert.Equal(1, (await stream.Input.ReadAsync(soon.Token)).Buffer.Length);
+    }
+
+    private static RunningAgent Start(TestNode node, TestService service, bool isStrict = false, EndpointProtocol protocol = EndpointProtocol.Tcp) => new(new AgentOptions
+    {
+        Endpoints = [service.Spec("good") with { Protocol = protocol }],
         Servers = [node.Url],
         Connections = 1,
         BindAddress = "127.0.0.1:0",

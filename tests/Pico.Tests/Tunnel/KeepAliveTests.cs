@@ -85,6 +85,23 @@ public sealed class KeepAliveTests
         Assert.Equal(TunnelError.PingTimeout, end.Error);
     }
 
+    [Fact]
+    public async Task SilentPeer_OfAWatchedTunnel_IsKnownWhileTheTunnelIsStillOpen()
+    {
+        var options = TunnelOptions.Default with { SilentAfter = TimeSpan.FromMilliseconds(400), PingTimeout = TimeSpan.FromMinutes(5) };
+        await using var tunnel = await TunnelConnection.AcceptAsync(
+            new SilentTransport(Frames.Hello("peer")), new TunnelHello { Id = "self" }, _ => null, new TestHandler(), options, TimeProvider.System, Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, CancellationToken.None);
+        tunnel.Start();
+
+        await Eventually.TrueAsync(() =>
+        {
+            tunnel.WatchForSilence();
+            return tunnel.IsSilent;
+        });
+
+        Assert.True(tunnel.IsOpen);
+    }
+
     /// <summary>Says HELLO and nothing more, without closing: a peer behind a cut cable.</summary>
     private sealed class SilentTransport(byte[] hello) : TunnelTransport
     {

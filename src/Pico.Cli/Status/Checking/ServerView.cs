@@ -36,7 +36,7 @@ internal sealed class ServerView(AdminClient admin, string id)
             {
                 "ready" => Finding.Good(step, $"{self.Id} is ready, one of {nodes.Count}"),
                 "draining" => Finding.Broken(step, $"{self.Id} is draining: it is about to stop and takes no new work", "Wait until it has been replaced, and ask another node meanwhile; a load balancer should watch /ready."),
-                _ => Finding.Broken(step, $"{self.Id} is not ready: it is {self.State}", "Its admin port says why under /ready. A node that has not joined its cluster waits for cluster.join; its log names whom it asks, and keys that it cannot read."),
+                _ => Finding.Broken(step, $"{self.Id} is not ready: it is {self.State}", self.Reason ?? "Its admin port says why under /ready. A node that has not joined its cluster waits for cluster.join; its log names whom it asks, and keys that it cannot read."),
             };
             return (finding, nodes);
         }

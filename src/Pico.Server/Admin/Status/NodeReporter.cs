@@ -24,6 +24,7 @@ internal sealed class NodeReporter(
         Software = node.Software,
         Zone = node.Zone,
         State = lifecycle.IsDraining ? "draining" : lifecycle.IsReady ? "ready" : "starting",
+        Reason = lifecycle.Reason is { Length: > 0 } reason ? reason : null,
         StartedAt = lifecycle.StartedAt,
         Address = (cluster.Gossip?.Self.Address ?? cluster.Address)?.ToString() ?? "", // as the others report it
         Link = "self",

@@ -15,6 +15,9 @@ public sealed record NodeStatus
     /// <summary><c>starting</c>, <c>ready</c> or <c>draining</c>; of others also <c>suspect</c> (it did not answer lately), <c>left</c> or <c>failed</c>.</summary>
     public required string State { get; init; }
 
+    /// <summary>Why it is not ready, as <c>/ready</c> says; null if it is, and of others.</summary>
+    public string? Reason { get; init; }
+
     /// <summary>When the process began to listen; null while it starts.</summary>
     public required DateTimeOffset? StartedAt { get; init; }
 

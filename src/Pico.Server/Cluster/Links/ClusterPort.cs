@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Cluster.Links;
 
@@ -63,6 +64,14 @@ internal sealed partial class ClusterPort(LinkAcceptor links, JoinGuard guard, C
             try
             {
                 var socket = await listener.AcceptAsync(closed);
+                if (!FileDescriptors.MayKeep(socket, SocketPriority.High))
+                {
+                    socket.Dispose();
+                    metrics.LinkRefusedBusy();
+                    await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // this may be the thread that serves all sockets
+                    continue;
+                }
+
                 _ = Task.Run(() => ServeAsync(socket, gossip, closed), CancellationToken.None); // a handshake takes its time
             }
             catch (SocketException exception) when (!closed.IsCancellationRequested)

@@ -1,4 +1,5 @@
 using Pico.Resilience;
+using Pico.Server.Upstreams;
 using Pico.Tunnel;
 
 namespace Pico.Server.Cluster.Links;
@@ -32,6 +33,7 @@ internal static class LinkOptions
         ReceiveBudget = 256 * 1024 * 1024,
         PingInterval = TimeSpan.FromSeconds(5),
         PingTimeout = TimeSpan.FromSeconds(5),
+        SilentAfter = Upstream.SilentAfter,
         HandshakeTimeout = HandshakeTimeout,
         KeepsReceiveBuffer = true, // there are as many links as other nodes, at the most
     };

@@ -179,6 +179,7 @@ internal sealed partial class PeerLink : ITunnelHandler
         var replace = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var since = _time.GetTimestamp();
         link.Start();
+        link.WatchForSilence();
         lock (_changing)
         {
             (_current, _replace, _down) = (link, replace, false);

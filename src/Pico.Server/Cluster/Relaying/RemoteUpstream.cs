@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Routes;
+using Pico.Server.Errors;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -32,6 +33,9 @@ internal sealed class RemoteUpstream(PeerNode peer, string endpointId, ulong age
     public override bool IsOpen => base.IsOpen && Peer.IsUsable;
 
     /// <inheritdoc/>
+    public override bool IsSilent => (Traits & UpstreamTraits.Silent) != 0 || Peer.Link.Current is { IsSilent: true };
+
+    /// <inheritdoc/>
     public override string NodeId => Peer.Life.NodeId;
 
     /// <inheritdoc/>
@@ -56,6 +60,13 @@ internal sealed class RemoteUpstream(PeerNode peer, string endpointId, ulong age
 
     /// <inheritdoc/>
     public override bool TryTake() => IsPreferred && base.TryTake();
+
+    /// <inheritdoc/>
+    public override ProxyError BeginRequest()
+    {
+        Peer.Link.Current?.WatchForSilence();
+        return base.BeginRequest();
+    }
 
     /// <inheritdoc/>
     /// <remarks>The link looks after itself; what is left out for a while here is one endpoint at that node.</remarks>

@@ -19,7 +19,7 @@ namespace Pico.Server.Cluster.Relaying;
 /// Never another node's upstream: a relayed stream has one hop. A stream to <see cref="PeerQuestion.EndpointId"/> is a question to this node itself.
 /// </summary>
 internal sealed partial class StreamRelay(
-    RouteTable routes, UpstreamConnector connector, Lazy<IPeerAnswers> answers, ClusterMetrics metrics, Tracer tracer, TimeProvider time, ILogger<StreamRelay> logger) : ITunnelHandler
+    RouteTable routes, UpstreamConnector connector, RawConnections raw, Lazy<IPeerAnswers> answers, ClusterMetrics metrics, Tracer tracer, TimeProvider time, ILogger<StreamRelay> logger) : ITunnelHandler
 {
     /// <summary>How many questions of other nodes are answered at once.</summary>
     public const int MaxQuestions = 16;
@@ -126,8 +126,10 @@ internal sealed partial class StreamRelay(
             asked.Accept(); // 3
             if (!isOneClients)
                 tracer.End(span); // what comes next on the stream may be of other traces
-            var end = await StreamSplice.RunAsync( // 4
-                new TunnelStreamEnd(asked), new TunnelStreamEnd(connected.Stream), idleTimeout: TimeSpan.Zero, bytes: null, time, CancellationToken.None);
+            var (client, service) = (new TunnelStreamEnd(asked), new TunnelStreamEnd(connected.Stream));
+            var end = open.Protocol == EndpointProtocol.Tcp // 4
+                ? await raw.SpliceAsync(client, service, idleTimeout: TimeSpan.Zero, new SpliceBytes(), CancellationToken.None)
+                : await StreamSplice.RunAsync(client, service, idleTimeout: TimeSpan.Zero, bytes: null, time, CancellationToken.None);
             if (end != StreamError.None)
                 LogBroken(open.EndpointId, asked.Tunnel.Remote.Id, end);
         }

@@ -66,9 +66,9 @@ internal sealed partial class RoutePublisher(RouteTable routes, ILogger<RoutePub
 
     private RouteValue RouteOf(ReadOnlySpan<Upstream> upstreams, ushort withdrawals)
     {
-        var traits = upstreams[0].Traits;
+        var traits = upstreams[0].Traits | UpstreamTraits.Silent;
         foreach (var upstream in upstreams)
-            traits &= upstream.Traits;
+            traits &= upstream.Traits | (upstream.IsSilent ? UpstreamTraits.Silent : 0);
         return new RouteValue(upstreams[0].Protocol, upstreams.Length, withdrawals, traits) { Policy = routes.Policies.Merge(upstreams) };
     }
 

@@ -69,6 +69,17 @@ internal sealed partial class AgentTunnelHandler(
         WithdrawAll();
     }
 
+    /// <inheritdoc/>
+    public void OnSilenceChanged(TunnelConnection tunnel, bool isSilent)
+    {
+        foreach (var (_, upstream) in _tunnel!.Upstreams)
+            routes.NoteSilenceChanged(upstream);
+        if (isSilent)
+            LogSilent(tunnel.Remote.Name, tunnel.Remote.Id, Upstream.SilentAfter.TotalSeconds);
+        else
+            LogAnswers(tunnel.Remote.Name, tunnel.Remote.Id);
+    }
+
     /// <summary>The tunnel is over, or about to close: nothing can be registered any more. Any thread, repeatedly.</summary>
     public void End()
     {
@@ -134,7 +145,7 @@ internal sealed partial class AgentTunnelHandler(
     {
         foreach (var upstream in routes.TryGet(leaving.EndpointId, out var endpoint) ? endpoint.Upstreams : [])
         {
-            if (upstream is { IsLeaving: false, IsOpen: true } && upstream.AgentId != leaving.AgentId)
+            if (upstream is { IsLeaving: false, IsSilent: false, IsOpen: true } && upstream.AgentId != leaving.AgentId)
                 return true;
         }
 
@@ -167,4 +178,10 @@ internal sealed partial class AgentTunnelHandler(
 
     [LoggerMessage(2305, LogLevel.Warning, "Agent {Agent} ({AgentId}): {Warning}")]
     private partial void LogWarned(string agent, string agentId, string warning);
+
+    [LoggerMessage(2306, LogLevel.Information, "Agent {Agent} ({AgentId}) has not answered for {Seconds} s. It gets only the requests that no other agent can take.")]
+    private partial void LogSilent(string agent, string agentId, double seconds);
+
+    [LoggerMessage(2307, LogLevel.Information, "Agent {Agent} ({AgentId}) answers again.")]
+    private partial void LogAnswers(string agent, string agentId);
 }

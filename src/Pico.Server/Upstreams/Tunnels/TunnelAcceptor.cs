@@ -23,7 +23,7 @@ internal sealed partial class TunnelAcceptor(
     Func<AgentTunnelHandler> newHandler, AgentTunnels tunnels, TunnelAdmission admission, AuthGates auth, NodeLifecycle lifecycle, TimeProvider time, ILoggerFactory loggers)
 {
     // How many registrations there may be is the handler's to say.
-    private static readonly TunnelOptions Options = TunnelOptions.Default with { MaxRegistrations = int.MaxValue };
+    private static readonly TunnelOptions Options = TunnelOptions.Default with { MaxRegistrations = int.MaxValue, SilentAfter = Upstream.SilentAfter };
 
     private readonly ILogger _logger = loggers.CreateLogger<TunnelAcceptor>();
 

@@ -1,0 +1,67 @@
+using System.Buffers;
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using Pico.Server.Errors;
+using Pico.Server.Limits;
+using Pico.Server.Node;
+using Pico.Server.Proxy;
+using Pico.Server.Proxy.Errors;
+using Pico.Tunnel.Buffers;
+using Pico.Tunnel.Transports;
+
+namespace Pico.Server.Hosting;
+
+/// <summary>Decides from when a port accepts, and which new connections the process can afford. Clients are refused first, then agents, the admin port last.</summary>
+internal sealed partial class PortAdmission(ProxyOptions options, NodeLifecycle lifecycle, LimitMetrics limits, TimeProvider time, ILogger<PortAdmission> logger)
+{
+    /// <summary>Room for fewer clients than this is worth a warning, also where nobody has set <c>proxy.max-connections</c>.</summary>
+    private const int Ample = 10_000;
+
+    private readonly MemoryReserve _memory = new(time);
+    private readonly string _noMemory = $"all connections together: the process is near its limit of {MemoryReserve.Limit >> 20} MiB of memory";
+    private readonly string _noDescriptors = $"all connections together: the process is near its limit of {FileDescriptors.Limit} file descriptors (ulimit -n, LimitNOFILE)";
+
+    /// <summary>Completes when <paramref name="port"/> may accept. Until then connections wait in the kernel's queue.</summary>
+    public Task WhenOpen(ServerPort port) => port.IsForClients ? lifecycle.TakesClients : Task.CompletedTask;
+
+    /// <summary>Warns if the limit of file descriptors allows fewer clients than the options do.</summary>
+    public void CheckLimit()
+    {
+        var wanted = options.MaxConnections is 0 or ProxyOptions.DefaultMaxConnections ? Ample : options.MaxConnections;
+        if (FileDescriptors.ForClients < wanted)
+            LogFewDescriptors(FileDescriptors.Limit, FileDescriptors.ForClients, options.MaxConnections);
+    }
+
+    /// <summary>False if the caller has to close <paramref name="socket"/>. An HTTP client without TLS has been told why.</summary>
+    public bool Admits(Socket socket, ServerPort port)
+    {
+        var priority = port.IsForClients ? SocketPriority.Low : port == ServerPort.Admin ? SocketPriority.Highest : SocketPriority.Normal;
+        var lack = !FileDescriptors.MayKeep(socket, priority) ? _noDescriptors : port.IsForClients && _memory.IsReached() ? _noMemory : null;
+        if (lack is null)
+            return true;
+
+        limits.Hit(LimitOf(port), lack);
+        if (port == ServerPort.Proxy && !options.Tls.IsEnabled)
+            SayOverloaded(socket);
+        return false;
+    }
+
+    /// <summary>The system could not accept a connection.</summary>
+    public void NoteFailure(ServerPort port, SocketException failure) => limits.Hit(
+        LimitOf(port), failure.SocketErrorCode == SocketError.TooManyOpenSockets ? _noDescriptors : $"the {port.Name} port: {failure.Message}");
+
+    private static Limit LimitOf(ServerPort port) => port == ServerPort.Upstream ? Limit.UpstreamConnections : Limit.Connections;
+
+    // Waits for nothing, so a flood holds one descriptor at a time.
+    private void SayOverloaded(Socket socket)
+    {
+        var answer = new ArrayBufferWriter<byte>();
+        ProblemResponse.WriteHttp11(answer, ProxyError.Overloaded, headOnly: false, close: true, time.GetUtcNow());
+        socket.Blocking = false;
+        socket.Send(answer.WrittenSpan, SocketFlags.None, out _);
+        socket.Receive(stackalloc byte[4096], SocketFlags.None, out _); // an unread request would turn the close into a reset
+    }
+
+    [LoggerMessage(2003, LogLevel.Warning, "The process may have {Limit} file descriptors. That is room for about {Room} connections of clients, although proxy.max-connections is {Configured}. Raise the limit: ulimit -n, or LimitNOFILE in a systemd unit.")]
+    private partial void LogFewDescriptors(int limit, int room, int configured);
+}

@@ -1,0 +1,113 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Pico.Server.Node;
+
+namespace Pico.Server.Hosting;
+
+/// <summary>
+/// One listening socket. Unlike Kestrel's own listener it asks <see cref="PortAdmission"/>, pauses when the system has no descriptor left, and can close
+/// without resetting what the kernel has queued. Each of its connections has it as a feature.
+/// </summary>
+internal sealed class PortListener(Socket listener, ServerPort port, SocketConnectionContextFactory connections, PortAdmission admission, TimeProvider time) : IConnectionListener
+{
+    private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(5);
+
+    /// <summary>The time for TCP handshakes that are under way when the port closes: a long round trip.</summary>
+    private static readonly TimeSpan LastHandshakes = TimeSpan.FromMilliseconds(200);
+
+    private readonly TaskCompletionSource _unbound = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile bool _hasEnded;
+    private int _uncounted; // connections on their way from here to ClientConnections
+
+    /// <inheritdoc/>
+    public EndPoint EndPoint { get; } = listener.LocalEndPoint!;
+
+    /// <summary>Which port it is.</summary>
+    public ServerPort Port => port;
+
+    /// <inheritdoc/>
+    public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
+    {
+        if (admission.WhenOpen(port) is { IsCompleted: false } open)
+            await Task.WhenAny(open, _unbound.Task);
+        while (!_unbound.Task.IsCompleted)
+        {
+            if (await TryAcceptAsync(cancellationToken) is { } connection)
+                return connection;
+
+            // This may be the thread that serves all sockets.
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        }
+
+        _hasEnded = true;
+        return null;
+    }
+
+    /// <summary>A drain knows of one more connection of this listener.</summary>
+    public void NoteCounted() => Interlocked.Decrement(ref _uncounted);
+
+    /// <summary>Closes a port of clients. Completes when every connection that the kernel had accepted is being served.</summary>
+    public async Task CloseAsync(CancellationToken patience)
+    {
+        if (_unbound.Task.IsCompleted)
+            return;
+        SynFilter.Attach(listener);
+        await Task.Delay(LastHandshakes, time, patience);
+        while (!_unbound.Task.IsCompleted && listener.Poll(TimeSpan.Zero, SelectMode.SelectRead))
+            await Task.Delay(LookInterval, time, patience);
+        await UnbindAsync(patience);
+        while (!_hasEnded || Volatile.Read(ref _uncounted) > 0)
+            await Task.Delay(LookInterval, time, patience);
+    }
+
+    /// <inheritdoc/>
+    public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
+    {
+        _unbound.TrySetResult();
+        listener.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        await UnbindAsync();
+        connections.Dispose();
+    }
+
+    private async ValueTask<ConnectionContext?> TryAcceptAsync(CancellationToken cancellationToken)
+    {
+        Socket? socket = null;
+        try
+        {
+            socket = await listener.AcceptAsync(cancellationToken);
+            if (!admission.Admits(socket, port))
+                return null;
+
+            socket.NoDelay = true;
+            var connection = connections.Create(socket);
+            socket = null;
+            connection.Features.Set(this);
+            Interlocked.Increment(ref _uncounted);
+            return connection;
+        }
+        catch (SocketException exception) when (socket is null && exception.SocketErrorCode is not (SocketError.OperationAborted or SocketError.ConnectionAborted or SocketError.ConnectionReset))
+        {
+            if (!_unbound.Task.IsCompleted)
+                admission.NoteFailure(port, exception);
+            await _unbound.Task.WaitAsync(PauseAfterFailure, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return null;
+        }
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+        {
+            return null; // the client has left, or the port is closed
+        }
+        finally
+        {
+            socket?.Dispose();
+        }
+    }
+}

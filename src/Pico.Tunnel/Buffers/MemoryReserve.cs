@@ -1,0 +1,37 @@
+namespace Pico.Tunnel.Buffers;
+
+/// <summary>
+/// Keeps the last quarter of the memory that the process may use for the work that it has. Whoever takes new clients asks first. Any thread.
+/// </summary>
+/// <param name="time">The clock.</param>
+public sealed class MemoryReserve(TimeProvider time)
+{
+    /// <summary>The pause between two collections is this many times what the last one took.</summary>
+    private const int PauseFactor = 20;
+
+    private readonly long _threshold = Limit / 4 * 3;
+    private readonly Lock _collecting = new();
+    private long _nextCollection; // timestamp; under _collecting
+    private bool _wasReached; // under _collecting
+
+    /// <summary>The bytes that the heap may have: by default three quarters of a container's limit, else the machine's memory.</summary>
+    public static long Limit { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
+    /// <summary>True while new clients are to be refused.</summary>
+    public bool IsReached()
+    {
+        if (Limit <= 0 || GC.GetTotalMemory(forceFullCollection: false) < _threshold)
+            return false;
+
+        // Garbage must refuse nobody, and a process that refuses everybody would not collect it by itself.
+        lock (_collecting)
+        {
+            var began = time.GetTimestamp();
+            if (began < _nextCollection)
+                return _wasReached;
+            GC.Collect();
+            _nextCollection = began + (PauseFactor * (time.GetTimestamp() - began));
+            return _wasReached = GC.GetTotalMemory(forceFullCollection: false) >= _threshold;
+        }
+    }
+}

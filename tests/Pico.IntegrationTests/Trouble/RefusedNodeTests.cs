@@ -1,0 +1,35 @@
+using Pico.IntegrationTests.Fixtures;
+using Pico.IntegrationTests.Released;
+
+namespace Pico.IntegrationTests.Trouble;
+
+public sealed class RefusedNodeTests
+{
+    private readonly string _first = $"127.0.0.1:{Ports.Free()}";
+
+    [Fact(Timeout = 180_000)]
+    public async Task Node_ReplacedByAnotherWithItsId_ExitsWithOneAndSaysWhy()
+    {
+        await using var first = Launch(Surroundings.Here, _first);
+        await first.WaitUntilReadyAsync();
+        await using var replaced = await ServerProcess.StartAsync("--node-id", "twin", "--cluster.join", _first);
+        await using var later = await ServerProcess.StartAsync("--node-id", "twin", "--cluster.join", _first);
+
+        Assert.Equal(1, await replaced.Process.WaitForExitAsync(TimeSpan.FromMinutes(1)));
+        Assert.Contains("Give each node its own node-id, and check this machine's clock", replaced.Process.Log, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 600_000)]
+    public async Task Node_WithAnotherKeyThanAReleasedNode_IsNotReady()
+    {
+        await using var first = Launch(await ReleasedPrograms.GetAsync(), _first, "--cluster.key", BalancedCluster.NewKey());
+        await first.WaitUntilReadyAsync();
+        await using var wrong = Launch(Surroundings.Here, "127.0.0.1:0", "--cluster.key", BalancedCluster.NewKey());
+
+        await wrong.Process.WaitUntilAsync("it names the key", () => wrong.Process.Log.Contains("the same gossip key", StringComparison.Ordinal));
+        Assert.False(await Readiness.IsOkAsync(new(wrong.Admin, "/ready"), TestContext.Current.CancellationToken));
+    }
+
+    private ServerProcess Launch(Surroundings place, string gossip, params string[] options) => ServerProcess.Launch(
+        ServerAddresses.Free([]), place, ["--cluster.bind-addr", gossip, "--cluster.join", _first, "--cluster.join-timeout", "1s", .. options]);
+}

@@ -1,0 +1,16 @@
+namespace Pico.Tests.Agent;
+
+public sealed class MissingTokenTests
+{
+    [Fact]
+    public async Task Agent_WithoutATokenAtAServerThatWantsOne_NamesTheOption()
+    {
+        await using var node = new TestNode { Answer = "401 Unauthorized" };
+        using var log = new RecordingLogger();
+        await using var agent = new RunningAgent(new() { Servers = [node.Url] }, log);
+
+        await log.WaitForAsync("wants a token, and none was given: use --token-file", TimeSpan.FromSeconds(30));
+
+        Assert.DoesNotContain(log.Messages, m => m.Message.Contains("rejected", StringComparison.Ordinal));
+    }
+}

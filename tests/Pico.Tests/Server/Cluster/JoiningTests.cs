@@ -1,0 +1,83 @@
+using System.Net;
+using Pico.Tests.Agent;
+using Pico.Tests.Server.Policies;
+
+namespace Pico.Tests.Server.Cluster;
+
+/// <summary>When a node that joins is ready, and when it is a member.</summary>
+public sealed class JoiningTests
+{
+    private const string Key = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=";
+    private const string OtherKey = "BBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBA=";
+
+    [Theory]
+    [InlineData(Key, OtherKey, "has another gossip key")]
+    [InlineData(Key, "", "has a gossip key, and this node has none")]
+    [InlineData("", Key, "has no gossip key, and this node has one")]
+    public async Task Node_WhoseKeyDoesNotFit_IsNotReadyWhileTheOtherAnswers(string theirs, string own, string reason)
+    {
+        await using var cluster = await TestCluster.StartAsync(1, o => o.Cluster.Key = theirs);
+        await using var node = await StartAsync([cluster[0].Server.ClusterAddress.ToString()], key: own, joinSeconds: 0);
+
+        await node.StatusAsync(s => s.Nodes[0].Reason?.Contains(reason, StringComparison.Ordinal) == true);
+        using var ready = await node.AdminAsync("/ready");
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, ready.StatusCode);
+        Assert.Contains(reason, await ready.Content.ReadAsStringAsync(TestContext.Current.CancellationToken), StringComparison.Ordinal);
+        Assert.Equal("ready", (await cluster[0].StatusAsync()).Nodes[0].State);
+
+        await cluster[0].DisposeAsync();
+        await node.StatusAsync(s => s.Nodes[0] is { State: "ready", Reason: null });
+    }
+
+    [Fact]
+    public async Task Node_ThatFindsOnlyItselfAndAProxyWithNobodyBehind_IsReadyAlone()
+    {
+        using var proxy = new Pico.Tests.Agent.TestService { Serve = socket => socket.DisconnectAsync(reuseSocket: false).AsTask() };
+        await using var node = await StartAsync(["127.0.0.2", $"127.0.0.1:{proxy.Port}"], bind: "0.0.0.0:0", joinSeconds: 0);
+
+        Assert.Single((await node.StatusAsync(s => s.Nodes[0].State == "ready")).Nodes);
+    }
+
+    [Fact]
+    public async Task Request_ToANodeThatHasJustStarted_WaitsForTheRoutes()
+    {
+        await using var site = await Site.StartAsync();
+        await site.AddAgentAsync("web", await site.AddServiceAsync());
+        using var http = new HttpClient { DefaultRequestHeaders = { { "x-pico-endpoint", "web" } } };
+
+        await using var node = await StartAsync([site.Cluster[0].Server.ClusterAddress.ToString()]);
+
+        Assert.Equal("service", await http.GetStringAsync($"http://{node.Server.ProxyAddress}/", TestContext.Current.CancellationToken));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Node_WhoseClockWasSetBackAfterACrash_IsAMemberAgain(bool hasJoinTargets)
+    {
+        await using var crashed = await StartAsync([]);
+        var address = crashed.Server.ClusterAddress.ToString();
+        await using var other = await StartAsync([address], id: "other");
+        await other.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == 2);
+        await crashed.DisposeAsync();
+        using var log = new RecordingLogger();
+        var began = TimeProvider.System.GetTimestamp();
+
+        await using var again = await StartAsync(hasJoinTargets ? [other.Server.ClusterAddress.ToString()] : [], bind: address, log: log, time: new ClockBehind());
+
+        var self = (await again.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == 2)).Nodes[0];
+        await other.StatusAsync(s => s.Nodes is [_, { State: "ready" } node] && node.StartedAt < self.StartedAt!.Value.AddMinutes(1));
+        TestContext.Current.TestOutputHelper!.WriteLine($"A member after {TimeProvider.System.GetElapsedTime(began).TotalSeconds:0.0} s.");
+        Assert.Contains(log.Messages, m => m.Message.Contains("clock is behind, or was ahead", StringComparison.Ordinal));
+        Assert.Null(again.Server.Failure);
+    }
+
+    private static Task<TestServer> StartAsync(
+        string[] join, string id = "node", string key = Key, string bind = "127.0.0.1:0", int joinSeconds = 60, RecordingLogger? log = null, TimeProvider? time = null) =>
+        TestServer.StartAsync(o => (o.NodeId, o.Cluster) = (id, new() { BindAddress = bind, Join = join, Key = key, JoinTimeout = TimeSpan.FromSeconds(joinSeconds) }), log, time);
+
+    private sealed class ClockBehind : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow().AddMinutes(-5);
+    }
+}

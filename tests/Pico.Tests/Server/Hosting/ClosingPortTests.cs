@@ -1,0 +1,42 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Pico.Tests.Server.Hosting;
+
+public sealed class ClosingPortTests
+{
+    private int _answers;
+
+    [Fact]
+    public async Task Stop_WhileClientsKeepConnecting_AnswersEveryConnectionThatWasEstablished()
+    {
+        await using var server = await TestServer.StartAsync();
+        var clients = Enumerable.Range(0, 32).Select(_ => Task.Run(() => AskUntilRefusedAsync(server.Server.ProxyAddress))).ToArray();
+        await Eventually.TrueAsync(() => Volatile.Read(ref _answers) > 200);
+
+        await server.Server.StopAsync(TestContext.Current.CancellationToken);
+
+        await Task.WhenAll(clients);
+    }
+
+    private async Task AskUntilRefusedAsync(IPEndPoint proxy)
+    {
+        while (true)
+        {
+            using var client = new TcpClient();
+            try
+            {
+                await client.ConnectAsync(proxy, TestContext.Current.CancellationToken);
+            }
+            catch (SocketException exception) when (exception.SocketErrorCode == SocketError.ConnectionRefused)
+            {
+                return;
+            }
+
+            await client.GetStream().WriteAsync("GET / HTTP/1.1\r\nHost: web.example.com\r\nConnection: close\r\n\r\n"u8.ToArray(), TestContext.Current.CancellationToken);
+            using var reader = new StreamReader(client.GetStream());
+            Assert.Contains("no_available_upstreams", await reader.ReadToEndAsync(TestContext.Current.CancellationToken), StringComparison.Ordinal);
+            Interlocked.Increment(ref _answers);
+        }
+    }
+}

@@ -1,0 +1,38 @@
+using Pico.Tests.Server.Cluster;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Tests.Server.Tcp;
+
+public sealed class RawDrainTests
+{
+    [Theory]
+    [InlineData(0)] // it has the agent, and relays
+    [InlineData(1)] // it has the client
+    public async Task Drain_WithTcpConnections_ClosesTheIdleOneAndSparesTheOneThatAwaitsAnAnswer(int draining)
+    {
+        var cancellation = TestContext.Current.CancellationToken;
+        await using var cluster = await TestCluster.StartAsync(2);
+        var answer = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var agent = await TestAgent.ConnectAsync(cluster[0].Server.UpstreamAddress, serve: async stream =>
+        {
+            await answer.Task;
+            await TestAgent.EchoAsync(stream);
+        });
+        Assert.Null(await agent.RegisterAsync("db"));
+        await cluster.KnowAsync("db", 1);
+        await using var client = await TestAgent.ConnectAsync(cluster[1].Server.ProxyAddress, path: "/pico/v1/forward");
+        var open = new StreamOpen { EndpointId = "db", Protocol = EndpointProtocol.Tcp };
+        await using var asking = await client.Tunnel.OpenAsync(open, cancellation);
+        await using var idle = await client.Tunnel.OpenAsync(open, cancellation);
+        await asking.WriteAsync(new byte[1], cancellation);
+        await agent.Tunnel.DeregisterAsync(1, cancellation);
+
+        var stopping = cluster[draining].Server.StopAsync(cancellation);
+        await Assert.ThrowsAsync<StreamException>(async () => await idle.Input.ReadAsync(cancellation));
+
+        answer.SetResult();
+        Assert.Equal(1, (await asking.Input.ReadAsync(cancellation)).Buffer.Length);
+        await stopping;
+    }
+}
