@@ -109,6 +109,7 @@ public sealed class GossipNode : IAsyncDisposable
         if (address.Port == 0)
             address = new IPEndPoint(address.Address, port.Bound.Port);
         _shell.Change(core => core.Relocate(address), wake: false);
+        _shell.Change(core => core.SetJoinAddresses(targets), wake: false);
         _shell.Open(port);
         GossipLog.Started(_logger, port.Bound, address, _options.Life);
         var stop = _stopping.Token;

@@ -24,12 +24,16 @@ internal sealed partial class FirstNode(
     /// <summary>After a failure the door opens again. Strangers can bring one about, so not at once.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(10);
 
+    /// <summary>Within this time a cluster sends a packet to a node that it has or misses, and tells its routes to a node that it has met.</summary>
+    private static readonly TimeSpan GossipRound = TimeSpan.FromMilliseconds(750);
+
     private readonly CancellationTokenSource _stop = new();
     private Task _waiting = Task.CompletedTask;
     private IPEndPoint? _address;
     private volatile ClusterNode? _node; // once somebody has knocked
     private GreetingReader? _greetings; // the waiting's own
     private long _keysReadAt;
+    private volatile bool _hasHeard;
     private int _isDisposed;
 
     /// <inheritdoc/>
@@ -64,7 +68,10 @@ internal sealed partial class FirstNode(
             LogClosed(exception.Message);
         }
 
-        lifecycle.EndJoining();
+        if (options.HasKey && _address is not null)
+            _ = WaitForFormerClusterAsync(_stop.Token);
+        else
+            lifecycle.EndJoining();
         return Task.CompletedTask;
     }
 
@@ -101,6 +108,21 @@ internal sealed partial class FirstNode(
         if (_node is { } node)
             await node.DisposeAsync();
         _stop.Dispose();
+    }
+
+    // A node with a key is meant for a cluster. If it has restarted, the others still send to its port, and it does not know their routes yet.
+    private async Task WaitForFormerClusterAsync(CancellationToken stop)
+    {
+        var began = time.GetTimestamp();
+        bool hadMet;
+        do
+        {
+            hadMet = Others.Any(static other => other.Peer is { IsUsable: true });
+            await Task.Delay(GossipRound, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        while (_hasHeard && !hadMet && !stop.IsCancellationRequested && time.GetElapsedTime(began) < options.JoinTimeout);
+
+        lifecycle.EndJoining();
     }
 
     private async Task WaitAsync(GossipDoor first, IPEndPoint address)
@@ -143,6 +165,7 @@ internal sealed partial class FirstNode(
     {
         if (!guard.Admits(from))
             return false;
+        _hasHeard = true;
         var now = time.GetTimestamp();
         if (_greetings!.IsGreeting((long)time.GetElapsedTime(0, now).TotalMilliseconds, packet.AsSpan(0, length)))
             return true;

@@ -1,5 +1,6 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Limits;
 
@@ -10,6 +11,7 @@ namespace Pico.Server.Limits;
 internal sealed class AgentConnections(UpstreamLimits options, LimitMetrics metrics, TimeProvider time) : IAsyncDisposable
 {
     private readonly LoadTable<ClientKey> _addresses = new(time);
+    private readonly int _handshakesPerClient = Math.Min(options.HandshakesPerClient, FileDescriptors.ForClients / 2); // one address must not take all descriptors
     private int _count;
 
     /// <summary>Serves the connection by <paramref name="next"/>, or lets it be closed.</summary>
@@ -25,7 +27,7 @@ internal sealed class AgentConnections(UpstreamLimits options, LimitMetrics metr
 
             var key = connection.RemoteEndPoint is IPEndPoint { Address: var address } ? new ClientKey(address) : default;
             var load = _addresses.Rent(key);
-            if (load is not null && !load.Connections.TryEnter(options.HandshakesPerClient))
+            if (load is not null && !load.Connections.TryEnter(_handshakesPerClient))
             {
                 load.Return();
                 metrics.Hit(Limit.HandshakesPerClient, key.ToString());
