@@ -32,24 +32,23 @@ internal static class WebSocketUpgrade
         var answer = await AnswerHead.ReadAsync(stream, server.Authority, cancellationToken);
         if (answer.Header("x-pico-error") is "not_found" and var code && WrongPort.Explain(path, code, await answer.ReadProblemAsync(stream, cancellationToken)) is { } advice)
             throw new TunnelException(TunnelError.ProtocolError, $"{server.Authority}: {advice}");
-        if (answer.Status == "401" && token.Length == 0)
-            throw new TunnelException(TunnelError.Unauthorized, $"{server.Authority} wants a token, and none was given: use --token-file or --token (HTTP 401)");
-        Check(answer, server, key);
+        Check(answer, server, key, hasToken: token.Length > 0);
     }
 
-    private static void Check(AnswerHead answer, Uri server, string key)
+    private static void Check(AnswerHead answer, Uri server, string key, bool hasToken)
     {
         if (answer.Status != "101")
-            throw Refused(server, answer);
+            throw Refused(server, answer, hasToken);
         if (answer.Header("sec-websocket-accept") != Accept(key))
             throw new TunnelException(TunnelError.ProtocolError, $"{server.Authority} answered the upgrade with a wrong Sec-WebSocket-Accept");
         if (answer.Header("sec-websocket-protocol") is not (null or SubProtocol))
             throw new TunnelException(TunnelError.ProtocolError, $"{server.Authority} chose another sub-protocol than {SubProtocol}");
     }
 
-    private static TunnelException Refused(Uri server, AnswerHead answer) => (answer.Status, answer.Header("x-pico-error"), answer.Header("location")) switch
+    private static TunnelException Refused(Uri server, AnswerHead answer, bool hasToken) => (answer.Status, answer.Header("x-pico-error"), answer.Header("location")) switch
     {
         ("401", "token_expired", _) => new(TunnelError.TokenExpired, $"{server.Authority} says that the token has expired{Reason(answer)}"),
+        ("401", _, _) when !hasToken => new(TunnelError.Unauthorized, $"{server.Authority} wants a token, and none was given: use --token-file or --token (HTTP 401){Reason(answer)}"),
         ("401", _, _) => new(TunnelError.Unauthorized, $"{server.Authority} refuses the credential (HTTP 401){Reason(answer)}"),
         ("403", _, _) => new(TunnelError.Unauthorized, $"{server.Authority} refuses what the credential is used for (HTTP 403)"),
         ("404", _, _) => new(TunnelError.ProtocolError, $"{server.Authority} has no such path (HTTP 404): is it a Pico server, and the right port?"),

@@ -43,7 +43,8 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
             return;
         }
 
-        lifecycle.EndJoining();
+        if (options.ExpectsOthers) // a first node decides that itself
+            lifecycle.EndJoining();
         rebalancer.Start();
     }
 

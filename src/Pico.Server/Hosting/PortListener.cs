@@ -12,6 +12,9 @@ namespace Pico.Server.Hosting;
 /// </summary>
 internal sealed class PortListener(Socket listener, ServerPort port, SocketConnectionContextFactory connections, PortAdmission admission, TimeProvider time) : IConnectionListener
 {
+    /// <summary>How far accepting may run ahead of serving. The memory that a connection needs shows only when it is served.</summary>
+    private const int MaxUncounted = 256;
+
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(5);
 
@@ -35,7 +38,9 @@ internal sealed class PortListener(Socket listener, ServerPort port, SocketConne
             await Task.WhenAny(open, _unbound.Task);
         while (!_unbound.Task.IsCompleted)
         {
-            if (await TryAcceptAsync(cancellationToken) is { } connection)
+            if (port.IsForClients && Volatile.Read(ref _uncounted) >= MaxUncounted)
+                await Task.Delay(LookInterval, time, cancellationToken);
+            else if (await TryAcceptAsync(cancellationToken) is { } connection)
                 return connection;
 
             // This may be the thread that serves all sockets.
@@ -101,9 +106,9 @@ internal sealed class PortListener(Socket listener, ServerPort port, SocketConne
             await _unbound.Task.WaitAsync(PauseAfterFailure, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return null;
         }
-        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException or OutOfMemoryException)
         {
-            return null; // the client has left, or the port is closed
+            return null; // after an exception Kestrel would never accept again
         }
         finally
         {

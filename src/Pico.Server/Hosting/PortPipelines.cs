@@ -47,9 +47,14 @@ internal static class PortPipelines
         listening.Use(next => connection =>
         {
             var listener = connection.Features.Get<PortListener>();
-            var serving = connections.OnConnectionAsync(connection, inClear, next);
-            listener?.NoteCounted();
-            return serving;
+            try
+            {
+                return connections.OnConnectionAsync(connection, inClear, next);
+            }
+            finally
+            {
+                listener?.NoteCounted();
+            }
         });
     }
 

@@ -1,7 +1,7 @@
 namespace Pico.Tunnel.Buffers;
 
 /// <summary>
-/// Keeps the last quarter of the memory that the process may use for the work that it has. Whoever takes new clients asks first. Any thread.
+/// Keeps the last third of the memory that the process may use for the work that it has. Whoever takes new clients asks first. Any thread.
 /// </summary>
 /// <param name="time">The clock.</param>
 public sealed class MemoryReserve(TimeProvider time)
@@ -9,7 +9,7 @@ public sealed class MemoryReserve(TimeProvider time)
     /// <summary>The pause between two collections is this many times what the last one took.</summary>
     private const int PauseFactor = 20;
 
-    private readonly long _threshold = Limit / 4 * 3;
+    private readonly long _threshold = Limit / 3 * 2;
     private readonly Lock _collecting = new();
     private long _nextCollection; // timestamp; under _collecting
     private bool _wasReached; // under _collecting
@@ -28,7 +28,7 @@ public sealed class MemoryReserve(TimeProvider time)
         {
             var began = time.GetTimestamp();
             if (began < _nextCollection)
-                return _wasReached;
+                return _wasReached || GC.GetTotalMemory(forceFullCollection: false) >= Limit / 4 * 3; // a flood does not wait for the next collection
             GC.Collect();
             _nextCollection = began + (PauseFactor * (time.GetTimestamp() - began));
             return _wasReached = GC.GetTotalMemory(forceFullCollection: false) >= _threshold;
