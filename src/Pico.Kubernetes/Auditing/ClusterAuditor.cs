@@ -71,7 +71,7 @@ internal sealed class ClusterAuditor(ClusterView view, PodAuditor auditor, Contr
     {
         var releases = view.Releases;
         var all = view.Endpoints.All().Select(e => (Target: EventTarget.Of(e), Owner: view.OwnerOf(e)))
-            .Concat(pods.Where(p => p.Agent != PicoNames.Gateway).Select(p => (Target: EventTarget.Of(p), Owner: releases.OwnerOf(p.Key.Namespace, null))));
+            .Concat(pods.Where(p => p.Agent != PicoNames.Gateway).Select(p => (Target: EventTarget.Of(p), Owner: releases.OwnerOfPods(p.Key.Namespace))));
         foreach (var (target, owner) in all.Where(o => o.Owner != releases.Own))
         {
             var @namespace = target.Key.Namespace;

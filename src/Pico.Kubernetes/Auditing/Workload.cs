@@ -27,6 +27,8 @@ internal sealed record Workload(EventTarget Target, string Misplaced, string? Re
 
     private static Workload? Of(string kind, V1ObjectMeta metadata, V1PodTemplateSpec? template, string? refusal, bool lacksPods)
     {
+        if (metadata.Labels?.ContainsKey(PicoNames.Component) == true)
+            return null;
         var pod = new V1Pod { Metadata = template?.Metadata ?? new(), Spec = template?.Spec ?? new() { Containers = [] } };
         var hasAgent = InjectionWish.Of(pod).CanBeGranted || pod.Metadata.Labels?.ContainsKey(PicoNames.Agent) == true;
         var misplaced = string.Join(", ", Settings(metadata).ExceptBy(Settings(pod.Metadata).Select(s => s.Key), s => s.Key).Select(s => $"{s.Key}: \"{s.Value}\""));

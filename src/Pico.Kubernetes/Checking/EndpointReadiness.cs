@@ -19,7 +19,7 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
         var agents = view.Pods.In(endpoint.Key.Namespace).Where(p => programming != Programming.NotAccepted && p.IsLive && p.Serves(endpoint))
             .OrderBy(p => p.Key.Name, StringComparer.Ordinal).Select(p => Judge(p, view.ReportOf(p), endpoint.Spec.EndpointId!, asksAgents)).ToList();
         // Agents that run go on serving when their Deployment cannot be changed.
-        if (!programming.IsDone && !(agents.Count > 0 && (programming.Reason == Programming.Refused || programming == Programming.Disabled)))
+        if (!programming.IsDone && !(agents.Count > 0 && programming.Reason == Programming.Refused))
             return new(programming.Reason, "It is not programmed: see the condition Programmed.", 0, agents.Count);
         if (view.BackendsOf(endpoint) is { HasReady: false })
             return new("NoEndpoints", $"The Service {endpoint.Spec.ServiceRef!.Name} has no ready pod: check its selector and its pods.", 0, agents.Count);

@@ -14,6 +14,7 @@ namespace Pico.Kubernetes.Reconciling;
 internal sealed class ClusterView
 {
     private readonly List<IInformer> _informers = [];
+    private readonly string _connectsTo;
 
     // By namespace; the empty name stands for all. Closed: its PicoEndpoints may not be read, as when it was deleted together with its Role.
     private readonly Dictionary<string, Task> _synced = [];
@@ -22,6 +23,7 @@ internal sealed class ClusterView
     public ClusterView(KubeClient client, ControllerOptions options, ReleaseDirectory releases, TimeProvider time, ILogger logger)
     {
         Releases = releases;
+        _connectsTo = Release.Behind(options.Agent.Server);
         ObjectStore<Workload> deployments = new(), statefulSets = new(), daemonSets = new();
         Workloads = [deployments, statefulSets, daemonSets];
         Endpoints.Changed += (_, before, after) => Claims.Note(before, after);
@@ -110,7 +112,7 @@ internal sealed class ClusterView
 
     /// <summary>The release that looks after the endpoint.</summary>
     public string OwnerOf(PicoEndpoint endpoint) => GatewayOf(endpoint) is var gateway && (gateway is not null || endpoint.IsForService)
-        ? Releases.OwnerOf(endpoint.Key.Namespace, gateway?.Mark)
+        ? Releases.OwnerOf(endpoint.Key.Namespace, MarkOf(gateway, endpoint))
         : OwnerOfConfigMap(endpoint.Key.Namespace);
 
     /// <summary>True if the own release looks after the endpoint.</summary>
@@ -123,6 +125,10 @@ internal sealed class ClusterView
     /// <summary>The accepted endpoints of a namespace that sidecars serve.</summary>
     public PicoEndpoint[] SidecarEndpoints(string @namespace) =>
         [.. Endpoints.In(@namespace).Where(e => !e.IsForService && e.Metadata.DeletionTimestamp is null && Verdict.Of(e, Claims).IsAccepted)];
+
+    // A release that has only Roles sees no other and is seen by none. The server in an unmarked Deployment still shows that it is another's.
+    private string? MarkOf(GatewayState? gateway, PicoEndpoint endpoint) =>
+        gateway is { Mark: "" } && endpoint.Spec.Server is null && gateway.ConnectsTo != _connectsTo ? gateway.ConnectsTo : gateway?.Mark;
 
     private static PicoEndpoint Trim(PicoEndpoint endpoint)
     {

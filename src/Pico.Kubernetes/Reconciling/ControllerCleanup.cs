@@ -12,7 +12,7 @@ namespace Pico.Kubernetes.Reconciling;
 /// <summary>
 /// What an uninstallation leaves to do. (1) If the controllers' Deployment is named, it is scaled to none, and waited for: a controller would make everything anew. (2) What
 /// this release has made in the namespaces of users is removed, (3) and what it has made in its own. PicoEndpoints stay, and say that they are not ready.
-/// A step that is refused holds up no other.
+/// A removal that is refused holds up no other.
 /// </summary>
 public sealed partial class ControllerCleanup : IDisposable
 {
@@ -56,14 +56,18 @@ public sealed partial class ControllerCleanup : IDisposable
         if (_deployment.Length > 0)
             await TryAsync($"stop the Deployment {_deployment}", () => StopControllersAsync(new ObjectKey(_options.Namespace, _deployment), cancellationToken)); // 1.
         await TryAsync("read the Lease", () => UntilNobodyLeadsAsync(cancellationToken));
+        if (_failures.Count > 0)
+            throw new IOException($"nothing was removed at {_client.Address}, since a controller may still be at work: {string.Join("; ", _failures)}");
         var own = Release.NameOf(_options);
         var others = new List<Release?>();
         await TryAsync("look for other releases", FindOthersAsync, isOptional: true);
+        var knowsOthers = _failures.Count == 0;
         var removed = new List<ObjectKey>();
         foreach (var @namespace in _options.WatchNamespaces.Count > 0 ? _options.WatchNamespaces : (IReadOnlyList<string?>)[null])
         {
             // 2. Another release may take an endpoint over as soon as its Deployment is gone, so the ServiceAccount goes first.
             var managed = new ListQuery(@namespace, LabelSelector: PicoNames.ManagedSelector);
+            await TryAsync($"list deployments in {@namespace ?? "all namespaces"}", () => FindMakersAsync(managed));
             await RemoveAsync(ResourceTypes.ServiceAccounts, managed, IsOurs);
             await RemoveAsync(ResourceTypes.Deployments, managed, IsOurs);
             await RemoveAsync(ResourceTypes.ConfigMaps, ListQuery.ForName(@namespace, PicoNames.ConfigMap), IsOurs);
@@ -83,9 +87,14 @@ public sealed partial class ControllerCleanup : IDisposable
             others.AddRange((await _client.ListAllAsync(ResourceTypes.ClusterRoles, ReleaseDirectory.Query, cancellationToken)).Select(Release.Of));
         }
 
+        async Task FindMakersAsync(ListQuery managed) => others.AddRange((await _client.ListAllAsync(ResourceTypes.Deployments, managed, cancellationToken))
+            .Where(d => Release.MarkOf(d.Metadata).Length == 0).Select(d => Release.Behind(d) is { Length: > 0 } name ? new Release(name, default, [d.Metadata.NamespaceProperty], null) : null));
+
         // An object without a mark may belong to any release of an older version.
         bool IsOurs(V1ObjectMeta item)
         {
+            if (!knowsOthers && Release.MarkOf(item).Length == 0)
+                return false;
             var owner = Release.MarkOf(item) is { Length: > 0 } mark ? mark : others.Find(r => r is not null && r.Name != own && r.Watches(item.NamespaceProperty))?.Name ?? own;
             if (owner != own)
                 LogLeft(item.NamespaceProperty, item.Name, owner);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using System.Threading.Channels;
 using k8s.Models;
@@ -31,12 +32,12 @@ internal sealed partial class EventRecorder(KubeClient client, string identity, 
     private readonly Channel<Entry> _waiting =
         Channel.CreateBounded<Entry>(new BoundedChannelOptions(MaxWaiting) { FullMode = BoundedChannelFullMode.DropWrite });
 
-    // The loop's own: when each was written last, and how often.
-    private readonly Dictionary<string, (long At, int Count)> _written = new(StringComparer.Ordinal);
+    // When each was written last, and how often. Only the loop writes.
+    private readonly ConcurrentDictionary<Entry, (long At, int Count)> _written = new();
 
-    public void Normal(EventTarget target, string reason, string message) => _waiting.Writer.TryWrite(new(target, "Normal", reason, message));
+    public void Normal(EventTarget target, string reason, string message) => Add(new(target, "Normal", reason, message));
 
-    public void Warning(EventTarget target, string reason, string message) => _waiting.Writer.TryWrite(new(target, "Warning", reason, message));
+    public void Warning(EventTarget target, string reason, string message) => Add(new(target, "Warning", reason, message));
 
     public async Task RunAsync(CancellationToken stop)
     {
@@ -51,15 +52,24 @@ internal sealed partial class EventRecorder(KubeClient client, string identity, 
         }
     }
 
+    // Audits repeat themselves. Repeats must not fill the queue.
+    private void Add(Entry entry)
+    {
+        if (IsDue(entry))
+            _waiting.Writer.TryWrite(entry);
+    }
+
+    private bool IsDue(Entry entry) => !_written.TryGetValue(entry, out var last) || time.GetElapsedTime(last.At) >= Renewal;
+
     private async Task WriteAsync(Entry entry, CancellationToken stop)
     {
         var name = $"{entry.Target.Key.Name[..Math.Min(entry.Target.Key.Name.Length, MaxTargetInName)]}.{AgentConfigWriter.Hash($"{entry.Target.Uid} {entry.Reason} {entry.Message}")}";
-        var (at, count) = _written.GetValueOrDefault(name);
-        if (count > 0 && time.GetElapsedTime(at) < Renewal)
+        var count = _written.GetValueOrDefault(entry).Count;
+        if (!IsDue(entry))
             return;
         if (_written.Count >= MaxRemembered)
             _written.Clear();
-        _written[name] = (time.GetTimestamp(), count + 1);
+        _written[entry] = (time.GetTimestamp(), count + 1);
         try
         {
             await CreateOrRenewAsync(name, entry, count + 1, stop);

@@ -12,7 +12,8 @@ namespace Pico.Kubernetes.Reconciling;
 /// <param name="Generation">Changes with its spec, whoever changes it.</param>
 /// <param name="Trouble">Why it cannot make pods; empty if it can.</param>
 /// <param name="Mark">The release that made it; empty if it has no mark.</param>
-internal sealed record GatewayState(ObjectKey Key, string Uid, string OwnerUid, long Generation, string Trouble, string Mark)
+/// <param name="ConnectsTo">The release that its agents connect to; empty if that is not known.</param>
+internal sealed record GatewayState(ObjectKey Key, string Uid, string OwnerUid, long Generation, string Trouble, string Mark, string ConnectsTo)
 {
     public static GatewayState Of(V1Deployment deployment) => new(
         ObjectKey.Of(deployment.Metadata),
@@ -20,7 +21,8 @@ internal sealed record GatewayState(ObjectKey Key, string Uid, string OwnerUid, 
         (deployment.Metadata.OwnerReferences ?? []).FirstOrDefault(o => o.Kind == ResourceTypes.PicoEndpoints.Kind)?.Uid ?? "",
         deployment.Metadata.Generation ?? 0,
         (deployment.Status?.Conditions ?? []).FirstOrDefault(c => c is { Type: "ReplicaFailure", Status: "True" })?.Message ?? "",
-        Release.MarkOf(deployment.Metadata));
+        Release.MarkOf(deployment.Metadata),
+        Release.Behind(deployment));
 }
 
 /// <summary>Writes the agent Deployment and the ServiceAccount of a PicoEndpoint with a <c>serviceRef</c>: the same text for the same resource.</summary>

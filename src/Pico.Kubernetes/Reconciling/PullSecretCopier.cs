@@ -17,7 +17,10 @@ internal sealed partial class PullSecretCopier(KubeClient client, ClusterView vi
     {
         if (options.CopiedPullSecrets.Count == 0 || @namespace == options.Namespace)
             return null;
-        var isNeeded = view.Releases.Serves(@namespace) && Array.Exists(view.Pods.In(@namespace), p => p.Agent.Length > 0);
+        var injects = view.Releases.Serves(@namespace) && view.Releases.WhyNotSelected(@namespace) is null;
+        var isNeeded = Array.Exists(view.Pods.In(@namespace), p => p.Agent == PicoNames.Sidecar
+            ? injects
+            : options.ServiceRefs && Array.Exists(view.Endpoints.In(@namespace), e => p.Serves(e) && view.IsOurs(e)));
         foreach (var name in options.CopiedPullSecrets)
         {
             var copy = await client.GetAsync(ResourceTypes.Secrets, @namespace, name, stop);

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using k8s.Models;
+using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
 
 namespace Pico.Kubernetes.Releases;
@@ -18,13 +19,21 @@ internal sealed record Release(string Name, DateTime Created, IReadOnlyList<stri
     private const int MaxLabel = 63;
     private const string OfController = "-controller";
     private const string OfInjector = "-injector";
+    private const string OfUpstream = "-upstream";
 
     /// <summary>The name of a controller's own release. The default is the name that the chart would give.</summary>
-    public static string NameOf(ControllerOptions options)
-    {
-        var name = Without(options.Leadership.LeaseName, OfController);
-        return Fit(options.Release.Length > 0 ? options.Release : name == options.Namespace ? name : $"{options.Namespace}-{name}");
-    }
+    public static string NameOf(ControllerOptions options) =>
+        options.Release.Length > 0 ? Fit(options.Release) : NameOf(options.Namespace, Without(options.Leadership.LeaseName, OfController));
+
+    /// <summary>The release whose upstream Service a URL names; empty if it names none.</summary>
+    public static string Behind(string? server) =>
+        Uri.TryCreate(server, UriKind.Absolute, out var url) && url.Host.Split('.') is [var service, var @namespace, "svc", ..] && service.EndsWith(OfUpstream, StringComparison.Ordinal)
+            ? NameOf(@namespace, Without(service, OfUpstream))
+            : "";
+
+    /// <summary>The release that the agents of a Deployment connect to; empty if that is not known. It shows who made a Deployment without a mark.</summary>
+    public static string Behind(V1Deployment agents) =>
+        Behind(agents.Spec?.Template?.Spec?.Containers?.FirstOrDefault()?.Env?.FirstOrDefault(e => e.Name == AgentOptionRules.Variable("server"))?.Value);
 
     /// <summary>The release that an object is marked with; empty if it has no mark.</summary>
     public static string MarkOf(V1ObjectMeta metadata) => metadata.Labels is { } labels && labels.TryGetValue(PicoNames.Release, out var name) ? name : "";
@@ -46,6 +55,8 @@ internal sealed record Release(string Name, DateTime Created, IReadOnlyList<stri
 
     /// <summary>True if its controller watches the namespace.</summary>
     public bool Watches(string @namespace) => Watched.Count == 0 || Watched.Contains(@namespace);
+
+    private static string NameOf(string @namespace, string name) => Fit(name == @namespace ? name : $"{@namespace}-{name}");
 
     private static string Without(string name, string suffix) => name.EndsWith(suffix, StringComparison.Ordinal) ? name[..^suffix.Length] : name;
 

@@ -54,7 +54,11 @@ internal sealed class ReleaseDirectory
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(_informers.Select(i => i.RunAsync(stop)));
 
     /// <summary>True if the own release looks after the pods of the namespace.</summary>
-    public bool Serves(string @namespace) => _own.Watches(@namespace) && OwnerOf(@namespace, null) == Own;
+    public bool Serves(string @namespace) => _own.Watches(@namespace) && OwnerOfPods(@namespace) == Own;
+
+    /// <summary>The release that looks after the pods of a watched namespace. One with a webhook comes before one without.</summary>
+    public string OwnerOfPods(string @namespace) =>
+        ChosenBy(@namespace) ?? Array.Find(_oldestFirst, r => r.Selector is not null && r.Watches(@namespace) && Selects(r, @namespace))?.Name ?? OwnerOf(@namespace, null);
 
     /// <summary>The release that looks after an object of a watched namespace.</summary>
     /// <param name="namespace">Where the object is.</param>

@@ -64,6 +64,19 @@ public sealed class CleanupTests
     }
 
     [Theory]
+    [InlineData("leases")]
+    [InlineData("clusterroles")]
+    public async Task Cleanup_ThatCannotSeeWhoElseIsAtWork_LeavesWhatIsInDoubt(string kind)
+    {
+        using var api = new FakeApiServer { Intercept = r => r.RequestUri!.Segments[^1] == kind ? FakeApiServer.Fail(HttpStatusCode.TooManyRequests, "TooManyRequests") : null };
+        api.Put(Map, Unmarked);
+
+        await Assert.ThrowsAsync<IOException>(() => RunAsync(api));
+
+        Assert.NotNull(api.Get(Map));
+    }
+
+    [Theory]
     [InlineData("http://api/k8s/clusters/c-1")]
     [InlineData("http://api/k8s/clusters/c-1/")]
     public async Task Cleanup_AtAServerWithAPath_AsksBelowIt_AndFailsIfNoApiIsThere(string server)
@@ -74,7 +87,7 @@ public sealed class CleanupTests
 
         var failure = await Assert.ThrowsAsync<IOException>(() => cleanup.RunAsync(TestContext.Current.CancellationToken));
 
-        Assert.Contains("at http://api/k8s/clusters/c-1, but: cannot stop the Deployment pico-controller: 404", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("at http://api/k8s/clusters/c-1, since a controller may still be at work: cannot stop the Deployment pico-controller: 404", failure.Message, StringComparison.Ordinal);
         Assert.All(api.Requests, r => Assert.StartsWith("GET /k8s/clusters/c-1/api", r, StringComparison.Ordinal));
     }
 

@@ -52,6 +52,23 @@ public sealed class ReleaseTests
     }
 
     [Fact]
+    public async Task Gateway_WithoutAMark_IsAdoptedOnlyByTheReleaseThatItConnectsTo()
+    {
+        using var api = WithService("ports: [{port: 80}]");
+        await using (var first = new RunningLeader(api, new()))
+            await first.ReadyAsync("False", "NoAgents");
+        var unmarked = api.Get(Gateway)!;
+        unmarked["metadata"]!["labels"]!.AsObject().Remove("pico.dev/release");
+        api.Put(Gateway, unmarked);
+
+        await using var second = new RunningLeader(api, new() { Release = "b-pico", Agent = { Server = "ws://pico-upstream.b.svc:8001" } });
+        Assert.Contains("to the release pico,", await second.EventAsync("orders", "OtherRelease"), StringComparison.Ordinal);
+
+        await using var upgraded = new RunningLeader(api, new());
+        await api.WaitAsync(a => (string?)a.Get(Gateway)!["metadata"]!["labels"]!["pico.dev/release"] == "pico", "it is adopted");
+    }
+
+    [Fact]
     public async Task Controller_WithThePermissionsOfAnOlderChartAndADeletedNamespace_Works()
     {
         using var api = WithService("ports: [{port: 80}]");
