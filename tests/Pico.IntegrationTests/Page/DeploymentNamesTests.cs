@@ -32,16 +32,17 @@ public sealed class DeploymentNamesTests(Browser browser)
         using var folder = new TempFolder();
         using var issuer = new TokenIssuer("key-1");
         var keys = folder.Write("keys.json", TokenIssuer.Jwks(issuer));
-        var (gossip, upstream) = (Ports.Free(), Ports.Free());
+        var (gossip, upstream, admin) = (Ports.Free(), Ports.Free(), Ports.Free());
         await using var first = await ServerProcess.StartAsync(StatusPageTests.Options($"{Prefix}-8mrfn", gossip, gossip));
         await using var second = await ServerProcess.StartAsync(StatusPageTests.Options($"{Prefix}-k9dgr", Ports.Free(), gossip));
         // On all addresses, as in a pod: such a socket reports IPv4 peers as ::ffff:127.0.0.1.
         await using var third = PicoProgram.Start("server", Surroundings.Here,
         [
             .. StatusPageTests.Options($"{Prefix}-t9nqg", Ports.Free(), gossip),
-            "--upstream.bind-addr", $":{upstream}", "--proxy.bind-addr", "127.0.0.1:0", "--admin.bind-addr", "127.0.0.1:0",
+            "--upstream.bind-addr", $":{upstream}", "--proxy.bind-addr", "127.0.0.1:0", "--admin.bind-addr", $"127.0.0.1:{admin}",
             "--upstream.auth.issuers", $$$"""{"name":"eu","jwks-file":"{{{keys}}}","namespaces":{"shop":["orders"]}}""",
         ]);
+        await third.WaitUntilAsync("it is ready", token => Readiness.IsOkAsync(new($"http://127.0.0.1:{admin}/ready"), token));
         await using var agent = await AgentProcess.StartAsync(
             new($"ws://127.0.0.1:{upstream}"), "orders/9", "--name", Pod, "--token", issuer.MintForAccount("shop", "web"));
         await using var page = await browser.OpenAsync(first.Admin);
