@@ -69,6 +69,8 @@ public sealed partial class TunnelConnection
         try
         {
             Dispatch();
+            if (_touched.Count > 0)
+                WatchForSilence(); // the stream may be kept, also by another node
             foreach (var stream in _touched)
                 stream.Received.Flush();
             _touched.Clear();

@@ -10,6 +10,10 @@ namespace Pico.Server.Cluster;
 internal sealed partial class Joining(ClusterOptions options, NodeLifecycle lifecycle, Rebalancer rebalancer, NodeSeeker seeker, NodeEvictor evictor, TimeProvider time, ILogger<Joining> logger) : IDisposable
 {
     private static readonly TimeSpan AskInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan TimerSlack = TimeSpan.FromMilliseconds(20); // timers can fire a little early
+
+    /// <summary>How long clients wait while no join target answers: names and discovery can be slow.</summary>
+    private static readonly TimeSpan HoldAlone = TimeSpan.FromSeconds(3);
 
     private readonly CancellationTokenSource _over = new();
 
@@ -52,6 +56,7 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
     private async Task<bool> JoinAsync(GossipNode gossip, CancellationToken over)
     {
         var began = time.GetTimestamp();
+        var answered = began;
         JoinObstacle? logged = null;
         for (var pause = options.JoinTimeout < AskInterval ? options.JoinTimeout : AskInterval; ; pause = AskInterval)
         {
@@ -61,17 +66,25 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
             if (gossip.Joined.IsCompleted)
                 return gossip.Joined.IsCompletedSuccessfully ? true : throw new OperationCanceledException();
 
-            var isLate = pause == options.JoinTimeout || time.GetElapsedTime(began) >= options.JoinTimeout;
-            if (found is { Obstacle: JoinObstacle.None or JoinObstacle.Unknown } && !isLate)
+            if (found is null)
+            {
+                // From the last answer on, since a target may only be restarting.
+                if (time.GetElapsedTime(answered) + TimerSlack >= options.JoinTimeout)
+                    return false;
+                if (time.GetElapsedTime(began) >= HoldAlone)
+                    lifecycle.TakeClients();
+                continue;
+            }
+
+            answered = time.GetTimestamp();
+            if (found.Obstacle is JoinObstacle.None or JoinObstacle.Unknown && time.GetElapsedTime(began) < options.JoinTimeout)
                 continue;
 
             lifecycle.TakeClients();
-            lifecycle.JoinProblem = found is null ? null : Explain(found);
-            if (found is null && isLate)
-                return false;
-            if (found is not null && found.Obstacle != logged)
-                LogCannotJoin(lifecycle.JoinProblem!);
-            logged = found?.Obstacle ?? logged;
+            lifecycle.JoinProblem = Explain(found);
+            if (found.Obstacle != logged)
+                LogCannotJoin(lifecycle.JoinProblem);
+            logged = found.Obstacle;
         }
     }
 
@@ -109,6 +122,6 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
     [LoggerMessage(2693, LogLevel.Error, "The cluster holds this node's life to be over ({Reason}): it drains and ends.")]
     private partial void LogExpelled(MemberDownReason reason);
 
-    [LoggerMessage(2694, LogLevel.Error, "{Problem} The node is not ready, and goes on trying.")]
+    [LoggerMessage(2690, LogLevel.Error, "{Problem} The node is not ready, and goes on trying.")]
     private partial void LogCannotJoin(string problem);
 }

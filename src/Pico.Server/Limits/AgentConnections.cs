@@ -1,5 +1,6 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Limits;
@@ -10,6 +11,9 @@ namespace Pico.Server.Limits;
 /// </summary>
 internal sealed class AgentConnections(UpstreamLimits options, LimitMetrics metrics, TimeProvider time) : IAsyncDisposable
 {
+    /// <summary>The handshakes of one address while only the reserve of file descriptors is left.</summary>
+    private const int HandshakesInReserve = 16;
+
     private readonly LoadTable<ClientKey> _addresses = new(time);
     private readonly int _handshakesPerClient = Math.Min(options.HandshakesPerClient, FileDescriptors.ForClients / 2); // one address must not take all descriptors
     private int _count;
@@ -27,7 +31,7 @@ internal sealed class AgentConnections(UpstreamLimits options, LimitMetrics metr
 
             var key = connection.RemoteEndPoint is IPEndPoint { Address: var address } ? new ClientKey(address) : default;
             var load = _addresses.Rent(key);
-            if (load is not null && !load.Connections.TryEnter(_handshakesPerClient))
+            if (load is not null && !load.Connections.TryEnter(IsInReserve(connection) ? Math.Min(_handshakesPerClient, HandshakesInReserve) : _handshakesPerClient))
             {
                 load.Return();
                 metrics.Hit(Limit.HandshakesPerClient, key.ToString());
@@ -46,4 +50,7 @@ internal sealed class AgentConnections(UpstreamLimits options, LimitMetrics metr
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _addresses.DisposeAsync();
+
+    private static bool IsInReserve(ConnectionContext connection) =>
+        connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } && !FileDescriptors.MayKeep(socket, SocketPriority.Low);
 }

@@ -40,6 +40,12 @@ internal sealed class ClientStreams : IDisposable
                 return true;
             }
 
+            if (entry.Upstream.IsSilent && !entry.IsInHandshake && endpoint.Upstreams.Length > 1)
+            {
+                _ = entry.Stream.DisposeAsync().AsTask(); // the client logs in again at another agent
+                continue;
+            }
+
             var error = entry.Upstream.BeginRequest();
             if (error != ProxyError.None)
             {

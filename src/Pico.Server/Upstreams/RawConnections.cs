@@ -13,6 +13,9 @@ internal sealed class RawConnections(TimeProvider time)
     /// <summary>A connection that carried nothing between two looks is idle.</summary>
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>A shorter pause may lie within a request: with TLS or HTTP/2 the service's last bytes need not be its answer.</summary>
+    private static readonly TimeSpan LongPause = TimeSpan.FromSeconds(5);
+
     private readonly ConcurrentDictionary<Connection, byte> _open = new();
 
     /// <summary>As <see cref="StreamSplice.RunAsync"/>, for a connection that a drain may close.</summary>
@@ -26,8 +29,8 @@ internal sealed class RawConnections(TimeProvider time)
     }
 
     /// <summary>
-    /// Gives each open connection a turn in the first half of <paramref name="left"/>, and closes it at its first idle moment from then on. One whose client may
-    /// wait for an answer has its turn in the second half. Completes when they have all ended.
+    /// Gives each open connection a turn in each half of <paramref name="left"/>. In the first half it closes those that are unused. In the second it closes those
+    /// in use between an answer and the next request, and those that have waited long for an answer. Completes when they have all ended.
     /// </summary>
     public async Task CloseOneByOneAsync(TimeSpan left, CancellationToken patience)
     {
@@ -41,7 +44,9 @@ internal sealed class RawConnections(TimeProvider time)
             waiting.RemoveAll(w => !_open.ContainsKey(w.Connection));
             foreach (var (connection, turn) in waiting)
             {
-                if (connection.WasIdleSinceLastLook() && elapsed >= (connection.AwaitsAnswer ? turn + (left / 2) : turn))
+                var idle = connection.Look(elapsed);
+                var (isAnswered, isLong) = (idle > TimeSpan.Zero && !connection.AwaitsAnswer, idle >= LongPause);
+                if (elapsed >= turn + (left / 2) ? isAnswered || isLong : elapsed >= turn && isAnswered && isLong)
                     connection.Close();
             }
         }
@@ -50,14 +55,18 @@ internal sealed class RawConnections(TimeProvider time)
     private sealed class Connection(SpliceEnd client, SpliceEnd service, SpliceBytes bytes)
     {
         private long _seen = -1;
+        private TimeSpan _busyAt;
 
         public bool AwaitsAnswer => bytes.AwaitsAnswer;
 
-        public bool WasIdleSinceLastLook()
+        /// <summary>For how long the looks have found it idle.</summary>
+        public TimeSpan Look(TimeSpan now)
         {
             var before = _seen;
             _seen = bytes.There + bytes.Back;
-            return _seen == before && !bytes.IsWriting;
+            if (_seen != before || bytes.IsWriting)
+                _busyAt = now;
+            return now - _busyAt;
         }
 
         public void Close()

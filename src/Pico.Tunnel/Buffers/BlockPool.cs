@@ -84,6 +84,16 @@ public sealed class BlockPool : MemoryPool<byte>
         return Rent();
     }
 
+    /// <summary>Leaves all unused blocks to the garbage collector.</summary>
+    internal void Clear()
+    {
+        lock (_lock)
+        {
+            _warm.Clear();
+            _cold.Clear();
+        }
+    }
+
     internal void Return(Block block)
     {
         lock (_lock)

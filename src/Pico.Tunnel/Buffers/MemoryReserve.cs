@@ -29,6 +29,8 @@ public sealed class MemoryReserve(TimeProvider time)
             var began = time.GetTimestamp();
             if (began < _nextCollection)
                 return _wasReached || GC.GetTotalMemory(forceFullCollection: false) >= Limit / 4 * 3; // a flood does not wait for the next collection
+            BlockPool.Medium.Clear();
+            BlockPool.Large.Clear();
             GC.Collect();
             _nextCollection = began + (PauseFactor * (time.GetTimestamp() - began));
             return _wasReached = GC.GetTotalMemory(forceFullCollection: false) >= _threshold;
