@@ -7,7 +7,7 @@ namespace Pico.ClusterTests.Scenarios;
 
 /// <summary>A small release with <c>watchNamespaces</c> and a pull secret, which nothing keeps from being removed.</summary>
 [Collection(nameof(Alone))]
-[RunsLast(1)]
+[RunsLast(2)]
 public sealed class RemovalTests(PicoRelease pico)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
