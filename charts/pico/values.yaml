@@ -247,6 +247,8 @@ controller:
   extraVolumeMounts: []
 
 # What helm uninstall does last: remove what the controller has made (agents of Services, ConfigMaps, its Lease, its Secrets).
+# While it runs, the Job may delete such objects in all namespaces, also with controller.watchNamespaces, unless the injector is off. If that is too much, set
+# enabled to false and run pico cleanup yourself.
 cleanup:
   enabled: true
   serviceAccount:

@@ -20,9 +20,20 @@ internal static partial class AgentPort
     public static int Choose(V1Pod pod, int wanted, int usual, NamespaceFacts facts, List<string> problems)
     {
         var annotations = pod.Metadata.Annotations ?? new Dictionary<string, string>();
-        var taken = OfContainers(pod).Concat(OfEndpoints(annotations, facts, pod.Metadata.Labels)).OfType<string>().ToHashSet(StringComparer.Ordinal);
+        var served = OfEndpoints(annotations, facts, pod.Metadata.Labels).ToList();
+        var taken = OfContainers(pod).Concat(served).OfType<string>().ToHashSet(StringComparer.Ordinal);
         if (!taken.Contains(Text(wanted)))
+        {
+            // The port may be the service's, or may have been chosen to avoid the service's. Only its author knows.
+            if (served.Count == 0 && wanted != usual && annotations.ContainsKey(ShortAnnotation) && !annotations.ContainsKey(Annotation))
+            {
+                problems.Add($"{ShortAnnotation}: it does not name the service's port, the agent itself takes {wanted} "
+                    + $"(write {Annotation} if you mean that, else {PicoNames.Endpoints}: \"NAME/{wanted}\")");
+            }
+
             return wanted;
+        }
+
         var port = Enumerable.Range(usual, ushort.MaxValue - usual + 1).Concat(Enumerable.Range(FirstUnprivileged, usual - FirstUnprivileged)).First(p => !taken.Contains(Text(p)));
         if (Array.Find([Annotation, ShortAnnotation], annotations.ContainsKey) is { } key)
         {

@@ -41,7 +41,7 @@ internal static class AgentResources
                 if (room >= 0 && room < Quantity.Parse(amount))
                 {
                     return new(SkipReason.NoRoom, $"{owner} leaves {Quantity.Write(room)} of {QuotaNames(resource, isLimit)[0]} and the agent needs {amount}: "
-                        + $"raise it or lower pico.dev/{resource}-{(isLimit ? "limit" : "request")}, then delete the pod");
+                        + $"raise it or lower pico.dev/{resource}-{(isLimit || IsGuaranteed(pod) ? "limit" : "request")}, then delete the pod");
                 }
             }
         }
@@ -79,15 +79,15 @@ internal static class AgentResources
         var limit = pod is not null && Containers(pod).All(c => Limit(c, Cpu) > 0) ? pod.Containers.Max(c => Limit(c, Cpu)) : null;
         if (isCounted)
             limit = Math.Min(limit ?? CountedCpuLimit, CountedCpuLimit);
-        var room = pod is null ? null : Rooms(Cpu, isLimit: true, pod, facts).Min(r => (decimal?)r.Room);
+        var room = pod is null ? null : Rooms(Cpu, isLimit: true, pod, facts).Concat(IsGuaranteed(pod) ? Rooms(Cpu, isLimit: false, pod, facts) : []).Min(r => (decimal?)r.Room);
         return Clamp(Clamp(limit, null, room), LeastCpuLimit, null);
     }
 
-    // What is left once the pod itself is counted. A quota with scopes may not apply to this pod, so it is left out.
+    // What is left once the pod itself is counted.
     private static IEnumerable<(string Owner, decimal Room)> Rooms(string resource, bool isLimit, V1PodSpec pod, NamespaceFacts facts)
     {
         var own = Total(pod, c => isLimit ? Limit(c, resource) : Request(c, resource));
-        foreach (var quota in facts.Quotas.Where(q => q.Spec is { ScopeSelector: null, Scopes: null or { Count: 0 } }))
+        foreach (var quota in facts.Quotas.Where(q => q.Spec is not null && Applies(q.Spec, pod)))
         {
             foreach (var name in QuotaNames(resource, isLimit))
             {
@@ -99,6 +99,21 @@ internal static class AgentResources
         if (facts.Limits.Where(l => l.Type == "Pod").Min(l => Amount(l.Max, resource)) is { } max)
             yield return ("the LimitRange's maximum for a pod", max - own);
     }
+
+    private static bool Applies(V1ResourceQuotaSpec quota, V1PodSpec pod) =>
+        (quota.Scopes ?? []).All(scope => IsInScope(scope, "Exists", [], pod))
+        && (quota.ScopeSelector?.MatchExpressions ?? []).All(e => IsInScope(e.ScopeName, e.OperatorProperty, e.Values ?? [], pod));
+
+    // A pod with an agent is not BestEffort. An unknown scope must not cost a pod its agent.
+    private static bool IsInScope(string scope, string comparison, IList<string> values, V1PodSpec pod) => (scope, comparison) switch
+    {
+        ("NotBestEffort", _) => true,
+        ("Terminating", _) => pod.ActiveDeadlineSeconds is not null,
+        ("NotTerminating", _) => pod.ActiveDeadlineSeconds is null,
+        ("PriorityClass", "In" or "NotIn") => values.Contains(pod.PriorityClassName) == (comparison == "In"),
+        ("PriorityClass", _) => string.IsNullOrEmpty(pod.PriorityClassName) == (comparison == "DoesNotExist"),
+        _ => false,
+    };
 
     private static bool HasQuota(string resource, bool isLimit, NamespaceFacts facts) =>
         facts.Quotas.Any(q => QuotaNames(resource, isLimit).Any(name => Amount(q.Spec?.Hard, name) is not null));

@@ -34,6 +34,8 @@ public sealed class InjectionFitTests : IDisposable
     [InlineData(App, "limitranges", "spec: {limits: [{type: Container, maxLimitRequestRatio: {cpu: '3', memory: '2'}}]}", "84m/250m 64Mi/128Mi")]
     [InlineData("containers: [{name: a, resources: {limits: {cpu: '4', memory: 1Gi}}}]", "", "", "250m/250m 128Mi/128Mi")]
     [InlineData("resources: {limits: {memory: 100Mi}}, " + App, "", "", "/ /")]
+    [InlineData("containers: [{name: a, resources: {limits: {cpu: '1', memory: 1Gi}}}]", "resourcequotas", "spec: {hard: {requests.cpu: 1200m}}", "200m/200m 128Mi/128Mi")]
+    [InlineData(Limited, "resourcequotas", "spec: {scopes: [Terminating], hard: {limits.cpu: '2'}}", "10m/250m 32Mi/128Mi")]
     public async Task Resources_FitThePodAndItsNamespace(string spec, string kind, string rule, string expected)
     {
         if (kind.Length > 0)
@@ -48,6 +50,8 @@ public sealed class InjectionFitTests : IDisposable
     [InlineData("resourcequotas", "spec: {hard: {limits.cpu: '2'}}", "the ResourceQuota rule leaves 0 of limits.cpu")]
     [InlineData("resourcequotas", "spec: {hard: {memory: 16Mi}}", "the ResourceQuota rule leaves 16Mi of requests.memory")]
     [InlineData("limitranges", "spec: {limits: [{type: Pod, max: {cpu: '2'}}]}", "the LimitRange's maximum")]
+    [InlineData("resourcequotas", "spec: {scopes: [NotTerminating, NotBestEffort], hard: {limits.cpu: '2'}}", "the ResourceQuota rule")]
+    [InlineData("resourcequotas", "spec: {scopeSelector: {matchExpressions: [{scopeName: PriorityClass, operator: NotIn, values: [high]}]}, hard: {limits.cpu: '2'}}", "the ResourceQuota rule")]
     public async Task Pod_ThatFitsOnlyAlone_RunsAlone_AndKeepsTheReason(string kind, string rule, string reason)
     {
         Put($"/api/v1/namespaces/shop/{kind}", rule);
@@ -129,6 +133,10 @@ public sealed class InjectionFitTests : IDisposable
 
         Assert.Equal((expected, expected), ((int?)security["runAsUser"], (int?)security["runAsGroup"]));
     }
+
+    [Fact]
+    public async Task ShortPortAnnotation_WithoutAKnownServicePort_IsQuestioned() => Assert.Contains(
+        "the agent itself takes 8080", Assert.Single((await InjectAsync($"{Asks}, pico.dev/port: '8080'", App)).Result.Problems), StringComparison.Ordinal);
 
     [Fact]
     public async Task PullSecrets_AreAddedToThePodsOwn()
