@@ -10,7 +10,6 @@ using Pico.Configuration.Commands;
 using Pico.Configuration.Reference;
 using Pico.Kubernetes;
 using Pico.Server.Hosting;
-using YamlDotNet.Serialization;
 
 namespace Pico.Cli.Reference;
 
@@ -61,13 +60,12 @@ internal static class ReferenceData
     // YAML without types becomes JSON, which is what the schema of a resource is.
     private static JsonObject PicoEndpoint(string file)
     {
-        var yaml = new DeserializerBuilder().WithAttemptingUnquotedStringTypeDeserialization().Build().Deserialize(File.ReadAllText(file));
-        var definition = JsonNode.Parse(new SerializerBuilder().JsonCompatible().Build().Serialize(yaml!))!;
+        var definition = YamlJson.Read(File.ReadAllText(file))!;
         return Keyed(
             definition["spec"]!["versions"]!.AsArray(), v => v!["name"]!.GetValue<string>(), v => SchemaNames.Of(v!["schema"]!["openAPIV3Schema"]!.AsObject()));
     }
 
-    private static JsonArray Names(IEnumerable<string> names) => [.. names.Order(StringComparer.Ordinal).Select(n => JsonValue.Create(n))];
+    private static JsonArray Names(IEnumerable<string> names) => new([.. names.Order(StringComparer.Ordinal).Select(n => JsonValue.Create(n))]);
 
     private static JsonObject Keyed<T>(IEnumerable<T> items, Func<T, string> key, Func<T, JsonNode> describe)
     {

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Pico.Cli.Settings;
-using YamlDotNet.Serialization;
 
 namespace Pico.Cli.Status;
 
@@ -9,7 +8,6 @@ namespace Pico.Cli.Status;
 internal static class StatusDocument
 {
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
-    private static readonly ISerializer Yaml = new SerializerBuilder().WithQuotingNecessaryStrings().WithIndentedSequences().Build();
 
     /// <summary>The things of a page of <paramref name="section"/>, each detached; null if it is no list.</summary>
     public static IReadOnlyList<JsonNode>? ItemsOf(StatusSection section, JsonNode page) => section switch
@@ -23,9 +21,15 @@ internal static class StatusDocument
     public static void Write(TextWriter output, StatusOutput format, JsonNode document, bool isOneOfMany)
     {
         if (format == StatusOutput.Json)
+        {
             output.WriteLine(isOneOfMany ? document.ToJsonString() : document.ToJsonString(Indented));
-        else
-            output.Write((isOneOfMany ? "---\n" : "") + Yaml.Serialize(Plain(document)!));
+            return;
+        }
+
+        // The emitter writes character by character, and the console flushes each write.
+        using var yaml = new StringWriter();
+        YamlJson.Write(yaml, document);
+        output.Write((isOneOfMany ? "---\n" : "") + yaml);
     }
 
     // Each with its endpoint, which the nesting says otherwise.
@@ -39,19 +43,4 @@ internal static class StatusDocument
             yield return copy;
         }
     }
-
-    private static object? Plain(JsonNode? node) => node switch
-    {
-        null => null,
-        JsonObject members => members.ToDictionary(m => m.Key, m => Plain(m.Value)),
-        JsonArray items => items.Select(Plain).ToArray(),
-        _ => node.GetValueKind() switch
-        {
-            JsonValueKind.True => true,
-            JsonValueKind.False => false,
-            JsonValueKind.Number when node.AsValue().TryGetValue(out long whole) => whole,
-            JsonValueKind.Number => (double)node,
-            _ => (string?)node,
-        },
-    };
 }

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using k8s;
+using Pico.Kubernetes.Resources.Client;
 
 namespace Pico.Kubernetes.Injecting;
 
@@ -23,7 +23,7 @@ internal sealed class JsonPatch(JsonObject document)
     /// <summary>Adds an item to the end of the list at <paramref name="path"/>.</summary>
     public void AddItem(string[] path, object item)
     {
-        var value = JsonNode.Parse(KubernetesJson.Serialize(item))!;
+        var value = JsonNode.Parse(KubeJson.Serialize(item))!;
         Find(path, static () => new JsonArray()).AsArray().Add(value.DeepClone());
         Append([.. path, "-"], value);
     }

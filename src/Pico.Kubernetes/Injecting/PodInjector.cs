@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using k8s;
 using k8s.Models;
 using Pico.Kubernetes.Resources;
+using Pico.Kubernetes.Resources.Client;
 
 namespace Pico.Kubernetes.Injecting;
 
@@ -42,7 +42,7 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
     /// <summary>What to do with a pod that is being created.</summary>
     public InjectionResult Inject(JsonObject document, string @namespace, ServerVersion version, NamespaceFacts? facts = null)
     {
-        var pod = KubernetesJson.Deserialize<V1Pod>(document.ToJsonString());
+        var pod = KubeJson.Deserialize<V1Pod>(document.ToJsonString());
         var wish = InjectionWish.Of(pod);
         if (!wish.Asks || InjectionPolicy.IsSettled(pod)) // 1.
             return InjectionResult.NotAsked;
@@ -143,7 +143,7 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
     /// </summary>
     private static void HoldStop(JsonPatch patch, V1Pod pod, int port, string key)
     {
-        var hook = JsonNode.Parse(KubernetesJson.Serialize(new V1LifecycleHandler { HttpGet = new V1HTTPGetAction { Path = $"/drain/{key}", Port = port } }))!;
+        var hook = JsonNode.Parse(KubeJson.Serialize(new V1LifecycleHandler { HttpGet = new V1HTTPGetAction { Path = $"/drain/{key}", Port = port } }))!;
         for (var i = 0; i < pod.Spec.Containers.Count; i++)
             patch.AddMember(["spec", "containers", i.ToString(CultureInfo.InvariantCulture), "lifecycle"], "preStop", hook);
     }

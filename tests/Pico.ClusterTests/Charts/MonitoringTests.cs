@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Pico.Cli;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 

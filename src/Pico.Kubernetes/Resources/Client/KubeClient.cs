@@ -49,11 +49,11 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
     public async Task<ListPage<T>> ListAsync<T>(ResourceType<T> type, ListQuery query, int limit, string @continue, CancellationToken cancellationToken)
         where T : IKubernetesObject<V1ObjectMeta>
     {
-        var page = await SendAsync<ListPage<T>>(
+        var page = await SendAsync<ListPage<JsonElement>>(
             HttpMethod.Get, type.Path(query.Namespace) + query.Write(("limit", $"{limit}"), ("continue", @continue)), null, null, cancellationToken);
         return string.IsNullOrEmpty(page.Metadata.ResourceVersion)
             ? throw new InvalidDataException("The answer is no list of the Kubernetes API: it has no resource version.")
-            : page;
+            : new ListPage<T> { Metadata = page.Metadata, Items = [.. (page.Items ?? []).Select(KubeJson.Deserialize<T>)] };
     }
 
     /// <summary>All pages.</summary>
@@ -201,7 +201,7 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
             _ => throw Refusal(value, HttpStatusCode.InternalServerError),
         };
 
-        T Read() => KubernetesJson.Deserialize<T>(value);
+        T Read() => KubeJson.Deserialize<T>(value);
     }
 
     private Task<TResult> SendAsync<TResult>(HttpMethod method, string path, string? body, string? contentType, CancellationToken cancellationToken) =>
@@ -213,7 +213,7 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
                 using var buffer = new MemoryStream();
                 await stream.CopyToAsync(buffer, either);
                 buffer.Position = 0;
-                return KubernetesJson.Deserialize<TResult>(buffer);
+                return KubeJson.Deserialize<TResult>(buffer);
             },
             $"The API server did not answer within {CallTimeout.TotalSeconds} s.",
             cancellationToken);
@@ -271,5 +271,5 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
         string Text(string name) => json.TryGetProperty(name, out var text) ? text.GetString() ?? "" : "";
     }
 
-    private static string Json(object body) => KubernetesJson.Serialize(body);
+    private static string Json(object body) => KubeJson.Serialize(body);
 }
