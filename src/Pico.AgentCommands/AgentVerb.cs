@@ -37,6 +37,7 @@ public static class AgentVerb
 
     private static async Task<int> RunAsync(AgentSettings settings, VerbContext context)
     {
+        WarmUp.GrowDescriptorTable();
         using var loggers = Logging.Start(settings.Log, context);
         PicoAgent agent;
         try

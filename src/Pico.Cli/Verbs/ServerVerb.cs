@@ -1,3 +1,4 @@
+using Pico.AgentCommands;
 using Pico.AgentCommands.Logs;
 using Pico.Cli.Kubernetes;
 using Pico.Cli.Settings;
@@ -50,6 +51,7 @@ internal static class ServerVerb
 
     private static async Task<int> RunAsync(ServerSettings settings, VerbContext context)
     {
+        var warming = WarmUp.ServerAsync();
         var levels = new LogLevels(settings.Log.Level, TimeProvider.System);
         using var loggers = Logging.Start(settings.Log, levels, context);
         settings.Server.Admin.LogLevels = new ServerLogLevels(levels);
@@ -58,6 +60,7 @@ internal static class ServerVerb
         {
             using var kubernetes = KubernetesJoint.Join(settings, loggers, TimeProvider.System);
             await using var server = new PicoServer(settings.Server, loggers, TimeProvider.System);
+            await warming;
             await server.StartAsync(context.Stopping);
             await Task.WhenAny(context.WaitForStopAsync(), server.DrainRequested);
             var failure = server.Failure;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net;
-using k8s;
 using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
@@ -56,7 +55,7 @@ internal sealed partial class GatewayReconciler(KubeClient client, ClusterView v
             return new Programming(false, Programming.NameTaken, $"A Deployment or ServiceAccount {key.Name} that is not this resource's stands in the way: remove it, or rename this resource.");
 
         // Quotas are not watched. They are read for each apply, and again while pods are refused.
-        var hash = AgentConfigWriter.Hash(KubernetesJson.Serialize(Gateway.Deployment(endpoint, port, template)));
+        var hash = AgentConfigWriter.Hash(KubeJson.Serialize(Gateway.Deployment(endpoint, port, template)));
         if (existing is null || existing.Mark != view.Releases.Own || existing.Trouble.Length > 0
             || !_applied.TryGetValue(uid, out var applied) || applied.Hash != hash || applied.Generation != existing.Generation || time.GetElapsedTime(applied.At) > Trusted)
         {

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using k8s;
 using k8s.Models;
 using Pico.Kubernetes.Checking;
 using Pico.Kubernetes.Resources;
+using Pico.Kubernetes.Resources.Client;
 
 namespace Pico.Kubernetes.Reconciling;
 
@@ -57,7 +57,7 @@ internal static class StatusWriter
     /// <summary>The merge patch that writes <paramref name="status"/>.</summary>
     public static JsonObject Patch(PicoEndpointStatus status)
     {
-        var json = JsonNode.Parse(KubernetesJson.Serialize(status))!.AsObject();
+        var json = JsonNode.Parse(KubeJson.Serialize(status))!.AsObject();
         json.TryAdd("url", null); // removes one that was there
         return new JsonObject { ["status"] = json };
     }

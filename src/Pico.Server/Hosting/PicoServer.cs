@@ -10,6 +10,7 @@ using Pico.Server.Auth;
 using Pico.Server.Cluster;
 using Pico.Server.Errors;
 using Pico.Server.Node;
+using Pico.Server.Tls;
 using Pico.Server.Upstreams.Tunnels;
 
 namespace Pico.Server.Hosting;
@@ -100,6 +101,7 @@ public sealed partial class PicoServer : IAsyncDisposable
             await _app.Services.GetRequiredService<AuthGates>().StartAsync(cancellationToken);
             await _app.Services.GetRequiredService<RegistrationKeeper>().StartAsync(cancellationToken);
             await _app.StartAsync(cancellationToken);
+            await _app.Services.GetRequiredService<TlsRehearsal>().RunAsync();
             var lifecycle = _app.Services.GetRequiredService<NodeLifecycle>();
             lifecycle.HasKeys = _app.Services.GetRequiredService<AuthGates>().HaveKeys;
             lifecycle.BeginListening();

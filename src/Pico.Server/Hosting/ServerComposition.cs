@@ -112,6 +112,7 @@ internal static class ServerComposition
         .AddSingleton(options.Auth)
         .AddSingleton<AuthGates>()
         .AddSingleton<AuthMetrics>()
+        .AddSingleton<TlsRehearsal>()
         .AddSingleton<Drain>()
         .AddSingleton<LoneDrain>()
         .AddSingleton<PortAdmission>()

@@ -16,18 +16,22 @@ internal static class KubeConnection
     private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// Reads the configuration: the file if one is named, else that of the pod, else <c>$KUBECONFIG</c> or <c>~/.kube/config</c>. Throws
+    /// Reads the configuration: the file if one is named, else <c>$KUBECONFIG</c> or <c>~/.kube/config</c>, else that of the pod. Throws
     /// <see cref="IOException"/> when there is none that can be used.
     /// </summary>
     public static KubernetesClientConfiguration Configure(string kubeConfigFile)
     {
         try
         {
-            return kubeConfigFile.Length > 0
-                ? KubernetesClientConfiguration.BuildConfigFromConfigFile(kubeConfigFile)
-                : KubernetesClientConfiguration.BuildDefaultConfig();
+            string[] usual = Environment.GetEnvironmentVariable("KUBECONFIG") is { Length: > 0 } list
+                ? list.Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
+                : File.Exists(KubernetesClientConfiguration.KubeConfigDefaultLocation) ? [KubernetesClientConfiguration.KubeConfigDefaultLocation] : [];
+            if ((kubeConfigFile.Length > 0 ? [kubeConfigFile] : usual) is { Length: > 0 } files)
+                return KubeConfig.Read(files);
+            // kubectl has the same last resort.
+            return KubernetesClientConfiguration.IsInCluster() ? KubernetesClientConfiguration.InClusterConfig() : new() { Host = "http://localhost:8080" };
         }
-        catch (Exception e) when (e is KubeConfigException or KubernetesException or YamlDotNet.Core.YamlException)
+        catch (Exception e) when (e is KubeConfigException or KubernetesException or FormatException or HttpRequestException or IOException)
         {
             throw new IOException($"the API server's address and credentials cannot be read: {e.Message}", e);
         }

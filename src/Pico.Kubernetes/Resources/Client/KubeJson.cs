@@ -2,18 +2,19 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using k8s;
+using k8s.Models;
 
 namespace Pico.Kubernetes.Resources.Client;
 
 /// <summary>
-/// Reads and writes Kubernetes objects with generated code only. <see cref="KubernetesJson"/> falls back to reflection for a type that it does not know,
-/// which passes in a unit test and fails in the native program.
+/// Reads and writes Kubernetes objects with generated code only. <see cref="KubernetesJson"/> would bring reflection and every kind that Kubernetes has
+/// into the native program, and every server would hold their tables in memory.
 /// </summary>
 internal static class KubeJson
 {
     private static readonly JsonSerializerOptions Options = new()
     {
-        TypeInfoResolver = JsonTypeInfoResolver.Combine(SourceGenerationContext.Default, PicoResourcesJson.Default),
+        TypeInfoResolver = KubeTypes.Default,
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
         PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
         Converters = { new KubernetesJson.KubernetesDateTimeConverter(), new KubernetesJson.KubernetesDateTimeOffsetConverter() },
@@ -34,8 +35,27 @@ internal static class KubeJson
     private static JsonTypeInfo<T> TypeOf<T>() => (JsonTypeInfo<T>)Options.GetTypeInfo(typeof(T));
 }
 
-/// <summary>The types that the Kubernetes client does not have.</summary>
+/// <summary>Every kind that Pico reads or writes. A new <see cref="ResourceType{T}"/> needs a line here.</summary>
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(PicoEndpoint))]
 [JsonSerializable(typeof(ListPage<JsonElement>))]
-internal sealed partial class PicoResourcesJson : JsonSerializerContext;
+[JsonSerializable(typeof(Corev1Event))]
+[JsonSerializable(typeof(V1ClusterRole))]
+[JsonSerializable(typeof(V1ConfigMap))]
+[JsonSerializable(typeof(V1DaemonSet))]
+[JsonSerializable(typeof(V1DeleteOptions))]
+[JsonSerializable(typeof(V1Deployment))]
+[JsonSerializable(typeof(V1Endpoints))]
+[JsonSerializable(typeof(V1Eviction))]
+[JsonSerializable(typeof(V1Lease))]
+[JsonSerializable(typeof(V1LimitRange))]
+[JsonSerializable(typeof(V1MutatingWebhookConfiguration))]
+[JsonSerializable(typeof(V1Namespace))]
+[JsonSerializable(typeof(V1Node))]
+[JsonSerializable(typeof(V1Pod))]
+[JsonSerializable(typeof(V1ResourceQuota))]
+[JsonSerializable(typeof(V1Secret))]
+[JsonSerializable(typeof(V1Service))]
+[JsonSerializable(typeof(V1ServiceAccount))]
+[JsonSerializable(typeof(V1StatefulSet))]
+internal sealed partial class KubeTypes : JsonSerializerContext;

@@ -62,9 +62,9 @@ internal sealed class OpenApiDocument(AdminResources resources, NodeIdentity nod
     {
         var parameters = new JsonArray();
         if (resource.IsNamed)
-            parameters.Add(new JsonObject { ["name"] = "id", ["in"] = "path", ["required"] = true, ["schema"] = new JsonObject { ["type"] = "string" } });
+            parameters.Add((JsonNode)new JsonObject { ["name"] = "id", ["in"] = "path", ["required"] = true, ["schema"] = new JsonObject { ["type"] = "string" } });
         foreach (var parameter in resource.AllParameters)
-            parameters.Add(Parameter(parameter));
+            parameters.Add((JsonNode)Parameter(parameter));
         var schema = SchemaOf(resource.Body, schemas);
         var answers = new JsonObject
         {

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Server.Auth;
 using Pico.Server.Limits;
 using Pico.Server.Node;
+using Pico.Server.Tls;
 using Pico.Server.Upstreams.Tunnels.Http;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;

@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Pico.Tunnel.Streams;
 
-namespace Pico.Server.Upstreams.Tunnels.Http;
+namespace Pico.Server.Tls;
 
 /// <summary>A connection's pipes as a stream. Whoever has the connection ends it: disposing of this does nothing.</summary>
 internal sealed class PipeStream(IDuplexPipe pipes) : DuplexStream(pipes.Input)

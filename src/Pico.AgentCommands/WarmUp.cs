@@ -1,0 +1,46 @@
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+using Pico.Tunnel.Buffers;
+
+namespace Pico.AgentCommands;
+
+/// <summary>Prepares the process for its first requests.</summary>
+public static class WarmUp
+{
+    private const int Connections = 64;
+    private const int Descriptors = 4096;
+    private const int DuplicateAtOrAbove = 1030; // F_DUPFD_CLOEXEC
+
+    /// <summary>Prepares a server: the descriptor table, the pool's threads, and buffers for the first connections.</summary>
+    public static Task ServerAsync() => Task.WhenAll(
+        Task.Run(GrowDescriptorTable), Task.Run(() => Fill(BlockPool.Small, Connections)), Task.Run(() => Fill(BlockPool.Medium, Connections)));
+
+    /// <summary>
+    /// Linux doubles a process's descriptor table at 64, 128, 256 descriptors and so on. Each time the calling thread waits for an RCU grace period, which takes
+    /// milliseconds. Under load that is the thread which serves all sockets. One high descriptor grows the table in one step.
+    /// </summary>
+    public static void GrowDescriptorTable()
+    {
+        if (!OperatingSystem.IsLinux())
+            return;
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        for (var size = Descriptors; size > Connections; size /= 2)
+        {
+            // Fails above the process's limit.
+            using var copy = new SafeFileHandle(Control((int)socket.Handle, DuplicateAtOrAbove, size - 1), ownsHandle: true);
+            if (!copy.IsInvalid)
+                return;
+        }
+    }
+
+    private static void Fill(BlockPool pool, int count)
+    {
+        foreach (var block in Enumerable.Range(0, count).Select(_ => pool.Rent()).ToArray())
+            block.Dispose();
+    }
+
+    [DllImport("libc", EntryPoint = "fcntl")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int Control(int descriptor, int command, int argument);
+}

@@ -1,0 +1,64 @@
+using System.Net;
+using k8s;
+using k8s.Authentication;
+using Pico.Options.Files;
+
+namespace Pico.Kubernetes.Resources.Client;
+
+/// <summary>
+/// Reads the current context of kubeconfig files. KubernetesClient's own reader needs reflection and throws in a native program.
+/// </summary>
+internal static class KubeConfig
+{
+    /// <summary>As with kubectl, the first file that has a name decides, and missing files of a list are skipped. Throws <see cref="FormatException"/> or <see cref="IOException"/>.</summary>
+    public static KubernetesClientConfiguration Read(IReadOnlyList<string> paths)
+    {
+        var files = paths.Where(path => paths.Count == 1 || File.Exists(path)).Select(KubeConfigPart.Read).ToArray();
+        var current = files.Select(file => file["current-context"].Text).FirstOrDefault(name => name is not null)
+            ?? throw Wrong("no current-context; choose one with kubectl config use-context");
+        var context = Find("context", current);
+        var cluster = Find("cluster", context["cluster"].Text);
+        if (!Uri.TryCreate(cluster["server"].Text, UriKind.Absolute, out var server) || server.Scheme is not ("http" or "https"))
+            throw Wrong($"no server such as https://example.com:6443 for the context '{current}'");
+
+        var configuration = new KubernetesClientConfiguration
+        {
+            Host = Dialable(server),
+            Namespace = context["namespace"].Text,
+            TlsServerName = cluster["tls-server-name"].Text,
+            SkipTlsVerify = bool.TryParse(cluster["insecure-skip-tls-verify"].Text, out var skips) && skips,
+            SslCaCerts = Data(cluster, "certificate-authority") is { } authorities ? PemCertificates.Read(Convert.FromBase64String(authorities)) : null,
+        };
+        if (context["user"].Text is { } user)
+            SetCredentials(configuration, Find("user", user));
+        return configuration;
+
+        KubeConfigPart Find(string kind, string? name) =>
+            files.SelectMany(file => file[kind + "s"].Items()).FirstOrDefault(item => item["name"].Text == name) is { Node: not null } found ? found[kind] : throw Wrong($"no {kind} '{name}'");
+
+        FormatException Wrong(string what) => new($"the kubeconfig {string.Join(Path.PathSeparator, paths)} has {what}");
+    }
+
+    private static void SetCredentials(KubernetesClientConfiguration configuration, KubeConfigPart user)
+    {
+        var provider = user["auth-provider"]["config"];
+        configuration.AccessToken = user["token"].Text ?? provider["id-token"].Text;
+        (configuration.Username, configuration.Password) = (user["username"].Text, user["password"].Text);
+        (configuration.ClientCertificateData, configuration.ClientCertificateKeyData) = (Data(user, "client-certificate"), Data(user, "client-key"));
+        if (user["tokenFile"].File is { } file)
+            configuration.TokenProvider = new TokenFileAuth(file);
+        if (provider["id-token"].Text is { } token && provider["refresh-token"].Text is { } refresh && provider["idp-issuer-url"].Text is { } issuer)
+            configuration.TokenProvider = new OidcTokenProvider(provider["client-id"].Text, provider["client-secret"].Text, issuer, token, refresh);
+        if (user["exec"]["command"].Text is not null)
+            new CredentialPlugin(user["exec"], TimeProvider.System).Configure(configuration);
+    }
+
+    // In base64, from NAME-data or else from the file NAME.
+    private static string? Data(KubeConfigPart part, string name) =>
+        part[name + "-data"].Text ?? (part[name].File is { } file ? Convert.ToBase64String(InputFile.ReadBytes(file)) : null);
+
+    // k3d writes 0.0.0.0, and .NET does not connect to that.
+    private static string Dialable(Uri server) => IPAddress.TryParse(server.IdnHost, out var address) && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
+        ? new UriBuilder(server) { Host = address.Equals(IPAddress.Any) ? "127.0.0.1" : "[::1]" }.ToString()
+        : server.OriginalString;
+}

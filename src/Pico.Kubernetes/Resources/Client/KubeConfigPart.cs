@@ -1,0 +1,43 @@
+using Pico.Options.Files;
+using YamlDotNet.Core;
+using YamlDotNet.RepresentationModel;
+
+namespace Pico.Kubernetes.Resources.Client;
+
+/// <summary>A part of a kubeconfig file. A missing part is empty.</summary>
+/// <param name="Node">The part's YAML.</param>
+/// <param name="Folder">The file's folder: relative paths start there.</param>
+internal readonly record struct KubeConfigPart(YamlNode? Node, string Folder)
+{
+    /// <summary>The part's text; null if it has none.</summary>
+    public string? Text => Node is YamlScalarNode { Value.Length: > 0 } scalar and not { Style: ScalarStyle.Plain, Value: "null" or "~" } ? scalar.Value : null;
+
+    /// <summary>The file that the part names; null if it names none.</summary>
+    public string? File => Text is { } path ? Path.GetFullPath(path, Folder) : null;
+
+    /// <summary>The member of that name.</summary>
+    public KubeConfigPart this[string name] => new(Node is YamlMappingNode members && members.Children.TryGetValue(name, out var member) ? member : null, Folder);
+
+    /// <summary>Reads a whole file. Throws <see cref="FormatException"/> if it is not YAML.</summary>
+    public static KubeConfigPart Read(string file)
+    {
+        var yaml = new YamlStream();
+        try
+        {
+            yaml.Load(new MergingParser(new Parser(new StringReader(InputFile.Decode(InputFile.ReadBytes(file))))));
+        }
+        catch (YamlException e)
+        {
+            throw new FormatException($"{file}, line {e.Start.Line}: {e.Message}", e);
+        }
+
+        return new(yaml.Documents.FirstOrDefault()?.RootNode, Path.GetDirectoryName(Path.GetFullPath(file))!);
+    }
+
+    /// <summary>The items of a list.</summary>
+    public IEnumerable<KubeConfigPart> Items()
+    {
+        var folder = Folder;
+        return Node is YamlSequenceNode items ? items.Select(item => new KubeConfigPart(item, folder)) : [];
+    }
+}
