@@ -3,19 +3,32 @@
 RID ?= linux-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,x64)
 CONFIGURATION ?= Release
 ARGS ?=
+# 1: `make run` and `make test` use the native programs that ship. They need a C compiler, and minutes for their first build.
+NATIVE ?= $(if $(and $(filter Linux,$(shell uname -s)),$(shell command -v clang || command -v gcc)),1,0)
+VERSION ?= $(shell sed -n 's:.*<Version>\(.*\)</Version>.*:\1:p' Directory.Build.props)
+ARCHITECTURES ?= x64 arm64
 
 BENCHMARKS := dotnet tests/Pico.Benchmarks/bin/Release/net10.0/Pico.Benchmarks.dll
 DOTNET_FLAGS := --nologo --verbosity quiet -consoleLoggerParameters:NoSummary
 export DOTNET_NOLOGO := 1
 export DOTNET_CLI_TELEMETRY_OPTOUT := 1
 
-.PHONY: run build test test-cluster benchmarks bench bench-scale soak simulate format lint publish publish-agent publish-server images docs manifests
+.PHONY: run build test test-unit test-cluster benchmarks bench bench-scale soak simulate format lint publish publish-agent publish-server images released-images release docs manifests
 
 ## run: a server, an agent and a small service on this machine; Ctrl-C ends all of it
+ifeq ($(NATIVE),1)
+run: publish-server
+	@exec artifacts/publish/server/pico demo $(ARGS)
+
+test test-cluster: publish
+test test-cluster: export PICO_TEST_BINARY ?= $(CURDIR)/artifacts/publish/server/pico
+test test-cluster: export PICO_TEST_AGENT_BINARY ?= $(CURDIR)/artifacts/publish/agent/pico-agent
+else
 run:
 	@echo "Building Pico …"
 	@dotnet build src/Pico.Cli --configuration $(CONFIGURATION) $(DOTNET_FLAGS)
 	@exec dotnet src/Pico.Cli/bin/$(CONFIGURATION)/net10.0/pico.dll demo $(ARGS)
+endif
 
 build:
 	@echo "Building everything …"
@@ -57,24 +70,33 @@ format:
 lint:
 	@echo "Checking the format …"
 	@dotnet format whitespace --no-restore --verify-no-changes
+	@shellcheck release/build release/common release/image release/program release/sbom release/tool release/tools
 
-## publish: what is shipped, into artifacts/publish/agent (native) and artifacts/publish/server
+## publish: what is shipped, into artifacts/publish/agent and artifacts/publish/server; one native file each
 publish: publish-agent publish-server
 
 publish-agent:
 	@echo "Publishing the agent (native, $(RID)) …"
-	@dotnet publish src/Pico.AgentCli --runtime $(RID) --output artifacts/publish/agent $(DOTNET_FLAGS)
+	@release/program src/Pico.AgentCli $(RID) artifacts/publish/agent
 
 publish-server:
-	@echo "Publishing the server ($(RID)) …"
-	@dotnet publish src/Pico.Cli --runtime $(RID) --output artifacts/publish/server $(DOTNET_FLAGS)
+	@echo "Publishing pico (native, $(RID); the first time takes minutes) …"
+	@release/program src/Pico.Cli $(RID) artifacts/publish/server
+
+## release: everything that users install, into artifacts/release/VERSION (docs/install.md)
+release:
+	@release/build "$(VERSION)" $(ARCHITECTURES)
 
 ## images: pico-server:dev, pico-agent:dev and the cluster tests' service, for this machine's architecture (BUILDER="podman build" for another tool)
 BUILDER ?= docker build
 images:
-	@$(BUILDER) --file Dockerfile.server --tag pico-server:dev .
-	@$(BUILDER) --file Dockerfile.agent --tag pico-agent:dev .
+	@$(BUILDER) --file Dockerfile.server --build-arg VERSION=$(VERSION) --tag pico-server:dev .
+	@$(BUILDER) --file Dockerfile.agent --build-arg VERSION=$(VERSION) --tag pico-agent:dev .
 	@$(BUILDER) --file tests/Pico.TestService/Dockerfile --tag pico-test-service:dev .
+
+## released-images: pico-server:55c4bf5 and pico-agent:55c4bf5, the first release, for UpgradeTests
+released-images:
+	@for image in server agent; do git archive 55c4bf5 | $(BUILDER) --file Dockerfile.$$image --tag pico-$$image:55c4bf5 - || exit; done
 
 ## docs: the pages that are generated from the code
 docs:
@@ -87,7 +109,8 @@ docs:
 	@mv docs/reference.json.new docs/reference.json
 	@echo "docs/configuration.md, docs/metrics.md and docs/reference.json are written."
 
-## manifests: manifests/*.yaml from the chart; needs helm
+## manifests: the chart's version from Directory.Build.props, and manifests/*.yaml from the chart; needs helm
 manifests:
+	@sed -i -E 's/^(version|appVersion): .*/\1: $(VERSION)/' charts/pico/Chart.yaml
 	@manifests/render
 	@echo "manifests/*.yaml are written."

@@ -1,3 +1,4 @@
+using System.Security.Cryptography.X509Certificates;
 using Pico.Options;
 
 namespace Pico.Agent.Net;
@@ -8,6 +9,8 @@ namespace Pico.Agent.Net;
 /// <param name="Plain">The scheme without TLS.</param>
 internal sealed record TlsAdvice(string Trust, string Name, string Plain)
 {
+    private const string NoAuthorities = ". This system knows no authorities: /etc/ssl/certs/ca-certificates.crt is missing. Install ca-certificates, or set SSL_CERT_FILE";
+
     public static TlsAdvice Service { get; } = new("add ?ca=FILE, or ?insecure=true to try", "add ?server-name=NAME", "http://");
 
     public static TlsAdvice Server { get; } = new("add --server-tls.ca-file FILE, or --server-tls.insecure to try", "add --server-tls.server-name NAME", "ws://");
@@ -21,7 +24,7 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
     {
         var cause = failure.GetBaseException();
         if (Says("UntrustedRoot") || Says("PartialChain") || Says("ChainErrors"))
-            return $"its certificate is not trusted: {Trust}";
+            return $"its certificate is not trusted: {Trust}{(LacksAuthorities() ? NoAuthorities : "")}";
         if (Says("NotTimeValid"))
             return "its certificate has expired, or is not valid yet: renew it, or set the clock";
         if (Says("NameMismatch"))
@@ -31,5 +34,14 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
         return Says("frame") || Says("wrong version number") ? $"it does not speak TLS there: give {Plain}" : Cause.Of(cause);
 
         bool Says(string word) => cause.Message.Contains(word, StringComparison.Ordinal);
+    }
+
+    private static bool LacksAuthorities()
+    {
+        using var store = new X509Store(StoreName.Root, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
+        var authorities = store.Certificates;
+        foreach (var authority in authorities)
+            authority.Dispose();
+        return authorities.Count == 0;
     }
 }

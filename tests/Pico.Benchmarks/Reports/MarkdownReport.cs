@@ -14,15 +14,16 @@ internal static class MarkdownReport
 
             Written by `{command}`; do not edit.
 
-            One nginx serves files of three sizes and takes uploads. It is reached in turn by each target, on one machine, over loopback,
-            with the load made by `wrk` on the same cores; so the requests per second say what the whole chain, load and service included, costs, and the CPU
-            columns what the target itself costs. The targets take turns within each repetition; every figure is the median of {plan.Repeat} repetitions of
-            {plan.Seconds} s, each after a warm-up, and ± is half the distance of the slowest and the fastest repetition. MB and GB are 10⁶ and 10⁹ bytes of bodies. The configurations
-            of nginx stand in `tests/Pico.Benchmarks/Nginx`.
+            This page compares Pico's cost and latency with nginx's. [Goals](#goals) is the summary.
+
+            One nginx is the service. Each target forwards to it over loopback, and `wrk` makes the load on the same cores.
+            So requests per second measure the whole chain, and the CPU columns measure the target alone. The targets take turns.
+            Each figure is the median of {plan.Repeat} runs of {plan.Seconds} s after a warm-up; ± is half their range. The p99 of `fairness` varies most between runs.
+            MB and GB are 10⁶ and 10⁹ bytes of bodies. nginx's configuration is in `tests/Pico.Benchmarks/Nginx`.
 
 
             """);
-        Table(text, ["target", "what"], Target.All.Select(target => new[] { $"`{target.Name}`", target.Description }));
+        Table(text, ["target", "what"], plan.Targets.Select(target => new[] { $"`{target.Name}`", target.Description }));
         text.AppendLine("## The machine\n");
         Table(text, ["", ""], machine.Facts.Select(fact => new[] { fact.Name, fact.Value }));
 

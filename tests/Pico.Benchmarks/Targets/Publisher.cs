@@ -25,8 +25,7 @@ internal static class Publisher
 
         progress($"publishing {project} to {Path.GetRelativePath(workspace.Root, output)}");
         var runtime = "linux-" + (RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "x64");
-        var (log, exitCode) = await Tool.RunAsync(Tool.Find("dotnet"),
-            ["publish", Path.Combine(workspace.Root, "src", project), "-c", "Release", "-r", runtime, "-o", output, "--nologo"], cancellation);
+        var (log, exitCode) = await Tool.RunAsync(Path.Combine(workspace.Root, "release", "program"), [$"src/{project}", runtime, output], cancellation);
         if (exitCode != 0)
             throw new BenchmarkException($"Publishing {project} failed:\n{log}");
         // A build that found nothing to do keeps the old time.

@@ -23,7 +23,7 @@ internal sealed record Target(string Name, string Description, bool NeedsPico, F
         new("nginx", "a second nginx as reverse proxy with kept-alive upstream connections, no tunnel", NeedsPico: false, StartNginx),
         new("nginx-twice", "two of these in a row, which are as many hops as a tunnel's server and agent, for orientation", NeedsPico: false, StartNginxTwice) { IsOrientation = true },
         new("yarp", "a bare YARP forwarder on Kestrel, no tunnel", NeedsPico: false, StartYarp),
-        new("pico", "Pico's server and native AOT agent, as separate processes with their defaults", NeedsPico: true, StartPico),
+        new("pico", "Pico's native server and agent, as separate processes with their defaults", NeedsPico: true, StartPico),
         new("pico-observed", "the same with one node, and its access log, traces (sampled by default, sent to a receiver that throws them away) and metrics, which are read every second", NeedsPico: true, StartObserved),
         new("pico-2nodes", "the same with two nodes: requests go to the one, the agent's tunnels end at the other (relay), with TLS between them", NeedsPico: true, StartTwoNodes),
     ];

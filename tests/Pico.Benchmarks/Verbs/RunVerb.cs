@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Reports;
+using Pico.Benchmarks.Scale.Reports;
 using Pico.Benchmarks.Targets;
 using Spectre.Console;
 
@@ -13,7 +14,7 @@ internal static class RunVerb
 
     private static readonly Option<bool> Quick = new("--quick") { Description = "Fewer loads, one second each, once, without the targets for orientation: little more than a minute, and rough." };
     private static readonly Option<string[]> Targets = CommonOptions.Names("--targets", "Targets", Target.All.Select(target => target.Name));
-    private static readonly Option<string[]> Scenarios = CommonOptions.Names("--scenarios", "Scenarios", Scenario.All.Select(scenario => scenario.Name));
+    private static readonly Option<string[]> Scenarios = CommonOptions.Names("--scenarios", "Scenarios", Scenario.All.Select(scenario => scenario.Name).Append(ColdStart.Name));
     private static readonly Option<int[]> Connections = new("--connections")
     {
         Description = "Numbers of connections, instead of each scenario's own.",
@@ -50,12 +51,23 @@ internal static class RunVerb
         var context = await CommonOptions.PrepareAsync(parsed, workspace, servicePort, plan.Targets, time, cancellation);
         await using var service = NginxProcess.StartService(workspace, servicePort, time);
 
+        var writesDocs = parsed.GetValue(WriteDocs) || parsed.Tokens.Count == 0;
+        if (context.Pico is not null && (parsed.GetValue(Scenarios) is { Length: > 0 } named ? named.Contains(ColdStart.Name) : !parsed.GetValue(Quick)))
+        {
+            var cold = await ColdStart.RunAsync(context, plan.Repeat, cancellation);
+            ScaleReport.Print(AnsiConsole.Console, cold);
+            if (writesDocs)
+                ScaleReport.Write(Path.Combine(workspace.Root, "docs", "benchmarks.md"), ColdStart.Name, "A server that has just started", Command(parsed), machine, cold);
+        }
+
+        if (plan.Loads.Count == 0)
+            return 0;
         using var runner = new Runner(plan, time, Console.WriteLine);
         var measurements = await runner.RunAsync(context, cancellation);
 
         ConsoleReport.Print(AnsiConsole.Console, measurements);
         Report("bench.jsonl", workspace.Artifacts, path => JsonLines.Write(path, measurements));
-        if (parsed.GetValue(WriteDocs) || parsed.Tokens.Count == 0)
+        if (writesDocs)
             Report("benchmarks.md", Path.Combine(workspace.Root, "docs"), path => MarkdownReport.Write(path, Command(parsed), plan, machine, measurements));
         Console.WriteLine($"{time.GetElapsedTime(start).TotalSeconds:N0} s");
         var broken = Goal.Compare(measurements).Where(goal => goal is { IsGuard: true, IsMet: false }).Select(goal => $"{goal.Text}: {goal.Measured}, required {goal.Required}").ToArray();

@@ -40,7 +40,7 @@ internal static class ScaleVerb
             ScaleReport.Print(AnsiConsole.Console, result);
             // The command line begins with the verb.
             if (parsed.GetValue(WriteDocs) || parsed.Tokens.Count == 1)
-                ScaleReport.Write(Path.Combine(workspace.Root, "docs", "benchmarks.md"), part, Command(parsed), machine, result);
+                ScaleReport.Write(Path.Combine(workspace.Root, "docs", "benchmarks.md"), $"scale {part.Name}", part.Title, Command(parsed), machine, result);
         }
 
         return 0;

@@ -31,7 +31,7 @@ internal static class KubeConnection
             // kubectl has the same last resort.
             return KubernetesClientConfiguration.IsInCluster() ? KubernetesClientConfiguration.InClusterConfig() : new() { Host = "http://localhost:8080" };
         }
-        catch (Exception e) when (e is KubeConfigException or KubernetesException or FormatException or HttpRequestException or IOException)
+        catch (Exception e) when (e is KubeConfigException or KubernetesException or FormatException or HttpRequestException or IOException or UnauthorizedAccessException)
         {
             throw new IOException($"the API server's address and credentials cannot be read: {e.Message}", e);
         }

@@ -18,13 +18,13 @@ internal static class ScaleReport
         console.Write(table);
     }
 
-    public static void Write(string path, ScalePart part, string command, MachineFacts machine, ScaleResult result)
+    public static void Write(string path, string section, string title, string command, MachineFacts machine, ScaleResult result)
     {
         var text = new StringBuilder();
-        text.AppendLine($"## {part.Title}\n");
+        text.AppendLine($"## {title}\n");
         text.AppendLine($"Written by `{command}`; {string.Join("; ", machine.Facts.Take(3).Select(fact => fact.Value))}.\n");
         text.AppendLine(result.Ran + "\n");
         MarkdownReport.Table(text, Columns, result.Figures.Select(figure => new[] { figure.What, figure.Value, figure.Goal }));
-        PageSections.Write(path, $"scale {part.Name}", text.ToString());
+        PageSections.Write(path, section, text.ToString());
     }
 }

@@ -1,0 +1,86 @@
+using Pico.ClusterTests.Fixtures;
+using Pico.IntegrationTests.Fixtures;
+using Pico.Tests;
+
+namespace Pico.ClusterTests.Load;
+
+/// <summary>The first release is upgraded to this one and rolled back. The nodes need the images of <c>make released-images</c>.</summary>
+[Collection(nameof(Alone))]
+[RunsLast(2)]
+[Trait(UnderLoad.Trait, UnderLoad.Runs)]
+public sealed class UpgradeTests(PicoRelease pico)
+{
+    private const string Released = "55c4bf5";
+    private const int RequestsPerSecond = 30;
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    [Fact]
+    public async Task FirstRelease_UpgradedAndRolledBackUnderLoad_KeepsEveryResourceAndRequest()
+    {
+        await pico.ClusterWithoutItAsync();
+        await using var scene = await TestNamespace.CreateAsync(pico);
+        try
+        {
+            await InstallReleasedAsync();
+            string[] endpoints = [scene.Endpoint("annotated"), scene.Endpoint("selected"), scene.Endpoint("service")];
+            await scene.ApplyAsync(Manifests.Endpoint("selected", endpoints[1], "web"));
+            await scene.DeployAsync(Manifests.Service("web", $"pico.dev/inject: \"true\", pico.dev/endpoints: {endpoints[0]}/8080"), "web");
+            await scene.Kubectl.RunAsync("expose", "deployment/web", "--port", "8080", "--namespace", scene.Name);
+            await scene.ApplyAsync(Manifests.ServiceEndpoint("service", endpoints[2], "web", "8080"));
+            await using var client = await LoadClient.StartAsync(scene, PicoRelease.Namespace);
+            var stored = await StoredAsync(scene);
+
+            var failed = new List<string>();
+            await UnderLoadAsync("no change", Released, load => load.WaitAsync(TimeSpan.FromSeconds(15)));
+            await UnderLoadAsync("upgrade", Images.Agent, _ => pico.InstallAsync());
+            await UnderLoadAsync("rollback", Released, _ => pico.RollBackAsync());
+            Assert.True(failed.Count == 0, string.Join('\n', failed));
+
+            async Task UnderLoadAsync(string step, string image, Func<LoadRun, Task> change)
+            {
+                var loads = await Task.WhenAll(endpoints.Select(endpoint => client.BeginAsync(endpoint, RequestsPerSecond)));
+                await change(loads[0]);
+                await pico.UntilServersAsync(3);
+                await UntilGatewayRunsAsync(scene, image);
+                foreach (var (endpoint, load) in endpoints.Zip(loads))
+                {
+                    var outcome = await load.EndAsync();
+                    TestContext.Current.SendDiagnosticMessage($"{step}, {endpoint}: {outcome}");
+                    if (outcome.Failures.Count > 0)
+                        failed.Add($"{step}, {endpoint}: {outcome}");
+                    await scene.UntilAllServeAsync(endpoint, Patience);
+                }
+
+                await scene.Kubectl.RunAsync("wait", "picoendpoints", "--all", "--for=condition=Ready", "--timeout=60s", "--namespace", scene.Name);
+                Assert.Equal(stored, await StoredAsync(scene));
+            }
+        }
+        finally
+        {
+            await pico.ClusterWithoutItAsync();
+        }
+    }
+
+    private static Task UntilGatewayRunsAsync(TestNamespace scene, string image) =>
+        scene.Kubectl.UntilAsync($"the gateway runs {image}", scene.Name, "pods -l pico.dev/agent=gateway", Patience, (IReadOnlyList<System.Text.Json.Nodes.JsonNode> pods) =>
+            pods.Any(PicoRelease.IsReady) && pods.Where(PicoRelease.IsReady).All(pod => ((string)pod["spec"]!["containers"]![0]!["image"]!).EndsWith(image, StringComparison.Ordinal)));
+
+    // The same objects with the same content: the resources, the application's pod, and the gossip key.
+    private static async Task<string[]> StoredAsync(TestNamespace scene) =>
+    [
+        .. (await scene.Kubectl.ListAsync(scene.Name, "picoendpoints")).Concat(await scene.Kubectl.ListAsync(scene.Name, "pods -l app=web"))
+            .Append((await scene.Kubectl.FindAsync(PicoRelease.Namespace, "secret/pico-gossip"))!)
+            .Select(item => $"{item["metadata"]!["uid"]} {item["spec"] ?? item["data"]}"),
+    ];
+
+    private async Task InstallReleasedAsync()
+    {
+        using var folder = new TempFolder();
+        var chart = folder.File("pico.tgz");
+        (await Command.RunAsync(Tool.Git, "-C", Repository.Root, "archive", "--output", chart, $"{Released}:charts")).Succeeded();
+        (await pico.HelmAsync(
+            "install", PicoRelease.Name, chart, "--namespace", PicoRelease.Namespace, "--create-namespace", "--wait",
+            "--set", $"images.registry={Images.Registry}", "--set", $"images.server.tag={Released}", "--set", $"images.agent.tag={Released}")).Succeeded();
+        await pico.UntilLedAsync();
+    }
+}

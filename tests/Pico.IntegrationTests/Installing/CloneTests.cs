@@ -1,0 +1,25 @@
+using Pico.IntegrationTests.Fixtures;
+using Pico.Tests;
+using static Pico.IntegrationTests.Installing.Installed;
+
+namespace Pico.IntegrationTests.Installing;
+
+/// <summary>A fresh clone of the last commit. It compiles both programs again, so <c>make test</c> leaves it out: <c>--filter-trait Runs=BeforeRelease</c>.</summary>
+[Trait(Long.Trait, "BeforeRelease")]
+public sealed class CloneTests
+{
+    [Fact]
+    public async Task Clone_RunsTheDemo_AndBuildsTheSameReleaseOffline()
+    {
+        var released = await File.ReadAllLinesAsync(Path.Combine(ReleaseFolder.Source, "SHA256SUMS"));
+        var architectures = released.Any(line => line.Contains("arm64", StringComparison.Ordinal)) ? "x64 arm64" : "x64";
+        using var clone = new TempFolder();
+        await RunAsync(clone, $"git clone --quiet 'file://{Repository.Root}' .");
+
+        await AssertDemoAsync(clone, $"make run ARGS='{AnyPorts}'");
+        await RunAsync(clone, $"unshare --map-current-user --net make release VERSION={ReleaseFolder.Version} ARCHITECTURES='{architectures}'");
+
+        var again = await File.ReadAllLinesAsync(clone.File($"artifacts/release/{ReleaseFolder.Version}/SHA256SUMS"));
+        Assert.True(released.SequenceEqual(again), "These differ:\n" + string.Join('\n', again.Except(released)));
+    }
+}

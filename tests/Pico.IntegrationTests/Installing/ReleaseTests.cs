@@ -1,0 +1,74 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Pico.IntegrationTests.Fixtures;
+using static Pico.IntegrationTests.Installing.Installed;
+
+namespace Pico.IntegrationTests.Installing;
+
+/// <summary>The files of <c>make release</c>, copied out of the checkout and used as docs/install.md says.</summary>
+public sealed class ReleaseTests
+{
+    [Fact]
+    public async Task Folder_HasAChecksumForEachFile_AndAnSbomForEachProgram()
+    {
+        using var folder = ReleaseFolder.Copy("*");
+
+        var checkedFiles = await RunAsync(folder, "sha256sum --check SHA256SUMS");
+
+        Assert.Equal(Directory.GetFiles(folder.Path).Length - 1, checkedFiles.Count('\n'));
+        Assert.All(Directory.GetFiles(folder.Path, "*.tar").Concat(Directory.GetFiles(folder.Path, "*.tar.gz")), file =>
+        {
+            var names = JsonNode.Parse(File.ReadAllText(file + ".cdx.json"))!["components"]!.AsArray().Select(c => (string)c!["name"]!).ToArray();
+            Assert.Contains("openssl", names);
+            Assert.Contains("YamlDotNet", names);
+        });
+    }
+
+    [Fact]
+    public async Task Tools_InstalledFromTheFolder_RunTheDemo()
+    {
+        using var folder = ReleaseFolder.Copy("*.nupkg");
+
+        foreach (var tool in (string[])["pico", "pico-agent"])
+            await RunAsync(folder, $"NUGET_PACKAGES=$PWD/cache dotnet tool install {tool} --tool-path tools --source . --version {ReleaseFolder.Version}");
+
+        Assert.Contains(ReleaseFolder.Version, await RunAsync(folder, "tools/pico-agent version"), StringComparison.Ordinal);
+        await AssertDemoAsync(folder, $"tools/pico demo {AnyPorts}");
+    }
+
+    [Fact]
+    public async Task ToolForOtherPlatforms_Unpacked_RunsTheDemo()
+    {
+        using var folder = ReleaseFolder.Copy("pico.any.*.nupkg");
+
+        await System.IO.Compression.ZipFile.ExtractToDirectoryAsync(Directory.GetFiles(folder.Path)[0], folder.Path);
+
+        await AssertDemoAsync(folder, $"dotnet tools/*/any/pico.dll demo {AnyPorts}");
+    }
+
+    [Fact]
+    public async Task AgentArchive_OnASystemWithOnlyGlibc_NamesTheMissingAuthorities_AndServesByWssWithThem()
+    {
+        using var root = ReleaseFolder.Copy($"pico-agent-*-linux-{ReleaseFolder.Architecture}.tar.gz");
+        await RunAsync(root, @"tar -xzf *.tar.gz; mkdir proc dev; cp --parents $(ldd pico-agent | grep -oE '/\S*/(libc|libm|ld-linux[^/]*)\.so\S*') .");
+        using var secrets = new TempFolder();
+        var tls = await Certificates.MakeAsync(secrets, "localhost");
+        await using var service = await WebService.StartAsync(app => app.Run(context => context.Response.WriteAsync("served")));
+        await using var server = await ServerProcess.StartAsync("--upstream.tls.certificate-file", tls.Certificate, "--upstream.tls.key-file", tls.Key);
+
+        await using (var untrusting = StartAgent())
+            await untrusting.WaitUntilAsync("it names the file", () => untrusting.Log.Contains("/etc/ssl/certs/ca-certificates.crt is missing", StringComparison.Ordinal));
+        await RunAsync(root, $"install -D {tls.Certificate} etc/ssl/certs/ca-certificates.crt");
+        await using var agent = StartAgent();
+
+        await agent.WaitUntilAsync("it serves", async _ => (await Command.RunAsync(Tool.Curl, "-s", "--noproxy", "*", "-H", "x-pico-endpoint: web", $"{server.Proxy}")).Text == "served");
+
+        BackgroundProcess StartAgent() => BackgroundProcess.Start("unshare",
+        [
+            "--map-root-user", "--mount", "sh", "-ec",
+            $"cd {root.Path}; mount --rbind /proc proc; mount --rbind /dev dev; exec env -i /usr/sbin/chroot . "
+            + $"/pico-agent agent --server wss://127.0.0.1:{server.Upstream.Port} --endpoints web/127.0.0.1:{service.Port}",
+        ]);
+    }
+}
