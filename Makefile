@@ -5,7 +5,7 @@ CONFIGURATION ?= Release
 ARGS ?=
 # 1: `make run` and `make test` use the native programs that ship. They need a C compiler, and minutes for their first build.
 NATIVE ?= $(if $(and $(filter Linux,$(shell uname -s)),$(shell command -v clang || command -v gcc)),1,0)
-VERSION ?= $(shell sed -n 's:.*<Version>\(.*\)</Version>.*:\1:p' Directory.Build.props)
+VERSION := $(shell sed -n 's:.*<Version>\(.*\)</Version>.*:\1:p' Directory.Build.props)
 ARCHITECTURES ?= x64 arm64
 
 BENCHMARKS := dotnet tests/Pico.Benchmarks/bin/Release/net10.0/Pico.Benchmarks.dll

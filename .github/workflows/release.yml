@@ -30,7 +30,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-dotnet@v4
         with: {global-json-file: global.json}
-      - run: release/tools && make release
+      - run: release/tools && make release VERSION="$VERSION"
       - uses: actions/upload-artifact@v4
         with: {name: linux, path: "artifacts/release/${{ inputs.version }}"}
 

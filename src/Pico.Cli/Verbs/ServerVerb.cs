@@ -6,6 +6,7 @@ using Pico.Configuration.Commands;
 using Pico.Server.Errors;
 using Pico.Server.Hosting;
 using Pico.Server.Observing.Tracing;
+using Pico.Tunnel.Buffers;
 
 namespace Pico.Cli.Verbs;
 
@@ -62,6 +63,7 @@ internal static class ServerVerb
             await using var server = new PicoServer(settings.Server, loggers, TimeProvider.System);
             await warming;
             await server.StartAsync(context.Stopping);
+            SystemMemory.UnmapStartupData();
             await Task.WhenAny(context.WaitForStopAsync(), server.DrainRequested);
             var failure = server.Failure;
             await server.StopAsync(CancellationToken.None);

@@ -38,7 +38,7 @@ internal static class Publisher
         if (!File.Exists(published))
             return false;
         var sources = new DirectoryInfo(Path.Combine(workspace.Root, "src")).EnumerateFiles("*", SearchOption.AllDirectories)
-            .Where(file => file.Extension is ".cs" or ".csproj" or ".json" && !IsBuildOutput(file.FullName))
+            .Where(file => file.Extension is ".cs" or ".csproj" or ".props" or ".json" && !IsBuildOutput(file.FullName))
             .Concat(new DirectoryInfo(workspace.Root).EnumerateFiles("Directory.*"));
         // Not every file of the output is new after a change, but one is.
         var outputs = new FileInfo(published).Directory!.EnumerateFiles();

@@ -42,6 +42,7 @@ public sealed class KubeConfigTests
     [InlineData("users: 'open", "config, line ")]
     [InlineData("users: [{name: me, user: {client-key: gone.key}}]", "gone.key")]
     [InlineData("users: [{name: me, user: {exec: {command: 'false'}}}]", "the credential plugin false failed: exit code 1")]
+    [InlineData("users: [{name: me, user: {auth-provider: {name: gcp}}}]", "credential plugin (exec)")]
     public async Task WrongFile_IsRefusedWithItsFault(string users, string expected)
     {
         using var folder = new TempFolder();

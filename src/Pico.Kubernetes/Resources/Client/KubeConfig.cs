@@ -51,6 +51,10 @@ internal static class KubeConfig
             configuration.TokenProvider = new OidcTokenProvider(provider["client-id"].Text, provider["client-secret"].Text, issuer, token, refresh);
         if (user["exec"]["command"].Text is not null)
             new CredentialPlugin(user["exec"], TimeProvider.System).Configure(configuration);
+        if ((configuration.ClientCertificateData is null) != (configuration.ClientCertificateKeyData is null))
+            throw new FormatException("the kubeconfig's user needs both client-certificate and client-key");
+        if (user["auth-provider"]["name"].Text is { } name && configuration is { AccessToken: null, TokenProvider: null, ClientCertificateData: null })
+            throw new FormatException($"the kubeconfig's auth-provider {name} has no id-token; use your platform's credential plugin (exec)");
     }
 
     // In base64, from NAME-data or else from the file NAME.

@@ -30,6 +30,11 @@ internal readonly record struct KubeConfigPart(YamlNode? Node, string Folder)
         {
             throw new FormatException($"{file}, line {e.Start.Line}: {e.Message}", e);
         }
+        catch (Exception e) when (e is InvalidOperationException or ArgumentException or OverflowException or IndexOutOfRangeException)
+        {
+            // YamlDotNet's scanner throws these for some broken texts.
+            throw new FormatException($"{file} is not YAML", e);
+        }
 
         return new(yaml.Documents.FirstOrDefault()?.RootNode, Path.GetDirectoryName(Path.GetFullPath(file))!);
     }
