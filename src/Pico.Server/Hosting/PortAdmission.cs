@@ -17,6 +17,10 @@ internal sealed partial class PortAdmission(ProxyOptions options, NodeLifecycle 
     /// <summary>Room for fewer clients than this is worth a warning, also where nobody has set <c>proxy.max-connections</c>.</summary>
     private const int Ample = 10_000;
 
+    /// <summary>Enough for probes, Prometheus and an operator. More would take the descriptors that tunnels need.</summary>
+    private const int MaxAdminInReserve = 16;
+
+    private readonly List<Socket> _adminInReserve = []; // only the admin port's accept loop uses it
     private readonly MemoryReserve _memory = new(time);
     private readonly string _noMemory = $"all connections together: the process is near its limit of {MemoryReserve.Limit >> 20} MiB of memory";
     private readonly string _noDescriptors = $"all connections together: the process is near its limit of {FileDescriptors.Limit} file descriptors (ulimit -n, LimitNOFILE)";
@@ -35,7 +39,7 @@ internal sealed partial class PortAdmission(ProxyOptions options, NodeLifecycle 
     /// <summary>False if the caller has to close <paramref name="socket"/>. An HTTP client without TLS has been told why.</summary>
     public bool Admits(Socket socket, ServerPort port)
     {
-        var priority = port.IsForClients ? SocketPriority.Low : port == ServerPort.Admin ? SocketPriority.Highest : SocketPriority.Normal;
+        var priority = port.IsForClients ? SocketPriority.Low : port == ServerPort.Admin ? PriorityOfAdmin(socket) : SocketPriority.Normal;
         var lack = !FileDescriptors.MayKeep(socket, priority) ? _noDescriptors : port.IsForClients && _memory.IsReached() ? _noMemory : null;
         if (lack is null)
             return true;
@@ -51,6 +55,15 @@ internal sealed partial class PortAdmission(ProxyOptions options, NodeLifecycle 
         LimitOf(port), failure.SocketErrorCode == SocketError.TooManyOpenSockets ? _noDescriptors : $"the {port.Name} port: {failure.Message}");
 
     private static Limit LimitOf(ServerPort port) => port == ServerPort.Upstream ? Limit.UpstreamConnections : Limit.Connections;
+
+    private SocketPriority PriorityOfAdmin(Socket socket)
+    {
+        _adminInReserve.RemoveAll(static held => held.SafeHandle.IsClosed);
+        if (_adminInReserve.Count == MaxAdminInReserve || FileDescriptors.MayKeep(socket, SocketPriority.Low))
+            return SocketPriority.Low;
+        _adminInReserve.Add(socket);
+        return SocketPriority.Highest;
+    }
 
     // Waits for nothing, so a flood holds one descriptor at a time.
     private void SayOverloaded(Socket socket)

@@ -23,7 +23,7 @@ public sealed class AppliedManifestsTests(PicoRelease pico)
         await RenderAsync(folder);
         try
         {
-            await KubectlAsync("apply", "--kustomize", folder.Path);
+            await ApplyByGitUrlAsync(folder);
             await KubectlAsync("rollout", "status", "deployment/pico-server", "--timeout=120s");
             await KubectlAsync("rollout", "status", "deployment/pico-controller", "--timeout=120s");
             await pico.UntilJoinedAsync(3, InAMinute);
@@ -47,6 +47,19 @@ public sealed class AppliedManifestsTests(PicoRelease pico)
         Assert.Empty(await scene.Kubectl.ListAsync(PicoRelease.Namespace, "deployments,services,configmaps -l app.kubernetes.io/name=pico"));
     }
 
+    // kubectl clones only URLs of a host, so git is told that this one is a local repository.
+    private async Task ApplyByGitUrlAsync(TempFolder manifests)
+    {
+        const string Url = "https://git.invalid/team/pico.git";
+        using var empty = new TempFolder();
+        var script = $"""
+            git init --quiet --initial-branch main origin && cp -r {manifests.Path} origin/manifests
+            git -C origin add . && git -C origin -c user.name=test -c user.email=test@example.com commit --quiet --message manifests
+            GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.file://$PWD/origin.insteadOf GIT_CONFIG_VALUE_0={Url} kubectl apply -k '{Url}//manifests?ref=main'
+            """;
+        (await new Command(Tool.Bash, "-ec", script) { WorkingDirectory = empty.Path, Environment = pico.Kubectl.Environment }.RunAsync()).Succeeded();
+    }
+
     private async Task RenderAsync(TempFolder folder)
     {
         var version = JsonNode.Parse(await pico.Kubectl.RunAsync("get", "--raw", "/version"))!;
@@ -56,7 +69,7 @@ public sealed class AppliedManifestsTests(PicoRelease pico)
         {
             var text = await File.ReadAllTextAsync(file);
             foreach (var image in Images.All)
-                text = text.Replace($"{image[(image.LastIndexOf('/') + 1)..image.LastIndexOf(':')]}:0.1.0", image, StringComparison.Ordinal);
+                text = text.Replace($"{image[(image.LastIndexOf('/') + 1)..image.LastIndexOf(':')]}:{typeof(Cli.YamlJson).Assembly.GetName().Version!.ToString(3)}", image, StringComparison.Ordinal);
             await File.WriteAllTextAsync(file, text);
         }
 
