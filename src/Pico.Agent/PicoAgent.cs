@@ -9,7 +9,7 @@ using Pico.Agent.Tunnels;
 
 namespace Pico.Agent;
 
-/// <summary>An agent: serves endpoints to a Pico server through tunnels that it opens (docs/request-path.md).</summary>
+/// <summary>An agent: serves endpoints to a Pico server through tunnels that it opens (docs/architecture.md).</summary>
 public sealed partial class PicoAgent : IAsyncDisposable
 {
     private const string TunnelPath = "/pico/v1/tunnel";
@@ -18,8 +18,8 @@ public sealed partial class PicoAgent : IAsyncDisposable
     private const long ReceiveBudgetBytes = 4 * 1024 * 1024;
 
     /// <summary>
-    /// How long an agent that was asked to drain waits for the signal that ends it. After that it ends by itself, to be started anew by whoever runs it: a kubelet also asks when it starts
-    /// nothing but a container of the application anew, and does not start the agent of a pod that ends.
+    /// How long a drained agent waits for a stop signal before it exits, so that its supervisor can restart it. The kubelet also triggers a drain
+    /// when it restarts only an application container. It does not restart the agent of a terminating pod.
     /// </summary>
     private static readonly TimeSpan EndAfterDrain = TimeSpan.FromSeconds(5);
 
@@ -158,7 +158,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
     [LoggerMessage(3001, LogLevel.Information, "Agent {Name} connects to {Servers} and serves: {Endpoints}")]
     private partial void LogStarted(string name, string servers, string endpoints);
 
-    [LoggerMessage(3002, LogLevel.Information, "Draining: streams in flight may finish within {Seconds} s. A second signal ends the agent at once")]
+    [LoggerMessage(3002, LogLevel.Information, "Draining: open streams have {Seconds} s to finish. A second signal stops the agent at once")]
     private partial void LogDraining(double seconds);
 
     [LoggerMessage(3003, LogLevel.Information, "The agent has stopped")]

@@ -14,22 +14,22 @@ public static class AgentVerb
         new VerbText
         {
             Name = "agent",
-            Summary = "Run an agent: give services beside it a name on a Pico server.",
+            Summary = "Run an agent: expose local services through a Pico server.",
             Details =
-                "Runs the agent beside services that nobody can dial. It opens outbound tunnels to a Pico server, registers endpoints there, and carries every "
-                + "request for them to the service: HTTP, WebSocket, gRPC (h2c://) or any TCP protocol (tcp://). It reconnects for ever. SIGTERM or Ctrl-C "
-                + "drains: other agents take over, and requests in flight may finish. Without another it serves on until they have.",
+                "Opens outbound tunnels to a Pico server, registers endpoints and forwards their traffic to your services: HTTP, WebSocket, "
+                + "gRPC (h2c://) or TCP (tcp://). The agent always reconnects. SIGTERM or Ctrl-C drains it: other agents take over while "
+                + "requests in flight finish. If there is no other agent, it keeps serving until they finish.",
             Examples =
             [
                 ("Requests for the endpoint my-endpoint go to port 4000 on this machine", $"{program} agent my-endpoint/4000 --server pico.example.com:8001"),
                 ("Several endpoints: HTTP with a health check, gRPC, PostgreSQL", $"{program} agent --endpoints 'orders/http://localhost:4000?health=/ready,rpc/h2c://localhost:5000,db/tcp://localhost:5432'"),
-                ("A development server that knows only its own name", $"{program} agent --endpoints 'web/5173?host=local'"),
+                ("A development server that accepts only its own host name", $"{program} agent --endpoints 'web/5173?host=local'"),
                 ("With a credential from a file, through TLS", $"{program} agent --endpoints orders/4000 --server wss://pico.example.com --token-file /run/secrets/pico"),
                 ("Through a corporate proxy, with a client certificate", $"{program} agent --endpoints orders/4000 --server wss://pico.example.com --http-proxy http://proxy.corp.example:3128 --server-tls.certificate-file me.pem --server-tls.key-file me.key"),
                 ("Endpoints from a file that is watched, and the agent's own port for probes", $"{program} agent --endpoints-file endpoints.yaml --bind-addr :8004"),
             ],
             CommonOptions = ["endpoints", "endpoints-file", "server", "server-tls.ca-file", "http-proxy", "token-file", "name", "bind-addr", "log.level", "log.format"],
-            Docs = "docs/endpoints.md, docs/overview.md, docs/configuration.md",
+            Docs = "docs/endpoints.md, docs/configuration.md",
         },
         () => AgentSettings.Definitions,
         RunAsync)

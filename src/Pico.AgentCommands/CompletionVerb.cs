@@ -15,17 +15,17 @@ public static class CompletionVerb
         new VerbText
         {
             Name = "completion",
-            Summary = "Print the script that completes command lines in bash, zsh or fish.",
+            Summary = "Print the completion script for bash, zsh or fish.",
             Details =
-                "Prints a script that lets a shell complete verbs, options, the words that an option allows, files and, where a verb asks a server, the names that it knows. The script asks this "
-                + "program at each press of the key; a server that does not answer within a second is left alone.",
+                "Prints a shell script that completes verbs, options, values, files and names from a server. Each completion runs this "
+                + "program, which waits at most a second for the server.",
             Examples =
             [
-                ("For this bash; in ~/.bashrc for every one", $"source <({program} completion bash)"),
+                ("For bash; add it to ~/.bashrc to keep it", $"source <({program} completion bash)"),
                 ("For zsh, after compinit", $"source <({program} completion zsh)"),
                 ("For fish", $"{program} completion fish | source"),
             ],
-            Docs = "README.md",
+            Docs = "docs/operations.md",
         },
         () => new OptionSet<Chosen>(),
         (chosen, context) =>
@@ -38,7 +38,7 @@ public static class CompletionVerb
             });
             return Task.FromResult(ExitCode.Clean);
         })
-        .Argument("shell", Shell, c => c.Shell, (c, v) => c.Shell = v, "Which shell.");
+        .Argument("shell", Shell, c => c.Shell, (c, v) => c.Shell = v, "The shell.");
 
     private sealed class Chosen
     {

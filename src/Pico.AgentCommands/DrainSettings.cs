@@ -10,7 +10,7 @@ public sealed class DrainSettings
     public static OptionSet<DrainSettings> Definitions { get; } = new OptionSet<DrainSettings>()
         .Add(
             "bind-addr", OptionTypes.Address, s => s.BindAddress, (s, v) => s.BindAddress = v,
-            "Where the agent's own port listens, as the agent was told.")
+            "The agent's --bind-addr.")
         .Add(
             "timeout", OptionTypes.Duration(TimeSpan.FromMilliseconds(10)), s => s.Timeout, (s, v) => s.Timeout = v,
             "How long to wait for the agent.");

@@ -17,14 +17,14 @@ public static class DrainVerb
         new VerbText
         {
             Name = "drain",
-            Summary = "Let the agent on this host finish, and wait until it has.",
+            Summary = "Drain the agent on this host and wait until it finishes.",
             Details =
-                "Asks a running agent, at its own port, to withdraw its endpoints and to let requests in flight finish, and returns when that is done: what a preStop "
-                + "hook needs. The agent then waits to be stopped; after five seconds it ends by itself.",
+                "Tells a running agent, through its own port, to withdraw its endpoints. Returns when requests in flight have finished, as "
+                + "a preStop hook requires. The agent exits five seconds later unless it is stopped first.",
             Examples =
             [
                 ("In a container whose agent has --bind-addr :8004, or PICO_BIND_ADDR", $"{program} drain"),
-                ("An agent on another port, with patience for a minute", $"{program} drain --bind-addr :9004 --timeout 1m"),
+                ("An agent on another port, waiting up to a minute", $"{program} drain --bind-addr :9004 --timeout 1m"),
             ],
             Docs = "docs/kubernetes.md, docs/configuration.md",
         },

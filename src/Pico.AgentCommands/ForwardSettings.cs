@@ -33,11 +33,11 @@ public sealed class ForwardSettings
         .AddHttpProxy(o => o.HttpProxy, (o, v) => o.HttpProxy = v)
         .AddToken(
             o => o.Token, (o, v) => o.Token = v, o => o.TokenFile, (o, v) => o.TokenFile = v, OptionTypes.ExistingFile,
-            "Read again at every connect to the server.")
+            "Read at every connect.")
         .Add(
             "server-connect-timeout", OptionTypes.Duration(TimeSpan.FromMilliseconds(10)), o => o.ServerConnectTimeout, (o, v) => o.ServerConnectTimeout = v,
-            "How long a connect to the server may take, for each of its addresses.")
+            "Time-out for connecting to each server address.")
         .Add(
             "grace-period", OptionTypes.Duration(TimeSpan.Zero), o => o.GracePeriod, (o, v) => o.GracePeriod = v,
-            "How long connections may take to finish when it stops.");
+            "Time for connections to finish at shutdown.");
 }

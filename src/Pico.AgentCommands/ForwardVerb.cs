@@ -18,21 +18,21 @@ public static class ForwardVerb
         new VerbText
         {
             Name = "forward",
-            Summary = "Listen on a local port and carry connections to a TCP endpoint.",
+            Summary = "Forward a local port to a TCP endpoint.",
             Details =
-                "Listens on a local port and carries every connection to a TCP endpoint, through the proxy port of a Pico server: to a database, a broker, SSH, "
-                + "anything that an agent serves as tcp://. Both directions end by themselves (half-close). SIGTERM or Ctrl-C lets open connections finish.",
+                "Forwards connections from a local port to a tcp:// endpoint, such as a database or SSH, through a server's proxy port. "
+                + "Supports half-close. SIGTERM or Ctrl-C lets open connections finish.",
             Examples =
             [
                 ("psql -h localhost reaches the endpoint db", $"{program} forward 5432 db --server ws://pico.example.com:8000"),
-                ("For everybody who reaches this machine, through TLS with a credential", $"{program} forward 0.0.0.0:6379 cache --server wss://pico.example.com --token-file /run/secrets/pico"),
+                ("For anyone who can reach this machine, through TLS with a token", $"{program} forward 0.0.0.0:6379 cache --server wss://pico.example.com --token-file /run/secrets/pico"),
             ],
-            Docs = "docs/overview.md, docs/configuration.md",
+            Docs = "docs/endpoints.md, docs/configuration.md",
         },
         () => ForwardSettings.Definitions,
         RunAsync)
         .Argument("port", ForwardSettings.Listen, s => s.Forwarder.Listen, (s, v) => s.Forwarder.Listen = v, "Where to listen: a port on loopback, or host:port.")
-        .Argument("endpoint", Endpoint, s => s.Forwarder.EndpointId, (s, v) => s.Forwarder.EndpointId = v, "The TCP endpoint that connections go to.");
+        .Argument("endpoint", Endpoint, s => s.Forwarder.EndpointId, (s, v) => s.Forwarder.EndpointId = v, "The TCP endpoint to connect to.");
 
     private static async Task<int> RunAsync(ForwardSettings settings, VerbContext context)
     {

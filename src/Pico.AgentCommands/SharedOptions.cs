@@ -22,20 +22,20 @@ public static class SharedOptions
         where T : class, new() => options
         .Add(
             "server-tls.ca-file", caFile ?? OptionTypes.ExistingFile, o => get(o).CaFile, (o, v) => set(o, get(o) with { CaFile = v }),
-            $"A PEM file with the authorities to trust for {schemes} servers, instead of the system's. Read at every connect.")
+            $"CA certificates (PEM) for {schemes} servers, replacing the system's. Read at every connect.")
         .Add(
             "server-tls.certificate-file", OptionTypes.ExistingFile, o => get(o).CertificateFile, (o, v) => set(o, get(o) with { CertificateFile = v }),
-            "A PEM file with the certificate to show to servers that ask for one, followed by intermediate ones. Read at every connect.")
+            "Client certificate (PEM), followed by intermediates. Read at every connect.")
         .Add(
             "server-tls.key-file", OptionTypes.ExistingFile, o => get(o).KeyFile, (o, v) => set(o, get(o) with { KeyFile = v }),
-            "The private key (PEM) of that certificate. Read at every connect.")
+            "The client certificate's private key (PEM). Read at every connect.")
         .Add(
             "server-tls.server-name", OptionTypes.Matching("name", "a host name", t => Uri.CheckHostName(t) != UriHostNameType.Unknown),
             o => get(o).ServerName, (o, v) => set(o, get(o) with { ServerName = v }),
-            "The name that the server's certificate must bear and that is sent as SNI, if it is not the host that is dialled.")
+            "Overrides the server name for SNI and certificate verification.")
         .Add(
             "server-tls.insecure", OptionTypes.Switch, o => get(o).Insecure, (o, v) => set(o, get(o) with { Insecure = v }),
-            "Take any certificate: traffic is encrypted, but the server may be anyone. For tests only.")
+            "Skip certificate verification, so anyone can impersonate the server. For tests only.")
         .Rule("server-tls.certificate-file", o => get(o).Problem)
         .Rule(
             "server", o => get(o) != TlsSettings.Default && !servers(o).Any(s => s.Scheme is "wss" or "https")
@@ -47,11 +47,11 @@ public static class SharedOptions
         .Add(
             "http-proxy", OptionTypes.Matching("url", "a URL http://[user:password@]host:port or https://…, or none", HttpProxySettings.IsValid),
             o => get(o).Url, (o, v) => set(o, get(o) with { Url = v }),
-            "The HTTP proxy (CONNECT) through which servers are reached, whatever NO_PROXY says; none for no proxy. The password is never shown.",
+            "HTTP proxy (CONNECT) for reaching servers, or none. Overrides NO_PROXY. The password is never shown.",
             secret: true, defaultText: "what HTTPS_PROXY (for wss://), HTTP_PROXY (for ws://), ALL_PROXY and NO_PROXY say")
         .Add(
             "http-proxy-ca-file", OptionTypes.ExistingFile, o => get(o).CaFile, (o, v) => set(o, get(o) with { CaFile = v }),
-            "A PEM file with the authorities to trust for an https:// proxy, instead of the system's. Read at every connect.");
+            "CA certificates (PEM) for an https:// proxy, replacing the system's. Read at every connect.");
 
     /// <summary>Adds the credential for the server, as text or in a <paramref name="file"/>; <paramref name="fileIs"/> says when that is read.</summary>
     public static OptionSet<T> AddToken<T>(
@@ -60,8 +60,8 @@ public static class SharedOptions
         where T : class, new() => options
         .Add(
             "token", OptionTypes.Matching("token", "visible ASCII without spaces, at most 16 KiB; without the word Bearer", TokenSource.IsToken), get, set,
-            "The credential (a JWT) for the server. Others on the machine can see a program's arguments: rather give token-file, or this as an environment variable.",
+            "Token (JWT) for the server. Other local users can see arguments, so prefer token-file or the environment variable.",
             secret: true)
-        .Add("token-file", file, getFile, setFile, $"A file with the credential for the server. {fileIs}")
+        .Add("token-file", file, getFile, setFile, $"File with the token for the server. {fileIs}")
         .Rule("token", o => get(o).Length > 0 && getFile(o).Length > 0 ? "given together with token-file; give one of them" : null);
 }

@@ -18,7 +18,7 @@ public static class VersionVerb
         {
             Name = "version",
             Summary = "Print the version.",
-            Details = "Prints the version of Pico, and what it runs on.",
+            Details = "Prints Pico's version, runtime and platform.",
             Examples = [("What is installed here?", $"{program} version")],
             Docs = "README.md",
         },

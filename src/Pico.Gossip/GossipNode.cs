@@ -49,7 +49,7 @@ public sealed class GossipNode : IAsyncDisposable
 
     /// <summary>Makes a node that is not started. Throws <see cref="ArgumentException"/> if its ID is empty or too long.</summary>
     /// <param name="options">How it takes part.</param>
-    /// <param name="observer">Who hears what changes.</param>
+    /// <param name="observer">Receives changes of members and values.</param>
     /// <param name="time">The clock.</param>
     /// <param name="loggers">Where it logs.</param>
     public GossipNode(GossipOptions options, IGossipObserver observer, TimeProvider time, ILoggerFactory loggers)
@@ -74,7 +74,7 @@ public sealed class GossipNode : IAsyncDisposable
     /// <summary>This node. Its address is the advertised one, known after <see cref="StartAsync"/>.</summary>
     public Member Self => _shell.Core.Self.Member;
 
-    /// <summary>The other members: those that are up, and those that failed and are still looked for. A new array on each change.</summary>
+    /// <summary>The other members, including failed ones that are still probed. Each change creates a new array.</summary>
     public ImmutableArray<Member> Members => _shell.Members;
 
     /// <summary>
@@ -84,8 +84,8 @@ public sealed class GossipNode : IAsyncDisposable
     public Task Joined => _shell.Joined;
 
     /// <summary>
-    /// Completes if the cluster holds this life to be over although it goes on: a later life of the same node is up, or somebody declared it dead. From then on the node neither
-    /// hears nor tells anything. Cancelled when the node is disposed of.
+    /// Completes if a newer instance replaces this one or a member declares it dead. The node then stops gossiping. Cancelled when the node is
+    /// disposed of.
     /// </summary>
     public Task<MemberDownReason> Expelled => _shell.Expelled;
 
@@ -97,7 +97,7 @@ public sealed class GossipNode : IAsyncDisposable
     /// <summary>Opens the UDP port and begins to join. Throws <see cref="System.Net.Sockets.SocketException"/> if the port cannot be had.</summary>
     public async Task StartAsync(CancellationToken cancellation)
     {
-        // Without anybody to join there may never be a cluster: the owner says what is to be said.
+        // A node without join targets may never form a cluster, so its owner decides whether to warn.
         if (!_ring.IsSealing && (_options.ExpectsOthers || _options.Join.Count > 0))
             GossipLog.NoKey(_logger);
         var port = _port = new UdpPort(_options.Bind, _logger);
@@ -141,8 +141,8 @@ public sealed class GossipNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Tells the others that this life ends, and returns when they know (or some of them, who tell the rest), or after two seconds. From then on this node neither hears nor tells
-    /// anything: a server that drains removes its values first, and leaves when it needs the others' no longer.
+    /// Announces that this instance is leaving. Returns when some members have acknowledged, or after two seconds. The node then stops gossiping, so
+    /// a draining server removes its values first and leaves only when it no longer needs updates.
     /// </summary>
     public async Task LeaveAsync(CancellationToken cancellation)
     {
@@ -169,7 +169,7 @@ public sealed class GossipNode : IAsyncDisposable
         return await Task.WhenAny(Joined, asking) == asking ? (await asking).OfType<UnjoinedNode>().MinBy(node => node.Obstacle) : null;
     }
 
-    /// <summary>Says that a life is over: it is down everywhere at once, and never comes back. Nothing for this node's own life and for one that is known to be over.</summary>
+    /// <summary>Declares an instance permanently dead across the cluster. Ignores this node's own instance and instances already known to be dead.</summary>
     public void DeclareDead(NodeLife life) => _shell.Change(core => core.DeclareDead(life));
 
     /// <summary>Replaces <see cref="GossipOptions.Join"/>.</summary>

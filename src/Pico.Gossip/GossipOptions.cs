@@ -31,13 +31,13 @@ public sealed record GossipOptions
     /// </summary>
     public bool ExpectsOthers { get; init; }
 
-    /// <summary>The first key seals what this node sends; all of them open what it receives. Empty: nothing is secret, and anybody who reaches the port can join.</summary>
+    /// <summary>The first key encrypts and all keys decrypt. If empty, gossip is unencrypted and anyone who can reach the port can join.</summary>
     public IReadOnlyList<GossipKey> Keys { get; init; } = [];
 
     /// <summary>Whose packets are looked at, by the address that they come from. Default: everybody's.</summary>
     public Func<IPAddress, bool> Admits { get; init; } = static _ => true;
 
-    /// <summary>Who else knows about lives. Null: nobody.</summary>
+    /// <summary>An external authority on which instances are alive; null for none.</summary>
     public ILifeAnchor? Anchor { get; init; }
 
     /// <summary>Gives the addresses of a name. The default asks the system.</summary>
@@ -46,7 +46,7 @@ public sealed record GossipOptions
     /// <summary>Every node asks two others for a sign of life this often. Default 500 ms.</summary>
     public TimeSpan ProbeInterval { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How long a member that did not answer may take to say that it lives. Default 2 s.</summary>
+    /// <summary>How long a suspect has to refute the suspicion. Default 2 s.</summary>
     public TimeSpan SuspicionTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>News are passed on this often, as long as there are any. Default 100 ms.</summary>

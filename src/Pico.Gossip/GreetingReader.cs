@@ -9,7 +9,7 @@ public sealed class GreetingReader(IReadOnlyList<GossipKey> keys) : IDisposable
     private readonly PacketSealer _sealer = new(new KeyRing(keys), tag: 1, salt: 1, new GossipCounters());
     private readonly byte[] _payload = new byte[PacketSealer.MaxPacket];
 
-    /// <summary>True if <paramref name="packet"/> was sent to whoever is there, by somebody who has a key. Each such packet counts once.</summary>
+    /// <summary>True if <paramref name="packet"/> is a greeting that passes the key check. Replays do not count.</summary>
     /// <param name="now">The time in milliseconds, which never goes back.</param>
     /// <param name="packet">As received.</param>
     public bool IsGreeting(long now, ReadOnlySpan<byte> packet) =>

@@ -23,20 +23,20 @@ internal sealed class ControllerMetrics
     public ControllerMetrics(IMeterFactory meters)
     {
         var meter = meters.Create(MeterName);
-        _injections = meter.CreateCounter<long>("pico.controller.admissions", "{pod}", "Pods that were reviewed at the webhook.");
-        _problems = meter.CreateCounter<long>("pico.controller.annotation.problems", "{annotation}", "Annotations of pods that were not followed.");
-        _events = meter.CreateCounter<long>("pico.controller.events", "{event}", "Events that were written.");
-        _reviews = meter.CreateHistogram("pico.controller.admission.duration", "s", "How long the review of a pod took.", tags: null, DurationBuckets);
-        _reconciles = meter.CreateHistogram("pico.controller.reconcile.duration", "s", "How long a look at one object took.", tags: null, DurationBuckets);
+        _injections = meter.CreateCounter<long>("pico.controller.admissions", "{pod}", "Pods reviewed by the webhook.");
+        _problems = meter.CreateCounter<long>("pico.controller.annotation.problems", "{annotation}", "Pod annotations that could not be applied.");
+        _events = meter.CreateCounter<long>("pico.controller.events", "{event}", "Kubernetes events written.");
+        _reviews = meter.CreateHistogram("pico.controller.admission.duration", "s", "Time to review a pod.", tags: null, DurationBuckets);
+        _reconciles = meter.CreateHistogram("pico.controller.reconcile.duration", "s", "Time to reconcile an object.", tags: null, DurationBuckets);
         meter.CreateObservableGauge("pico.controller.leader", () => IsLeader() ? 1 : 0, null, "1 if this controller leads.");
-        meter.CreateObservableGauge("pico.controller.queue.depth", () => QueueDepth(), "{object}", "Objects that wait to be looked at.");
-        meter.CreateObservableGauge("pico.controller.pods.missed", () => MissedPods(), "{pod}", "Pods that ask for an agent and were made without one.");
+        meter.CreateObservableGauge("pico.controller.queue.depth", () => QueueDepth(), "{object}", "Objects waiting for reconciliation.");
+        meter.CreateObservableGauge("pico.controller.pods.missed", () => MissedPods(), "{pod}", "Pods that request an agent but were created without one.");
         meter.CreateObservableGauge(
             "pico.controller.problems", () => Enum.GetValues<ProblemKind>().Select(kind => new Measurement<int>(Problems.Count(p => p.Kind == kind), Label("kind", kind))),
             "{problem}", "Problems that the leading controller finds in the cluster. The Events of its Deployment describe them.");
         meter.CreateObservableGauge(
             "pico.controller.certificate.remaining", () => CertificateRemaining() is { } left ? [new Measurement<double>(left.TotalSeconds)] : Array.Empty<Measurement<double>>(),
-            "s", "How long the webhook's certificate is still valid.");
+            "s", "Time until the webhook's certificate expires.");
     }
 
     /// <summary>Where the gauges look.</summary>

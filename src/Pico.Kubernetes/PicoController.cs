@@ -167,10 +167,10 @@ public sealed partial class PicoController : IAsyncDisposable
 
     private static string RandomHex(int bytes) => Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(bytes));
 
-    [LoggerMessage(6001, LogLevel.Information, "Controller {Identity} in namespace {Namespace} looks after namespaces: {Watched}")]
+    [LoggerMessage(6001, LogLevel.Information, "Controller {Identity} in namespace {Namespace} watches namespaces: {Watched}")]
     private partial void LogStarted(string identity, string @namespace, string watched);
 
-    [LoggerMessage(6003, LogLevel.Warning, "Something did not end within {Seconds} s of the order to stop, and is left behind")]
+    [LoggerMessage(6003, LogLevel.Warning, "A task did not stop within {Seconds} s; shutting down without waiting for it")]
     private partial void LogLeftBehind(double seconds);
 
     [LoggerMessage(6002, LogLevel.Information, "The controller has stopped")]

@@ -12,8 +12,8 @@ namespace Pico.Resilience;
 public sealed record EndlessRetry(TimeSpan First, TimeSpan Longest)
 {
     /// <summary>
-    /// The pause after so many failures in a row, the first being 1. For those who cannot leave the loop to <see cref="Pipeline"/>. Polly's own jitter is not
-    /// used: its first pauses may be next to nothing, and those at the cap are all the same, so that who failed together comes back together.
+    /// The delay after consecutive failures, counted from 1, for callers that cannot use <see cref="Pipeline"/>. Polly's jitter is not used: its
+    /// first delays can be near zero, and its capped delays are equal, so clients would retry in step.
     /// </summary>
     public TimeSpan Pause(int failures)
     {
@@ -22,8 +22,8 @@ public sealed record EndlessRetry(TimeSpan First, TimeSpan Longest)
     }
 
     /// <summary>
-    /// Runs what it is given until that goes well. Each run begins with the short pause again. Cancelled, it ends with an
-    /// <see cref="OperationCanceledException"/> whatever the work threw, and nothing is told any more.
+    /// Retries work until it succeeds. Each run starts with the shortest delay. After cancellation it throws <see cref="OperationCanceledException"/>
+    /// and reports no more failures.
     /// </summary>
     /// <param name="time">The clock.</param>
     /// <param name="onFailure">Hears of each failure before the pause, and how many there were in a row.</param>

@@ -10,9 +10,9 @@ public sealed class TimeLimit(TimeSpan limit, TimeProvider time)
 {
     private readonly ResiliencePipeline _pipeline = new ResiliencePipelineBuilder { TimeProvider = time }.AddTimeout(limit).Build();
 
-    /// <summary>Gives what <paramref name="work"/> gives. Throws <see cref="TimeoutException"/> when its time is over, in words that can be logged.</summary>
+    /// <summary>Returns the result of <paramref name="work"/>, or throws <see cref="TimeoutException"/> at the time limit.</summary>
     /// <param name="work">Ends soon when its token is cancelled.</param>
-    /// <param name="complaint">What is said when the time is over.</param>
+    /// <param name="complaint">The message of the time-out exception.</param>
     /// <param name="cancellationToken">Nobody wants it any more.</param>
     public async Task<T> RunAsync<T>(Func<CancellationToken, Task<T>> work, string complaint, CancellationToken cancellationToken)
     {

@@ -20,7 +20,10 @@ public interface ITunnelHandler
     /// <summary>The peer withdrew a registration. No new stream may be opened for it; streams that are open live on.</summary>
     void OnDeregister(TunnelConnection tunnel, uint registrationId);
 
-    /// <summary>The peer has ended a registration of this side that it had accepted, and opens no more streams for it; those that are open live on. Never called on a side that registers nothing.</summary>
+    /// <summary>
+    /// The peer revoked an accepted registration and opens no more streams for it. Open streams continue. Called only on a side that registers
+    /// endpoints.
+    /// </summary>
     void OnRegistrationEnded(TunnelConnection tunnel, uint registrationId, string reason)
     {
     }

@@ -7,8 +7,8 @@ using Pico.Tunnel.Streams;
 namespace Pico.Tunnel;
 
 /// <summary>
-/// The reader of a tunnel: bytes in, frames dispatched. It never waits for a stream's consumer, so one slow stream holds up no other:
-/// what a stream may send before its consumer takes it is bounded by its window.
+/// Reads and dispatches a tunnel's frames. The reader never waits for a stream's consumer, so a slow stream blocks no other. Each stream's window
+/// bounds its unread data.
 /// </summary>
 public sealed partial class TunnelConnection
 {
@@ -27,7 +27,7 @@ public sealed partial class TunnelConnection
 
     private async Task ReadAsync()
     {
-        // The caller of Start goes on at once.
+        // Yield so that Start returns at once.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
@@ -81,16 +81,14 @@ public sealed partial class TunnelConnection
         }
     }
 
-    /// <summary>Ends the tunnel; what still comes is thrown away until it is closed, for the peer reads the reason only if it gets rid of what it sends.</summary>
+    /// <summary>Closes the tunnel with a reason and discards further input. A peer that is blocked on sending might never read the reason.</summary>
     private Task SayWhyAsync(TunnelEnd end)
     {
         BeginEnd(end, sayWhy: true);
         return _receiver.DrainAsync();
     }
 
-    /// <summary>
-    /// Receives more. A peer that always has more waiting does not keep the thread for ever: where sockets report inline, others are served by it too.
-    /// </summary>
+    /// <summary>Receives more bytes. Yields after several synchronous reads, because with inline socket completions other sockets share this thread.</summary>
     private ValueTask<bool> ReceiveAsync()
     {
         var receiving = _receiver.ReceiveAsync();
@@ -112,7 +110,7 @@ public sealed partial class TunnelConnection
         return await received;
     }
 
-    /// <summary>Dispatches every frame that was received whole, and of DATA also a part.</summary>
+    /// <summary>Dispatches all complete frames, and partial DATA payloads.</summary>
     private void Dispatch()
     {
         var unread = _receiver.Unread;
@@ -195,7 +193,7 @@ public sealed partial class TunnelConnection
 
     private void Touch(TunnelStream stream)
     {
-        // Frames of one stream come in runs; a stream twice in the list costs a look at its lock.
+        // A stream's frames arrive in runs, so check only the last entry. A duplicate costs only one more lock.
         if (_touched.Count == 0 || _touched[^1] != stream)
             _touched.Add(stream);
     }
@@ -336,7 +334,7 @@ public sealed partial class TunnelConnection
             _keepAlive.EndPing(BinaryPrimitives.ReadUInt64BigEndian(payload), _time.GetTimestamp());
     }
 
-    /// <summary>With the gate held.</summary>
+    /// <summary>Queues a PING. The caller holds the gate.</summary>
     private void Ping(long now)
     {
         Span<byte> payload = stackalloc byte[sizeof(ulong)];
@@ -355,10 +353,10 @@ public sealed partial class TunnelConnection
         Call(() => _handler.OnGoAway(this, reason, message));
     }
 
-    /// <summary>GO_AWAY is news once; but after one to rebalance, for which there is no haste, another reason is.</summary>
+    /// <summary>Only the first GO_AWAY counts, except that any other reason overrides Rebalance, which has no deadline.</summary>
     private static bool IsNews(TunnelError? said, TunnelError reason) => said is null || (said == TunnelError.Rebalance && reason != TunnelError.Rebalance);
 
-    /// <summary>Finds a stream; null for one that is over. A stream that never was is a violation.</summary>
+    /// <summary>Finds a stream; null if it is closed. An ID that was never opened is a protocol violation.</summary>
     private TunnelStream? Find(uint id)
     {
         if (_streams.TryGetValue(id, out var stream))

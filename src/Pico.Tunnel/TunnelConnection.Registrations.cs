@@ -2,7 +2,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Tunnel;
 
-/// <summary>What the reader does with frames about registrations.</summary>
+/// <summary>Handles registration frames on the reader.</summary>
 public sealed partial class TunnelConnection
 {
     private void OnRegister(uint id, ReadOnlySpan<byte> payload)

@@ -5,13 +5,13 @@ using Pico.Tunnel.Streams;
 
 namespace Pico.Tunnel;
 
-/// <summary>The streams of a tunnel: opening, answering, ending. Their state changes with the gate held, and nowhere else.</summary>
+/// <summary>Opens, answers and closes streams. Stream state changes only under the gate.</summary>
 public sealed partial class TunnelConnection
 {
     private readonly ConcurrentDictionary<uint, TunnelStream> _streams = new(concurrencyLevel: 1, capacity: 7);
     private readonly ReceiveBudget _budget;
 
-    /// <summary>From this ID on the peer is asked to replace the tunnel: half a million streams are left, for the time that it takes.</summary>
+    /// <summary>At this stream ID the peer is asked to replace the tunnel. Half a million IDs remain to use in the meantime.</summary>
     private const uint LastIds = int.MaxValue - (1 << 20);
 
     // Guarded by the gate.
@@ -23,7 +23,9 @@ public sealed partial class TunnelConnection
     private bool _receivedGoAway;
     private bool _streamsBroken;
 
-    /// <summary>True while new streams may be opened: not over, no GO_AWAY received, and IDs left. One that was sent binds the peer, not this side.</summary>
+    /// <summary>
+    /// True if this side can open streams: the tunnel is up, has received no GO_AWAY and has IDs left. Sending GO_AWAY restricts only the peer.
+    /// </summary>
     public bool IsOpen => Volatile.Read(ref _ending) == 0 && !Volatile.Read(ref _receivedGoAway) && Volatile.Read(ref _nextId) <= int.MaxValue;
 
     /// <summary>Streams that are open now, from both sides.</summary>
@@ -42,8 +44,8 @@ public sealed partial class TunnelConnection
     }
 
     /// <summary>
-    /// Opens a stream and waits until the peer accepted it, i.e. has connected to the service. Throws <see cref="StreamException"/>: nothing was
-    /// sent then, so another upstream may be tried whatever the request.
+    /// Opens a stream and waits until the peer has connected to the service. After a <see cref="StreamException"/> no data has been sent, so any
+    /// request can try another upstream.
     /// </summary>
     public async ValueTask<TunnelStream> OpenAsync(StreamOpen open, CancellationToken cancellationToken)
     {
@@ -71,7 +73,7 @@ public sealed partial class TunnelConnection
         Span<byte> window = stackalloc byte[sizeof(uint)];
         lock (Sender.Gate)
         {
-            // A stream that was reset meanwhile: its reads and writes will say so.
+            // The stream was reset in the meantime. Its reads and writes report that.
             if (stream.InputClosed)
             {
                 Answered(stream);
@@ -178,8 +180,8 @@ public sealed partial class TunnelConnection
     }
 
     /// <summary>
-    /// With the gate held: the owner answered a stream that was over already. Until then it counted as one that the peer has open, for its
-    /// owner may be connecting to a service: a peer that opens and resets in turns causes no more of that than its limit allows.
+    /// Releases the slot of a stream that was reset before its owner answered. The slot stays taken while the owner connects to the service, so rapid
+    /// opens and resets cannot bypass the limit. The caller holds the gate.
     /// </summary>
     private void Answered(TunnelStream stream)
     {
@@ -189,10 +191,10 @@ public sealed partial class TunnelConnection
         _streamsFromPeer--;
     }
 
-    /// <summary>Without the gate: those who wait for the stream learn that it broke.</summary>
+    /// <summary>Fails the stream's pending open and reads. The caller must not hold the gate.</summary>
     private static void FailStream(TunnelStream stream, StreamError error, string message, bool isPeers)
     {
-        // What a service sent before it broke, or by a tunnel that is lost, is good. What a client sent before it lost interest nobody needs.
+        // Data received before a service reset or a lost tunnel stays readable. Data from a client that cancelled is discarded.
         stream.Received.Fail(error, message, isPeers && error is StreamError.ServiceReset or StreamError.TunnelLost);
         stream.Opened?.TrySetException(new StreamException(error, message));
     }
@@ -219,14 +221,14 @@ public sealed partial class TunnelConnection
         }
     }
 
-    /// <summary>With the gate held: both directions are over without more ado on the wire.</summary>
+    /// <summary>Closes both directions without sending a frame. The caller holds the gate.</summary>
     private void BreakStream(TunnelStream stream, StreamError error, string message)
     {
         stream.Break(error, message);
         Forget(stream);
     }
 
-    /// <summary>Breaks every stream, for the tunnel is over; no stream comes after.</summary>
+    /// <summary>Breaks all streams and prevents new ones when the tunnel closes.</summary>
     private List<TunnelStream> BreakStreams(TunnelEnd end)
     {
         lock (Sender.Gate)
@@ -239,7 +241,7 @@ public sealed partial class TunnelConnection
         }
     }
 
-    /// <summary>With the gate held.</summary>
+    /// <summary>Adds the stream to the table. The caller holds the gate.</summary>
     private void Remember(TunnelStream stream)
     {
         _streams[stream.Id] = stream;
@@ -248,7 +250,7 @@ public sealed partial class TunnelConnection
             _streamsFromPeer++;
     }
 
-    /// <summary>With the gate held: the wire knows the stream no more.</summary>
+    /// <summary>Removes the stream from the table and returns its window to the budget. The caller holds the gate.</summary>
     private void Forget(TunnelStream stream)
     {
         if (!_streams.TryRemove(stream.Id, out _))
@@ -264,7 +266,7 @@ public sealed partial class TunnelConnection
 
     private bool IsFromPeer(uint id) => ((id ^ _nextId) & 1) != 0;
 
-    /// <summary>With the gate held.</summary>
+    /// <summary>Queues a frame with an error code and message. The caller holds the gate.</summary>
     private void AppendReason(FrameType type, uint id, StreamError error, string message)
     {
         Span<byte> payload = stackalloc byte[MessageCodec.MaxMessage + 16];

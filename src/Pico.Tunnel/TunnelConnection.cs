@@ -4,7 +4,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Tunnel;
 
-/// <summary>How a tunnel ended: who failed and why, in words for people.</summary>
+/// <summary>Why a tunnel closed: an error code and a readable message.</summary>
 public sealed record TunnelEnd(TunnelError Error, string Message);
 
 /// <summary>
@@ -16,7 +16,7 @@ public sealed record TunnelEnd(TunnelError Error, string Message);
 ///  OpenAsync, stream writes ──▶ TunnelSender (gate, batch) ──▶ one loop ──▶ transport
 ///  stream.Input ◀── StreamInput ◀── reader loop (TunnelConnection.Frames.cs) ◀── transport
 /// </code>
-/// Order of an end: no new streams, every stream fails, GO_AWAY is sent, the transport closes, both loops return, <see cref="Completion"/>.
+/// Shutdown order: refuse new streams, fail open streams, send GO_AWAY, close the transport, await both loops, set <see cref="Completion"/>.
 /// </remarks>
 public sealed partial class TunnelConnection : IAsyncDisposable
 {
@@ -47,13 +47,13 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         _keepAlive = new KeepAlive(Ticks(options.PingInterval), Ticks(options.PingTimeout), Ticks(TimeSpan.FromMilliseconds(500)), time.GetTimestamp());
     }
 
-    /// <summary>What the peer said of itself.</summary>
+    /// <summary>The peer's HELLO.</summary>
     public TunnelHello Remote { get; }
 
     /// <summary>The peer's address.</summary>
     public string RemoteAddress => _transport.RemoteAddress;
 
-    /// <summary>Completes (never faults) when the tunnel is over and every stream of it has been told.</summary>
+    /// <summary>Completes when the tunnel has closed and all its streams have been notified. Never faults.</summary>
     public Task<TunnelEnd> Completion => _completion.Task;
 
     /// <summary>The shortest recent round trip; zero until one was measured.</summary>
@@ -62,7 +62,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     /// <summary>Payload bytes of DATA frames received and sent so far.</summary>
     public (long Received, long Sent) Bytes => (Volatile.Read(ref _dataReceived), Sender.DataSent);
 
-    /// <summary>How often a stream had to wait with what it had to send, since the peer had not taken what was sent before (its window was used up).</summary>
+    /// <summary>How often a stream was blocked because its send window was exhausted.</summary>
     public long WindowWaits => Sender.WindowWaits;
 
     internal TunnelSender Sender { get; }
@@ -84,8 +84,8 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     }
 
     /// <summary>
-    /// The server's side of the handshake: waits for the client's HELLO, asks <paramref name="admit"/>, and sends <paramref name="hello"/>, or
-    /// GO_AWAY with what <paramref name="admit"/> gave as the reason not to (then it throws <see cref="TunnelException"/> with the same).
+    /// The server's side of the handshake: waits for the client's HELLO, calls <paramref name="admit"/> and sends <paramref name="hello"/>. If
+    /// <paramref name="admit"/> returns a refusal, sends it as GO_AWAY and throws it as a <see cref="TunnelException"/>.
     /// </summary>
     public static Task<TunnelConnection> AcceptAsync(
         TunnelTransport transport, TunnelHello hello, Func<TunnelHello, TunnelEnd?> admit, ITunnelHandler handler, TunnelOptions options, TimeProvider time, ILogger logger, CancellationToken cancellationToken)
@@ -118,7 +118,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         _timer = _time.CreateTimer(static state => ((TunnelConnection)state!).CheckAlive(), this, _options.PingInterval, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Registers an endpoint and waits for the answer: null when it was accepted, else the reason in words for people.</summary>
+    /// <summary>Registers an endpoint. Returns null if the peer accepts it, otherwise a readable reason.</summary>
     public Task<string?> RegisterAsync(Registration registration, CancellationToken cancellationToken)
     {
         Span<byte> payload = stackalloc byte[MessageCodec.MaxMessage + 128];
@@ -131,7 +131,8 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         AskAsync(FrameType.Deregister, registrationId, [], cancellationToken);
 
     /// <summary>
-    /// Answers <see cref="ITunnelHandler.OnRegister"/>; <paramref name="refusal"/> null accepts, perhaps with a <paramref name="warning"/>. A refused registration never existed.
+    /// Answers <see cref="ITunnelHandler.OnRegister"/>. A null <paramref name="refusal"/> accepts, with an optional <paramref name="warning"/>. A
+    /// refused registration is forgotten.
     /// </summary>
     public void AnswerRegistration(uint registrationId, string? refusal, string? warning = null)
     {
@@ -145,10 +146,13 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends a registration of the peer that was accepted, and says why: as a refusal that comes late.</summary>
+    /// <summary>Revokes an accepted registration by sending a late refusal.</summary>
     public void EndRegistration(uint registrationId, string reason) => AnswerRegistration(registrationId, reason);
 
-    /// <summary>Tells the peer to open nothing more here; open streams live on. Said once; but after <see cref="TunnelError.Rebalance"/>, which leaves the peer all the time it wants, another reason is news.</summary>
+    /// <summary>
+    /// Tells the peer to open no more streams. Open streams continue. Only the first call counts, except that any other reason overrides
+    /// <see cref="TunnelError.Rebalance"/>, which has no deadline.
+    /// </summary>
     public void GoAway(TunnelError reason, string message)
     {
         lock (Sender.Gate)
@@ -223,7 +227,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         }
     }
 
-    /// <summary>With the gate held.</summary>
+    /// <summary>Queues a GO_AWAY. The caller holds the gate.</summary>
     private void AppendGoAway(TunnelError reason, string message)
     {
         Span<byte> payload = stackalloc byte[MessageCodec.MaxMessage + 16];
@@ -269,7 +273,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
 
     private async Task EndAsync(TunnelEnd end, bool sayWhy)
     {
-        // What follows may run continuations of the loop that called.
+        // Yield first: the code below can run continuations of the calling loop.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         if (_timer is not null)
             await _timer.DisposeAsync();
@@ -291,7 +295,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         foreach (var stream in streams)
             FailStream(stream, StreamError.TunnelLost, $"the tunnel ended: {end.Message}", isPeers: true);
 
-        // The last bytes of streams that ended in order may still be on their way over a slow path.
+        // On a slow network, the last bytes of completed streams may still be in transit.
         if (sayWhy && await EndsWithin(_sending, isOrderly ? _options.FlushTimeout : _options.CloseTimeout))
             await _transport.CloseAsync(_options.CloseTimeout);
         _transport.Abort();

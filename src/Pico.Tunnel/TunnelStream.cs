@@ -8,9 +8,8 @@ using Pico.Tunnel.Streams;
 namespace Pico.Tunnel;
 
 /// <summary>
-/// One bidirectional byte flow inside a tunnel. One reader and one writer may use it at the same time.
-/// Each direction ends by itself (half-close); <see cref="Abort"/> ends both at once.
-/// It is over, and forgotten by the tunnel, when both directions have ended on the wire; what was received can still be read then.
+/// One bidirectional byte stream in a tunnel. One reader and one writer may use it concurrently. Each direction closes independently (half-close);
+/// <see cref="Abort"/> closes both. The tunnel drops the stream once both are closed, but received data stays readable.
 /// </summary>
 /// <remarks>
 /// The state has one owner: every field that is marked so changes only with the tunnel's gate held (<see cref="TunnelSender.Gate"/>).
@@ -54,9 +53,9 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     public TunnelConnection Tunnel { get; }
 
     /// <summary>
-    /// What the peer sends. Ends (IsCompleted) at the peer's half-close; throws <see cref="StreamException"/> after a reset or
-    /// when the tunnel is lost; what a service sent before it broke comes first. What is consumed gives the peer new window, so back-pressure is: do not read.
-    /// Completing it early (<see cref="PipeReader.Complete"/>) throws away what still comes.
+    /// The peer's data. Completes at the peer's half-close. Throws <see cref="StreamException"/> after a reset or tunnel loss, but first delivers
+    /// data that a service had sent. Consuming data grants window, so not reading applies back-pressure. An early <see cref="PipeReader.Complete"/>
+    /// discards further data.
     /// </summary>
     public PipeReader Input => _input;
 
@@ -90,7 +89,8 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     }
 
     /// <summary>
-    /// True if the service was surely given nothing of what was written after the first <paramref name="written"/> bytes: the peer has said so, or nothing was. For the one who writes.
+    /// True if the service certainly received nothing after the first <paramref name="written"/> bytes: nothing more was written, or the peer
+    /// confirmed it. For the writer only.
     /// </summary>
     public bool HasDeliveredNothingSince(long written) => Written <= written || Delivered <= written;
 
@@ -159,8 +159,8 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
         WriteAsync(new ReadOnlySequence<byte>(data), cancellationToken);
 
     /// <summary>
-    /// Tells the peer that the service is given no more than the first <paramref name="bytes"/> of what the peer sends. To be called before the stream's end is passed on, so that the peer
-    /// knows by then what it can send again elsewhere. Does nothing when the stream is over.
+    /// Tells the peer that the service receives only the first <paramref name="bytes"/> bytes. Call it before closing the stream, so that the peer
+    /// knows whether it can retry. Does nothing on a closed stream.
     /// </summary>
     public void TellDelivered(long bytes) => Tunnel.SendDelivered(this, bytes);
 

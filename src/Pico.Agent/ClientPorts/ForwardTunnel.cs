@@ -70,12 +70,12 @@ internal sealed class ForwardTunnel(ITunnelDialer dialer, TimeProvider time, ILo
         {
             if (_tunnel is { IsOpen: true } opened)
                 return opened;
-            // Those who waited for the same try share its failure instead of trying one after the other.
+            // Callers that waited for the same attempt share its failure instead of retrying in turn.
             if (_last.Failure is { } failure && _last.At >= asked)
                 throw new TunnelException((failure as TunnelException)?.Error ?? TunnelError.TransportLost, Cause.Of(failure), failure);
             var former = _tunnel;
             _tunnel = await DialAsync(cancellationToken);
-            // One that ran out of IDs was told to leave by nobody.
+            // Close the old tunnel here: one that ran out of stream IDs has received no GO_AWAY.
             if (former is not null)
                 _ = CloseWhenIdleAsync(former);
             return _tunnel;

@@ -150,15 +150,15 @@ public sealed partial class PortForwarder : IAsyncDisposable
     [LoggerMessage(3601, LogLevel.Information, "Forwarding {Address} to endpoint {Endpoint} through {Server}")]
     private partial void LogListening(IPEndPoint address, string endpoint, Uri server);
 
-    [LoggerMessage(3602, LogLevel.Warning, "Connections to {Endpoint} are reset: {Reason}")]
+    [LoggerMessage(3602, LogLevel.Warning, "Resetting connections to {Endpoint}: {Reason}")]
     private partial void LogRefused(string endpoint, string reason);
 
     [LoggerMessage(3603, LogLevel.Debug, "A connection was reset: {Reason}")]
     private partial void LogRefusedAgain(string reason);
 
-    [LoggerMessage(3604, LogLevel.Debug, "The local side broke a connection: {Reason}")]
+    [LoggerMessage(3604, LogLevel.Debug, "A local connection failed: {Reason}")]
     private partial void LogBroken(string reason);
 
-    [LoggerMessage(3605, LogLevel.Information, "Connections to {Endpoint} go through again")]
+    [LoggerMessage(3605, LogLevel.Information, "Connections to {Endpoint} work again")]
     private partial void LogRecovered(string endpoint);
 }

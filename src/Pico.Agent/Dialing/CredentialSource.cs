@@ -91,12 +91,12 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
         }
     }
 
-    [LoggerMessage(3111, LogLevel.Information, "{File} has a new token (it expires {Expires:u}); the tunnels are replaced")]
+    [LoggerMessage(3111, LogLevel.Information, "{File} has a new token (expires {Expires:u}); replacing the tunnels")]
     private partial void LogReplaced(string file, DateTimeOffset? expires);
 
-    [LoggerMessage(3112, LogLevel.Warning, "The token in {File} expires at {Expires:u} and there is no newer one; without one the server ends the tunnels")]
+    [LoggerMessage(3112, LogLevel.Warning, "The token in {File} expires at {Expires:u} and has not been renewed; the server closes the tunnels when it expires")]
     private partial void LogExpires(string file, DateTimeOffset expires);
 
-    [LoggerMessage(3113, LogLevel.Error, "No new credential can be read, the one before stays in use: {Reason}")]
+    [LoggerMessage(3113, LogLevel.Error, "Cannot read a new token; keeping the previous one: {Reason}")]
     private partial void LogUnreadable(string reason);
 }

@@ -14,7 +14,7 @@ internal sealed class HttpProxy
     /// <summary>The value of <c>Proxy-Authorization</c> (RFC 7617); null if the URL has no user.</summary>
     internal string? Credentials { get; }
 
-    /// <summary>Reads a proxy's URL, or says what is wrong in words that do not repeat a password.</summary>
+    /// <summary>Parses a proxy URL. The error never contains the password.</summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out HttpProxy? proxy, [NotNullWhen(false)] out string? error)
     {
         ArgumentNullException.ThrowIfNull(text);

@@ -1,6 +1,6 @@
 namespace Pico.Agent.Dialing;
 
-/// <summary>Tells which port of a server has answered, and which was meant. A port that does not have a path lists those that it has.</summary>
+/// <summary>Explains which server port answered and which one is needed. A port answers an unknown path with a list of its own paths.</summary>
 internal static class WrongPort
 {
     private static readonly (string Path, string Name, int Default)[] Ports =

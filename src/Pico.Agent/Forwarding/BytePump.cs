@@ -101,7 +101,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
         }
         catch (Exception)
         {
-            // What the service still says decides: an orderly end, or the reset that this was.
+            // The receiving side finds out whether the service closed or reset the connection.
             return SendEnd.ServiceClosed;
         }
     }

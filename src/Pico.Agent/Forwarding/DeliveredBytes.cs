@@ -3,8 +3,8 @@ using Pico.Tunnel;
 namespace Pico.Agent.Forwarding;
 
 /// <summary>
-/// Counts what the service of a stream was given, until the service ends the connection: from then on it is given nothing more, and the node learns the count. So the
-/// node knows of a request that crossed with the end of an idle connection that no byte of it arrived, and can send it again, whatever its method.
+/// Counts the bytes delivered to a service. When the service closes the connection, delivery stops and the node gets the count. If a request raced
+/// with the close and no byte of it arrived, the node can retry it regardless of its method.
 /// </summary>
 internal sealed class DeliveredBytes(TimeProvider time)
 {

@@ -7,7 +7,7 @@ internal abstract class ServiceConnection : IDisposable
     public abstract ValueTask<int> ReceiveAsync(Memory<byte> buffer);
 
     /// <summary>
-    /// Receives what is there: -1 when nothing is, 0 at the end. For a connection that cannot tell, after something was received, it may wait.
+    /// Receives the available bytes. Returns -1 if there are none and 0 at the end. Can wait if the connection cannot check for available data.
     /// </summary>
     public abstract ValueTask<int> TryReceiveAsync(Memory<byte> buffer);
 

@@ -29,7 +29,7 @@ internal sealed partial class StreamForwarder(
         var isTcp = open.Protocol == EndpointProtocol.Tcp;
         var kind = new StreamKind(open.RegistrationId, IsLong: open.ClientAddress is not null || isTcp, isTcp);
         running.Begin(kind);
-        // A stream of one client can be anything; one that names none carries requests.
+        // A stream dedicated to one client can carry any protocol. A stream without a client address carries HTTP requests.
         var carriesRequests = open is { Protocol: EndpointProtocol.Http, ClientAddress: null };
         ThreadPool.UnsafeQueueUserWorkItem(
             static s => _ = s.Forwarder.ForwardAsync(s.Stream, s.Endpoint, s.CarriesRequests, s.Running, s.Kind),
@@ -126,12 +126,12 @@ internal sealed partial class StreamForwarder(
     /// <inheritdoc/>
     public void Dispose() => _connects.Dispose();
 
-    [LoggerMessage(3201, LogLevel.Warning, "The service of {Endpoint} cannot be reached: {Reason}. Requests for it are refused. Said once a minute at the most.")]
+    [LoggerMessage(3201, LogLevel.Warning, "The service of {Endpoint} cannot be reached: {Reason}. Its requests are refused. Logged at most once a minute.")]
     private partial void LogRefused(EndpointSpec endpoint, string reason);
 
-    [LoggerMessage(3202, LogLevel.Debug, "The service of {Endpoint} broke a connection: {Reason}")]
+    [LoggerMessage(3202, LogLevel.Debug, "A connection to the service of {Endpoint} failed: {Reason}")]
     private partial void LogBroken(EndpointSpec endpoint, string reason);
 
-    [LoggerMessage(3203, LogLevel.Error, "Forwarding to {Endpoint} failed by a fault of the agent's own")]
+    [LoggerMessage(3203, LogLevel.Error, "Internal error while forwarding to {Endpoint}")]
     private partial void LogFault(Exception exception, EndpointSpec endpoint);
 }

@@ -5,7 +5,8 @@ using Pico.Tunnel.Transports;
 namespace Pico.Agent.Forwarding;
 
 /// <summary>
-/// TLS over a TCP connection. The kernel counts records, not what is in them. So what was acknowledged is compared with what was before the latest writes: if it has not grown, none of them was taken.
+/// TLS over a TCP connection. The kernel counts encrypted bytes, not payload. So the latest writes count as undelivered only if the acknowledged
+/// count has not grown since before them.
 /// </summary>
 internal sealed class TlsConnection(Socket socket, SslStream tls) : TcpServiceConnection(socket)
 {

@@ -81,6 +81,6 @@ internal sealed partial class HealthMonitor(EndpointTable table, TimeProvider ti
     [LoggerMessage(3401, LogLevel.Information, "The service of {Endpoint} is healthy")]
     private partial void LogHealthy(EndpointSpec endpoint);
 
-    [LoggerMessage(3402, LogLevel.Warning, "The service of {Endpoint} is unhealthy and is not offered until it recovers: {Reason}")]
+    [LoggerMessage(3402, LogLevel.Warning, "The service of {Endpoint} is unhealthy and gets no traffic until it recovers: {Reason}")]
     private partial void LogUnhealthy(EndpointSpec endpoint, string reason);
 }

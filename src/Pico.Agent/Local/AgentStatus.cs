@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Pico.Agent.Local;
 
-/// <summary>What <c>/status</c> says.</summary>
+/// <summary>The response body of <c>/status</c>.</summary>
 internal sealed record AgentStatus(
     string Name,
     string Version,

@@ -58,13 +58,13 @@ internal static class TcpConnector
         throw told ?? new SocketException((int)SocketError.HostNotFound);
     }
 
-    /// <summary>The later of two addresses' errors, unless it says only that this machine has no such address: that says nothing of the service, which the other one has said something of.</summary>
+    /// <summary>Picks the error to report for two addresses. The later error wins, unless it only means that this machine cannot use that address.</summary>
     internal static Exception MoreTelling(Exception? earlier, Exception later) =>
         earlier is not null && later is SocketException { SocketErrorCode: SocketError.AddressNotAvailable or SocketError.NetworkUnreachable or SocketError.AddressFamilyNotSupported } ? earlier : later;
 
     /// <summary>
-    /// What <c>localhost</c> is where the resolver knows it by <paramref name="known"/>. Many a hosts file has one loopback only, and some have none. One that names another machine
-    /// (<c>extra_hosts</c> of Docker) means that.
+    /// Adds missing loopback addresses to <paramref name="known"/>, because many hosts files list only one or none for <c>localhost</c>. A mapping to
+    /// another machine (Docker's <c>extra_hosts</c>) is kept as it is.
     /// </summary>
     internal static IPAddress[] CompleteLocalhost(IPAddress[] known) =>
         known.Length == 0 || Array.Exists(known, IPAddress.IsLoopback) ? [.. known.Union(Loopbacks)] : known;

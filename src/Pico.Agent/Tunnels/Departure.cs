@@ -94,6 +94,6 @@ internal sealed partial class Departure(TunnelSession[] sessions, TimeSpan grace
         }
     }));
 
-    [LoggerMessage(3331, LogLevel.Information, "No other agent takes over, and only WebSockets, event streams or TCP streams are open. They are closed now, so that the next start can follow")]
+    [LoggerMessage(3331, LogLevel.Information, "No other agent takes over, and only WebSockets, event streams or TCP streams remain. Closing them so that a restart is not delayed")]
     private partial void LogAlone();
 }

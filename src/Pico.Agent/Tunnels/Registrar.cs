@@ -8,21 +8,21 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Agent.Tunnels;
 
 /// <summary>
-/// Keeps one tunnel's registrations what the table wants: every healthy endpoint, no other. Level-based: each pass compares what is with what
-/// should be. A refused endpoint is tried again, soon at first, then slowly; the others live on.
+/// Keeps exactly the table's healthy endpoints registered on one tunnel. Each pass compares the actual with the desired state. A refused endpoint is
+/// retried with backoff and does not affect the others.
 /// </summary>
 internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable table, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(30);
 
-    // What is refused may be permitted in a moment, as when a resource and who needs it are made at once; or never.
+    // A refusal can be brief, as when a PicoEndpoint and its pod are created together, or permanent.
     private static readonly TimeSpan FirstRetry = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LastRetry = TimeSpan.FromSeconds(30);
 
     private readonly TaskCompletionSource _firstPass = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _someRegistered = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // By endpoint ID; the loop's own.
+    // Keyed by endpoint ID. Only the reconcile loop uses these.
     private readonly Dictionary<string, Registered> _registered = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Refused> _refused = new(StringComparer.Ordinal);
     private readonly HashSet<Registered> _replaced = [];
@@ -37,13 +37,13 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
     private volatile Dictionary<uint, Registered> _byId = [];
     private volatile Dictionary<string, string> _refusals = [];
 
-    /// <summary>Completes when the server answered for every endpoint that was wanted at first.</summary>
+    /// <summary>Completes when the server has answered all initial registrations.</summary>
     public Task FirstPass => _firstPass.Task;
 
-    /// <summary>Completes when the server answered for every endpoint that was wanted, and accepted some.</summary>
+    /// <summary>Completes after the first pass that leaves at least one endpoint registered.</summary>
     public Task SomeRegistered => _someRegistered.Task;
 
-    /// <summary>How many registrations the server accepted and has not been told to forget.</summary>
+    /// <summary>The number of registrations, including those that await the server's answer.</summary>
     public int Count => _byId.Count;
 
     /// <summary>The endpoints that the server refused, with its reasons.</summary>
@@ -52,13 +52,13 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
     /// <summary>The endpoint behind a registration; null if there is none (any more).</summary>
     public Endpoint? Find(uint registrationId) => _byId.TryGetValue(registrationId, out var registered) ? registered.Endpoint : null;
 
-    /// <summary>Runs until <paramref name="stop"/> or until the tunnel fails, which it throws.</summary>
+    /// <summary>Runs until <paramref name="stop"/> is cancelled. Throws if the tunnel fails.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         Task news = Task.CompletedTask;
         while (true)
         {
-            // What it is made of may live as long as the agent, and keeps whatever has ever waited for it: so one for all passes until there is news.
+            // Reuse one WhenAny until it completes: each new one would leave a continuation on table.Changed.
             if (news.IsCompleted)
                 news = Task.WhenAny(table.Changed, _someEnded.Task);
             await ReconcileAsync(table.Endpoints, stop);
@@ -71,29 +71,29 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
             }
             catch (TimeoutException)
             {
-                // Time to ask again for what was refused.
+                // A refused registration is due for a retry.
             }
         }
     }
 
-    /// <summary>The server has ended a registration. Called by the tunnel's reader.</summary>
+    /// <summary>Records that the server revoked a registration. Called by the tunnel's reader.</summary>
     public void NoteEnded(uint registrationId, string reason)
     {
         _ended.Enqueue((registrationId, reason));
         Interlocked.Exchange(ref _someEnded, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
     }
 
-    /// <summary>The server does not do all that a registration asks for. Called by the tunnel's reader.</summary>
+    /// <summary>Logs that the server does not apply all settings of a registration. Called by the tunnel's reader.</summary>
     public void NoteWarning(string warning) => LogWarned(tunnel.Remote.Id, warning);
 
-    /// <summary>Registers everything anew as leaving, then withdraws the former registrations. Only after <see cref="RunAsync"/> has ended.</summary>
+    /// <summary>Registers every endpoint again as leaving, then withdraws the old registrations. Call only after <see cref="RunAsync"/> has ended.</summary>
     public Task RegisterAsLeavingAsync(CancellationToken cancellationToken)
     {
         _isLeaving = true;
         return ReconcileAsync(table.Endpoints, cancellationToken);
     }
 
-    /// <summary>True while the server has not ended every registration. Only after <see cref="RunAsync"/> has ended.</summary>
+    /// <summary>True while the tunnel is up and has a registration. Call only after <see cref="RunAsync"/> has ended.</summary>
     public bool IsStillNeeded()
     {
         if (!_ended.IsEmpty)
@@ -110,8 +110,8 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
         await DeregisterAsync([.. _registered.Values.Where(r => !IsWanted(r, wanted)), .. _replaced], stop);
         foreach (var registered in _registered.Values)
             registered.Endpoint = wanted[registered.Endpoint.Spec.Id];
-        // The idle streams that a server keeps lead to the service that they were opened to, so one that has changed is registered anew; only
-        // then the former registration, and its idle streams with it, is withdrawn.
+        // The server's idle streams still lead to the old service. So register a changed endpoint again, then withdraw the old registration, which
+        // closes those streams.
         _replaced.UnionWith(_registered.Values.Where(r => r.HasChanged || r.IsLeaving != _isLeaving));
         foreach (var moved in _replaced)
             _registered.Remove(moved.Endpoint.Spec.Id);
@@ -165,7 +165,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
             return;
         using var timeout = new CancellationTokenSource(AnswerTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stop);
-        // A stream may be opened as soon as the server has accepted, before the answer was handled here.
+        // Publish first: the server can open a stream before this loop has handled its answer.
         var added = Array.ConvertAll(endpoints, e => new Registered(++_lastId, e, _isLeaving));
         foreach (var registered in added)
             _registered.Add(registered.Endpoint.Spec.Id, registered);
@@ -230,7 +230,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stop);
         try
         {
-            // Until the server confirms it may open streams, and they are served.
+            // The server can open streams until it confirms, so keep serving them.
             await Task.WhenAll(registrations.Select(r => tunnel.DeregisterAsync(r.Id, either.Token)));
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested && !stop.IsCancellationRequested)
@@ -261,7 +261,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
 
         public bool IsLeaving { get; } = isLeaving;
 
-        /// <summary>True if the endpoint's service or policy is not the one that it was registered with.</summary>
+        /// <summary>True if the endpoint's service or policy has changed since registration.</summary>
         public bool HasChanged => Endpoint.Spec.Target != _service.Target || Endpoint.Spec.Tls != _service.Tls || Endpoint.Spec.Policy != _service.Policy;
 
         public Endpoint Endpoint
@@ -286,7 +286,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
     [LoggerMessage(3301, LogLevel.Information, "Registered {Endpoint} at node {Node}")]
     private partial void LogRegistered(EndpointSpec endpoint, string node);
 
-    [LoggerMessage(3302, LogLevel.Error, "Node {Node} refuses {Endpoint}: {Reason}. It is asked again from time to time.")]
+    [LoggerMessage(3302, LogLevel.Error, "Node {Node} refuses {Endpoint}: {Reason}. Will retry.")]
     private partial void LogRefused(EndpointSpec endpoint, string node, string reason);
 
     [LoggerMessage(3303, LogLevel.Information, "Withdrew {Endpoint} from node {Node}")]

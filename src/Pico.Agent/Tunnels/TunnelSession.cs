@@ -50,7 +50,7 @@ internal sealed class TunnelSession : ITunnelHandler
     /// <summary>True if the node, which goes on, wants it moved to another: there is no haste.</summary>
     public bool IsMoving => _goAway.Task is { IsCompletedSuccessfully: true, Result.Error: TunnelError.Rebalance } && !_goAwaySoon.Task.IsCompleted && !Tunnel.Completion.IsCompleted;
 
-    /// <summary>Completes when there is haste for one that moves: it has ended, its node is about to end it, or there is a new token.</summary>
+    /// <summary>Completes when a move becomes urgent: the tunnel has closed, its node is about to close it, or the token has changed.</summary>
     public Task WhenHasteIsNeeded => Task.WhenAny(Tunnel.Completion, _goAwaySoon.Task, _credential.Replaced);
 
     /// <summary>The node will end it by then; null if that is not known.</summary>
@@ -125,7 +125,7 @@ internal sealed class TunnelSession : ITunnelHandler
         return cut;
     }
 
-    /// <summary>True once: whoever gets it takes the node off those that are held.</summary>
+    /// <summary>Returns true only once. That caller must release the node.</summary>
     public bool TryGiveUpNode() => Interlocked.Exchange(ref _nodeGivenUp, 1) == 0;
 
     /// <inheritdoc/>

@@ -7,7 +7,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Tunnels;
 
-/// <summary>The agent's tunnels to one server: as many slots as are asked for, and every session that lives, also those that are being left.</summary>
+/// <summary>The agent's tunnels to one server: the configured slots and all live sessions, including draining ones.</summary>
 internal sealed partial class TunnelSet(
     AgentOptions options, ITunnelDialer dialer, EndpointTable table, StreamForwarder forwarder, Readiness readiness, TimeProvider time, ILogger logger)
 {
@@ -30,7 +30,7 @@ internal sealed partial class TunnelSet(
         }
     }
 
-    /// <summary>What became of those that there were.</summary>
+    /// <summary>Counters for current and past tunnels.</summary>
     public TunnelStatistics Statistics { get; } = new();
 
     /// <summary>How often streams waited for window, of all tunnels that there were.</summary>
@@ -158,9 +158,9 @@ internal sealed partial class TunnelSet(
     [LoggerMessage(3321, LogLevel.Information, "Tunnel to node {Node} at {Address} is up")]
     private partial void LogConnected(string node, string address);
 
-    [LoggerMessage(3322, LogLevel.Information, "Tunnel to node {Node} is over ({Error}: {Reason})")]
+    [LoggerMessage(3322, LogLevel.Information, "Tunnel to node {Node} closed ({Error}: {Reason})")]
     private partial void LogEnded(string node, TunnelError error, string reason);
 
-    [LoggerMessage(3323, LogLevel.Warning, "{Count} streams of the tunnel to node {Node} did not finish in time and were cut")]
+    [LoggerMessage(3323, LogLevel.Warning, "Aborted {Count} streams on the tunnel to node {Node} that did not finish in time")]
     private partial void LogCut(string node, int count);
 }

@@ -6,10 +6,10 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Agent.Tunnels;
 
 /// <summary>
-/// Holds one of the agent's tunnels, for ever. (1) Connect; a node that is held already refuses, and after a few such refusals a second tunnel
-/// to it is accepted, unless it is the node that wants one moved elsewhere. (2) Once its endpoints are registered, leave the tunnel that it
-/// replaces. (3) Hold it until it ends, until the node asks to be left or there is a new token (the old tunnel serves on until its replacement is registered: make before break), or until, each minute, a second tunnel to the
-/// same node can be exchanged for one to another. (4) Whatever failed: wait (<see cref="ReconnectBackoff"/>), and again.
+/// Keeps one of the agent's tunnels connected. (1) Connect. A node that already has a tunnel from this agent refuses. After a few refusals a second
+/// tunnel to it is accepted, unless that node requested the move. (2) Once the endpoints are registered, leave the replaced tunnel (make before
+/// break). (3) Hold the tunnel until it closes, the node sends GO_AWAY or the token changes. Every minute, try to move a duplicate tunnel to another
+/// node. (4) After any failure, wait (<see cref="ReconnectBackoff"/>) and start again.
 /// </summary>
 internal sealed partial class TunnelSlot
 {
@@ -243,7 +243,7 @@ internal sealed partial class TunnelSlot
         }
         catch (TimeoutException)
         {
-            // Once more, with the one that is there.
+            // Retry with the current token.
         }
     }
 
@@ -253,13 +253,13 @@ internal sealed partial class TunnelSlot
     [LoggerMessage(3312, LogLevel.Debug, "Still no tunnel: {Reason}. Next try in {Seconds:0.0} s.")]
     private partial void LogFailedAgain(string reason, double seconds);
 
-    [LoggerMessage(3313, LogLevel.Error, "The credential is rejected: {Reason}. Next try, with the token read again, in {Seconds:0} s, or when there is another.")]
+    [LoggerMessage(3313, LogLevel.Error, "The credential is rejected: {Reason}. Will read the token again and retry in {Seconds:0} s, or as soon as it changes.")]
     private partial void LogRejected(string reason, double seconds);
 
-    [LoggerMessage(3314, LogLevel.Debug, "Another node is needed: {Reason}")]
+    [LoggerMessage(3314, LogLevel.Debug, "Looking for another node: {Reason}")]
     private partial void LogNotThere(string reason);
 
-    [LoggerMessage(3315, LogLevel.Information, "The tunnel to node {Node} is to be replaced ({Error}: {Reason})")]
+    [LoggerMessage(3315, LogLevel.Information, "Replacing the tunnel to node {Node} ({Error}: {Reason})")]
     private partial void LogLeaving(string node, TunnelError error, string reason);
 
     [LoggerMessage(3316, LogLevel.Debug, "Connecting to another node in {Seconds:0.0} s")]

@@ -165,7 +165,7 @@ internal static class EndpointFileParser
                 return;
             }
 
-            // What is wrong with an endpoint of somebody else's pods is no concern of this one's.
+            // Errors in an endpoint that selects other pods do not concern this agent.
             var mine = _errors;
             var found = new List<string>();
             _errors = found;

@@ -8,14 +8,13 @@ using Pico.Options.Files;
 namespace Pico.AgentCommands.Endpoints;
 
 /// <summary>
-/// Follows the endpoints file: reads it when the file system says that something in its folder changed, and every few seconds anyway, since a
-/// link may lead to a folder that is not watched (Kubernetes replaces <c>..data</c>, whose folder is). What is broken is said, and what was
-/// read last stays in force, also when the file goes away. With a file of the pod's labels, the file is one that several pods share: of its endpoints those are
-/// taken whose selector the labels meet, those of flags come first, and a broken one harms no other.
+/// Reloads the endpoints file when its folder changes. Also polls every few seconds, because a symbolic link can lead to an unwatched folder. If the
+/// file is invalid or missing, the error is logged and the previous endpoints stay. With a pod labels file, several pods share the endpoints file:
+/// selectors must match the labels, flags take precedence, and an invalid endpoint does not affect the others.
 /// </summary>
 /// <param name="path">The endpoints file.</param>
 /// <param name="labelsPath">The file of the pod's labels (<see cref="PodLabels"/>); empty: there is none.</param>
-/// <param name="fromFlags">The endpoints that are served beside those of the file.</param>
+/// <param name="fromFlags">The endpoints to serve in addition to the file's.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Where troubles are told.</param>
 internal sealed partial class EndpointsFile(string path, string labelsPath, IReadOnlyList<EndpointSpec> fromFlags, TimeProvider time, ILogger logger) : IEndpointSource
@@ -36,7 +35,9 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
     /// <inheritdoc/>
     public IReadOnlyList<EndpointSpec> Endpoints => _endpoints;
 
-    /// <summary>Makes one that has read its file. Throws <see cref="AgentConfigurationException"/> if that is broken; one that pods share is not this agent's to refuse, and its log says what is wrong.</summary>
+    /// <summary>
+    /// Opens and reads the file. Throws <see cref="AgentConfigurationException"/> if it is invalid. Errors in a file that pods share are only logged.
+    /// </summary>
     public static EndpointsFile Open(string path, string labelsPath, IReadOnlyList<EndpointSpec> fromFlags, TimeProvider time, ILoggerFactory loggers)
     {
         var file = new EndpointsFile(path, labelsPath, fromFlags, time, loggers.CreateLogger("Pico.Agent"));
@@ -150,7 +151,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
     // The kubelet replaces a shared file at once.
     private bool IsEmpty(string content) => labelsPath.Length == 0 && string.IsNullOrWhiteSpace(content);
 
-    // An editor empties a file before it writes it. One that is still empty at the next poll is meant to be.
+    // An editor empties a file before writing it, so an empty file counts only if it is still empty at the next poll.
     private bool IsBeingSaved(string content)
     {
         if (!IsEmpty(content) || _endpoints.Count == 0)
@@ -160,7 +161,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
         }
 
         if (_emptySince is null)
-            LogEmpty(path, $"what was in force stays for {PollInterval.TotalSeconds} s");
+            LogEmpty(path, $"keeping its endpoints for {PollInterval.TotalSeconds} s");
         _emptySince ??= time.GetTimestamp();
         return time.GetElapsedTime(_emptySince.Value) < PollInterval - SettleTime;
     }
@@ -169,7 +170,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
     {
         if (IsEmpty(content))
         {
-            LogEmpty(path, "nothing of it is served");
+            LogEmpty(path, "serving no endpoints from it");
             _endpoints = [];
             return;
         }
@@ -241,22 +242,22 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
         }
     }
 
-    [LoggerMessage(3004, LogLevel.Error, "Something in the endpoints file is wrong; the rest of it holds: {Error}")]
+    [LoggerMessage(3004, LogLevel.Error, "The endpoints file has an error; using its valid entries: {Error}")]
     private partial void LogSharedFile(string error);
 
     [LoggerMessage(3101, LogLevel.Information, "Read {Count} endpoints from {File}")]
     private partial void LogRead(string file, int count);
 
-    [LoggerMessage(3102, LogLevel.Error, "Something in the endpoints file is wrong, what was in force of it stays: {Error}")]
+    [LoggerMessage(3102, LogLevel.Error, "The endpoints file has an error; the affected endpoints keep their previous settings: {Error}")]
     private partial void LogBroken(string error);
 
-    [LoggerMessage(3103, LogLevel.Warning, "The endpoints file {File} cannot be read yet; it is waited for: {Reason}")]
+    [LoggerMessage(3103, LogLevel.Warning, "The endpoints file {File} cannot be read yet; waiting for it: {Reason}")]
     private partial void LogMissing(string file, string reason);
 
-    [LoggerMessage(3104, LogLevel.Error, "The endpoints file {File} can no longer be read, what was in force stays: {Reason}")]
+    [LoggerMessage(3104, LogLevel.Error, "The endpoints file {File} can no longer be read; keeping the current endpoints: {Reason}")]
     private partial void LogGone(string file, string reason);
 
-    [LoggerMessage(3105, LogLevel.Warning, "Changes of {File} are not reported by the system ({Reason}); it is read every {Seconds} s")]
+    [LoggerMessage(3105, LogLevel.Warning, "Cannot watch {File} for changes ({Reason}); polling it every {Seconds} s")]
     private partial void LogNotWatched(string file, string reason, double seconds);
 
     [LoggerMessage(3109, LogLevel.Warning, "The endpoints file {File} is empty: {Outcome}")]

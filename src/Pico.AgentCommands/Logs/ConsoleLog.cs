@@ -7,9 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Pico.AgentCommands.Logs;
 
 /// <summary>
-/// A log that writes a line for each message to one stream, in the background, so that a reader that is slow holds up nobody. At most
-/// <see cref="Capacity"/> lines wait; further ones are counted, and the number is told when there is room again. It stands in for
-/// Microsoft.Extensions.Logging.Console, whose dependency injection, configuration and options take 5 MB of an agent's memory.
+/// Writes log lines in the background, so that a slow reader blocks no caller. Queues at most <see cref="Capacity"/> lines, drops the rest and
+/// reports their number later. Replaces Microsoft.Extensions.Logging.Console, whose dependencies cost an agent 5 MB of memory.
 /// </summary>
 internal sealed class ConsoleLog : ILoggerFactory
 {
@@ -78,7 +77,7 @@ internal sealed class ConsoleLog : ILoggerFactory
             }
             catch (IOException)
             {
-                // Nobody reads any more: there is nobody to tell.
+                // The output is closed, so the failure cannot be reported.
             }
         }
     }

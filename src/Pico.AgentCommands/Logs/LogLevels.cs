@@ -8,10 +8,7 @@ namespace Pico.AgentCommands.Logs;
 /// <param name="Until">When it ends, and what held before holds again; null: never.</param>
 public sealed record LevelRule(string Category, LogLevel Level, DateTimeOffset? Until);
 
-/// <summary>
-/// Which messages are logged. It can be changed while the process runs, for good or for a while: of the rules that fit a category the longest counts, and one
-/// that ends comes before one that does not.
-/// </summary>
+/// <summary>The log levels, which can change at run time. The longest matching category prefix wins. A temporary rule overrides a permanent one.</summary>
 /// <param name="configured">The level of all categories that no rule says otherwise of.</param>
 /// <param name="time">The clock.</param>
 public sealed class LogLevels(LogLevel configured, TimeProvider time)

@@ -24,10 +24,10 @@ public sealed class LogOptions
             OptionTypes.Choice<LogLevel>(
                 ("trace", LogLevel.Trace), ("debug", LogLevel.Debug), ("info", LogLevel.Information), ("warn", LogLevel.Warning),
                 ("error", LogLevel.Error), ("none", LogLevel.None)),
-            o => o.Level, (o, v) => o.Level = v, "The least severe messages that are logged. Faults of clients are logged at debug.")
+            o => o.Level, (o, v) => o.Level = v, "Minimum log level. Client errors are logged at debug.")
         .Add(
             "log.format", OptionTypes.Choice<LogFormat>(("text", LogFormat.Text), ("json", LogFormat.Json)),
-            o => o.Format, (o, v) => o.Format = v, "How a log line looks: text for people, json for log collectors.")
+            o => o.Format, (o, v) => o.Format = v, "Log format.")
         .OfLog();
 
     /// <summary>The least severe messages that are logged. Default: information.</summary>

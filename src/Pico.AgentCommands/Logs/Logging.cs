@@ -7,7 +7,7 @@ namespace Pico.AgentCommands.Logs;
 /// <summary>The log of an executable: standard error, a line for each message.</summary>
 public static partial class Logging
 {
-    /// <summary>Starts the log as <paramref name="options"/> say, and logs what is set otherwise than by default (at debug: everything), and what may be a mistake.</summary>
+    /// <summary>Starts logging. Logs the non-default options (all options at debug) and any configuration warnings.</summary>
     public static ILoggerFactory Start(LogOptions options, VerbContext context)
     {
         ArgumentNullException.ThrowIfNull(options);

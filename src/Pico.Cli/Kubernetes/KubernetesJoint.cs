@@ -45,6 +45,6 @@ internal static partial class KubernetesJoint
         return access;
     }
 
-    [LoggerMessage(4101, LogLevel.Warning, "Other nodes are looked for by cluster.join alone, not by the Kubernetes API: {Reason}")]
+    [LoggerMessage(4101, LogLevel.Warning, "Cannot use the Kubernetes API; discovering nodes through cluster.join only: {Reason}")]
     private static partial void LogNoApi(ILogger logger, string reason);
 }

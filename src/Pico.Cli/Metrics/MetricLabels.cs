@@ -42,19 +42,19 @@ internal static class MetricLabels
     public static IReadOnlyList<(string Name, string Meaning)> Meanings { get; } =
     [
         ("endpoint", "the endpoint's ID; `other` for those beyond the first 1,000; empty if no endpoint was found"),
-        ("status", "the HTTP status of the answer; `0` if it was none"),
-        ("error", "an error's code, as in `x-pico-error` for requests and relays, and for streams why they were not opened; empty if there was none"),
-        ("direction", "`received` or `sent`, as seen by the process that counts"),
-        ("state", "of upstreams `open` or `ejected` (left out for now), of members `alive`, `suspect`, `left` or `dead`"),
-        ("reason", "why, in lower case with underscores: `ping_timeout`, `token_expired`, …"),
-        ("kind", "of events as `/events` has it, with underscores; of looks at objects `endpoint`, `namespace` or `pod`"),
+        ("status", "the HTTP status; `0` if there was no response"),
+        ("error", "the `x-pico-error` code (requests, relays) or the reason that an open failed (streams); empty on success"),
+        ("direction", "`received` or `sent`, as seen by this process"),
+        ("state", "upstreams: `open` or `ejected` (temporarily skipped); members: `alive`, `suspect`, `left` or `dead`"),
+        ("reason", "the cause: `ping_timeout`, `token_expired`, …"),
+        ("kind", "events: the kind in `/events`, with underscores; reconciliations: `endpoint`, `namespace` or `pod`"),
         ("port", "`proxy`, `upstream` or `admin`"),
         ("limit", "the option that sets the limit"),
-        ("result", "`ok` or `error`; of syncs `complete` or `failed`"),
-        ("outcome", "`injected`, `skipped` (see `reason`), `not_asked` or `failed` (the review could not be understood)"),
+        ("result", "`ok` or `error`; syncs: `complete` or `failed`"),
+        ("outcome", "`injected`, `skipped` (see `reason`), `not_asked` or `failed` (unreadable review)"),
         ("node", "a node's ID"),
         ("name", "the agent's name"),
-        ("version", "of the software"),
+        ("version", "Pico's version"),
         ("zone", "the node's zone, or empty"),
     ];
 

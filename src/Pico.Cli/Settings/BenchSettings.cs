@@ -16,21 +16,20 @@ internal sealed class BenchSettings
         .Add("server", OptionTypes.HttpPort, s => s.Server, (s, v) => s.Server = v, "The server's proxy port, as clients reach it.")
         .AddServerTls(s => s.ServerTls, (s, v) => s.ServerTls = v, s => [new Uri(s.Server)], "https://")
         .AddToken(s => s.Token, (s, v) => s.Token = v, s => s.TokenFile, (s, v) => s.TokenFile = v, OptionTypes.ExistingFile, "Read once, at the start.")
-        .Add("connections", OptionTypes.Number(1, MaxConnections), s => s.Connections, (s, v) => s.Connections = v, "How many connections there are. Each has one request at a time.")
-        .Add("duration", OptionTypes.Duration(TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(24)), s => s.Duration, (s, v) => s.Duration = v, "How long requests are sent. Those that are on their way then are waited for.")
-        .Add("requests", OptionTypes.Number(0, int.MaxValue), s => s.Requests, (s, v) => s.Requests = v, "How many requests are sent, however long it takes; 0 for as many as the duration has room for.")
+        .Add("connections", OptionTypes.Number(1, MaxConnections), s => s.Connections, (s, v) => s.Connections = v, "Number of connections, each with one request at a time.")
+        .Add("duration", OptionTypes.Duration(TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(24)), s => s.Duration, (s, v) => s.Duration = v, "How long to send requests. Requests in flight then finish.")
+        .Add("requests", OptionTypes.Number(0, int.MaxValue), s => s.Requests, (s, v) => s.Requests = v, "Number of requests to send, ignoring duration. 0: use duration.")
         .Add(
             "rate", OptionTypes.Number(0, MaxRate), s => s.Rate, (s, v) => s.Rate = v,
-            "Requests a second, over all connections, whether answers come in time or not; a request that has to wait for a free connection counts from when it was due. 0: each connection sends the next "
-            + "request as soon as it has the answer.")
-        .Add("timeout", OptionTypes.Duration(TimeSpan.FromMilliseconds(10)), s => s.Timeout, (s, v) => s.Timeout = v, "How long a request may take, to the end of its answer. It has failed then.")
-        .Add("method", OptionTypes.Matching("method", "a method of HTTP such as GET or POST", t => t.All(char.IsAsciiLetter)), s => s.Method, (s, v) => s.Method = v, "The method.", defaultText: "GET, or POST with a body")
-        .Add("path", StatusCheckSettings.PathType, s => s.Path, (s, v) => s.Path = v, "The path, with its query.")
-        .Add("header", OptionTypes.List("header", "Name: value, each by a flag of its own", ReadHeaders, h => $"{h.Name}: {h.Value}"), s => s.Headers, (s, v) => s.Headers = v, "Headers to send besides.")
-        .Add("body", OptionTypes.AnyText, s => s.Body, (s, v) => s.Body = v, "A text to send as body.")
-        .Add("body-file", OptionTypes.ExistingFile, s => s.BodyFile, (s, v) => s.BodyFile = v, "A file to send as body, read once, at the start.")
-        .Add("http2", OptionTypes.Switch, s => s.Http2, (s, v) => s.Http2 = v, "Speak HTTP/2 with the proxy port, by prior knowledge where there is no TLS.")
-        .Add("output", OptionTypes.Choice<bool>(("table", false), ("json", true)), s => s.IsJson, (s, v) => s.IsJson = v, "table is for people, json for programs.")
+            "Fixed total of requests per second. Latency includes any wait for a free connection. 0: send as fast as responses arrive.")
+        .Add("timeout", OptionTypes.Duration(TimeSpan.FromMilliseconds(10)), s => s.Timeout, (s, v) => s.Timeout = v, "Time-out for a request and its whole response.")
+        .Add("method", OptionTypes.Matching("method", "a method of HTTP such as GET or POST", t => t.All(char.IsAsciiLetter)), s => s.Method, (s, v) => s.Method = v, "HTTP method.", defaultText: "GET, or POST with a body")
+        .Add("path", StatusCheckSettings.PathType, s => s.Path, (s, v) => s.Path = v, "Path and query.")
+        .Add("header", OptionTypes.List("header", "Name: value, each by a flag of its own", ReadHeaders, h => $"{h.Name}: {h.Value}"), s => s.Headers, (s, v) => s.Headers = v, "Additional request headers.")
+        .Add("body", OptionTypes.AnyText, s => s.Body, (s, v) => s.Body = v, "Request body.")
+        .Add("body-file", OptionTypes.ExistingFile, s => s.BodyFile, (s, v) => s.BodyFile = v, "File with the request body, read once.")
+        .Add("http2", OptionTypes.Switch, s => s.Http2, (s, v) => s.Http2 = v, "Use HTTP/2 (with prior knowledge if there is no TLS).")
+        .Add("output", OptionTypes.Choice<bool>(("table", false), ("json", true)), s => s.IsJson, (s, v) => s.IsJson = v, "Output format.")
         .Rule("body", s => s.Body.Length > 0 && s.BodyFile.Length > 0 ? "given together with body-file; give one of them" : null);
 
     /// <summary>The endpoint.</summary>

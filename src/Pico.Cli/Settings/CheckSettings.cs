@@ -15,22 +15,22 @@ internal sealed class CheckSettings
     public static OptionSet<CheckSettings> Definitions { get; } = new OptionSet<CheckSettings>()
         .Add(
             "server", SharedOptions.Server, s => s.Server, (s, v) => s.Server = v,
-            "The servers' upstream port, where the agent of the check connects.")
+            "The servers' upstream port, for the test agent.")
         .Add(
             "proxy", OptionTypes.HttpPort, s => s.Proxy, (s, v) => s.Proxy = v,
-            "The servers' proxy port, where the requests of the check are sent.")
+            "The servers' proxy port, for the test requests.")
         .AddServerTls(s => s.ServerTls, (s, v) => s.ServerTls = v, s => [s.Server, new Uri(s.Proxy)], "wss:// or https://")
         .Add(
             "endpoint", OptionTypes.Matching("endpoint", EndpointId.Rule, t => EndpointId.IsValid(t)), s => s.Endpoint, (s, v) => s.Endpoint = v,
-            "The endpoint that the check serves; nobody else should.")
-        .Add("token-file", OptionTypes.ExistingFile, s => s.TokenFile, (s, v) => s.TokenFile = v, "A file with the agent's credential.")
-        .Add("client-token-file", OptionTypes.ExistingFile, s => s.ClientTokenFile, (s, v) => s.ClientTokenFile = v, "A file with the client's credential.")
+            "Endpoint to register. No other agent should serve it.")
+        .Add("token-file", OptionTypes.ExistingFile, s => s.TokenFile, (s, v) => s.TokenFile = v, "File with the agent's token.")
+        .Add("client-token-file", OptionTypes.ExistingFile, s => s.ClientTokenFile, (s, v) => s.ClientTokenFile = v, "File with the client's token.")
         .Add(
             "requests", OptionTypes.Number(1, MostRequests), s => s.Requests, (s, v) => s.Requests = v,
-            "How many requests must succeed, one after the other, each on a connection of its own, so that they reach several servers.")
+            "Requests that must succeed in a row, each on a new connection.")
         .Add(
             "timeout", OptionTypes.Duration(TimeSpan.FromSeconds(1)), s => s.Timeout, (s, v) => s.Timeout = v,
-            "How long all of it may take.")
+            "Overall time-out.")
         .Include(LogOptions.Definitions, s => s.Log);
 
     public Uri Server { get; set; } = new("ws://localhost:8001");
@@ -49,6 +49,6 @@ internal sealed class CheckSettings
 
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The check says itself what happens; what the agent is refused, its log says.</summary>
+    /// <summary>Warnings only: the check prints its own progress, and the log shows why the agent is refused.</summary>
     public LogOptions Log { get; } = new() { Level = Microsoft.Extensions.Logging.LogLevel.Warning };
 }

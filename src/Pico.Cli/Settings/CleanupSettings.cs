@@ -14,10 +14,10 @@ internal sealed class CleanupSettings
         .Include(ControllerSettings.OfLease(), s => s.Controller.Leadership)
         .Add(
             "controller-deployment", ControllerSettings.Name, s => s.Deployment, (s, v) => s.Deployment = v,
-            "The controllers' Deployment, if it still runs: it is scaled to none first, since it would make everything anew.", defaultText: "none, it is stopped already")
+            "The controller's Deployment. It is scaled to zero first, so that it recreates nothing.", defaultText: "none, it is stopped already")
         .Add(
             "timeout", OptionTypes.Duration(TimeSpan.FromSeconds(1)), s => s.Timeout, (s, v) => s.Timeout = v,
-            "How long all of it may take.")
+            "Overall time-out.")
         .Add(
             "best-effort", OptionTypes.Switch, s => s.IsBestEffort, (s, v) => s.IsBestEffort = v,
             "Say what could not be removed, but exit with 0, so that an uninstallation goes on.")

@@ -38,10 +38,10 @@ internal sealed class ControllerSettings
     public static OptionSet<ControllerOptions> OfCluster() => new OptionSet<ControllerOptions>()
         .Add(
             "namespace", OptionTypes.Matching("name", "a namespace", t => t.Length > 0), o => o.Namespace, (o, v) => o.Namespace = v,
-            "The controller's own namespace, where its Lease and its Secret are.", defaultText: "that of the pod, or of the kubeconfig's context")
+            "Namespace of the controller, its Lease and its Secret.", defaultText: "that of the pod, or of the kubeconfig's context")
         .Add(
             "watch-namespaces", OptionTypes.List(Name), o => o.WatchNamespaces, (o, v) => o.WatchNamespaces = v,
-            "The namespaces to look after; Roles in them are enough then.", defaultText: "all")
+            "Namespaces to watch. If set, Roles in them are sufficient.", defaultText: "all")
         .Add(
             "release", Name, o => o.Release, (o, v) => o.Release = v,
             "The name of this installation, unique in the cluster. What the controller makes has it in the label pico.dev/release, and what has another name there is left alone.",
@@ -54,20 +54,20 @@ internal sealed class ControllerSettings
             "Pull secrets that the controller copies from its own namespace to the namespaces with agents, whose users can then read them.")
         .Add(
             "kube-config", OptionTypes.ExistingFile, o => o.KubeConfigFile, (o, v) => o.KubeConfigFile = v,
-            "A kubeconfig file. Without it: the pod's ServiceAccount, else $KUBECONFIG or ~/.kube/config.");
+            "Kubeconfig file. If unset: the pod's ServiceAccount, then $KUBECONFIG or ~/.kube/config.");
 
     /// <summary>The controller's Lease.</summary>
     public static OptionSet<LeadershipOptions> OfLease() => new OptionSet<LeadershipOptions>()
-        .Add("leadership.lease-name", Name, o => o.LeaseName, (o, v) => o.LeaseName = v, "The Lease by which one of several controllers leads.");
+        .Add("leadership.lease-name", Name, o => o.LeaseName, (o, v) => o.LeaseName = v, "Lease for leader election.");
 
     /// <summary>The controller's Secret.</summary>
     public static OptionSet<WebhookOptions> OfSecret() => new OptionSet<WebhookOptions>()
-        .Add("webhook.secret-name", Name, o => o.SecretName, (o, v) => o.SecretName = v, "The Secret of the certificate that the controller makes.");
+        .Add("webhook.secret-name", Name, o => o.SecretName, (o, v) => o.SecretName = v, "Secret for the generated webhook certificate.");
 
     private static OptionSet<ControllerOptions> OfController() => new OptionSet<ControllerOptions>()
         .Add(
             "bind-addr", OptionTypes.Address, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Where /health, /ready and /metrics are served.")
+            "Address for /health, /ready and /metrics.")
         .Add(
             "controller-deployment", Name, o => o.Deployment, (o, v) => o.Deployment = v,
             "The controller's own Deployment. It gets conditions and Events about the problems of the installation.")
@@ -82,14 +82,13 @@ internal sealed class ControllerSettings
             o => o.GossipKeyEntry, (o, v) => o.GossipKeyEntry = v, "The entry that holds the gossip key in a Secret that the controller makes.")
         .Add(
             "workers", OptionTypes.Number(1, MaxWorkers), o => o.Workers, (o, v) => o.Workers = v,
-            "How many objects are reconciled at a time.")
+            "Maximum concurrent reconciliations.")
         .Add(
             "touch-pods", OptionTypes.Switch, o => o.TouchPods, (o, v) => o.TouchPods = v,
-            "Change an annotation of the pods concerned when their endpoints change, so that their agents know at once. Needs the permission to patch pods; without it "
-            + "the kubelet takes a minute or two.")
+            "Annotate pods when their endpoints change, so that agents update at once instead of within two minutes. Needs the verb patch on pods.")
         .Add(
             "url-template", OptionTypes.Matching("url", "a URL with {endpoint} in it", t => t.Length > 0), o => o.UrlTemplate, (o, v) => o.UrlTemplate = v,
-            "What the status of a PicoEndpoint says as its URL; {endpoint} stands for the endpoint ID.");
+            "URL shown in a PicoEndpoint's status. {endpoint} stands for the endpoint ID.");
 
     private static OptionSet<AgentTemplate> OfAgent() => new OptionSet<AgentTemplate>()
         .Add(
@@ -97,7 +96,7 @@ internal sealed class ControllerSettings
             "The agents' image.")
         .Add(
             "agent.image-pull-policy", OptionTypes.Choice(("Always", "Always"), ("IfNotPresent", "IfNotPresent"), ("Never", "Never")),
-            o => o.ImagePullPolicy, (o, v) => o.ImagePullPolicy = v, "When nodes pull it.")
+            o => o.ImagePullPolicy, (o, v) => o.ImagePullPolicy = v, "The agents' image pull policy.")
         .Add(
             "agent.image-pull-secrets", OptionTypes.List(Name), o => o.ImagePullSecrets, (o, v) => o.ImagePullSecrets = v,
             "Secrets for pulling it, in the namespace of each agent. The injector adds them to the pod's own.")
@@ -110,55 +109,55 @@ internal sealed class ControllerSettings
             o => o.Server, (o, v) => o.Server = v, "The servers' upstream port.")
         .Add(
             "agent.server-ca", OptionTypes.Matching("source", ServerAuthorities.Rule, ServerAuthorities.IsValid), o => o.ServerCa, (o, v) => o.ServerCa = v,
-            "Whom agents trust for wss:// servers, in the namespace of each agent. It may come later, and change.", defaultText: "the system's authorities")
+            "CA certificates for wss:// servers, in each agent's namespace. The object can be created or changed later.", defaultText: "the system's authorities")
         .Add(
             "agent.token-audience", OptionTypes.Matching("text", "the audience that servers expect", t => t.Length > 0), o => o.TokenAudience, (o, v) => o.TokenAudience = v,
-            "The audience of the ServiceAccount tokens by which agents say who they are.")
+            "Audience of the agents' ServiceAccount tokens.")
         .Add(
             "agent.token-lifetime", OptionTypes.Duration(TimeSpan.FromMinutes(10), TimeSpan.FromDays(1)), o => o.TokenLifetime, (o, v) => o.TokenLifetime = v,
-            "How long such a token is valid; it is renewed in time.")
+            "Lifetime of the agents' tokens, which renew automatically.")
         .Add(
             "agent.port", OptionTypes.Number(1024, ushort.MaxValue), o => o.Port, (o, v) => o.Port = v,
-            "The agents' own port. Where a container of the pod names it, the next one is taken.")
+            "The agents' own port. If a container in the pod declares it, the agent uses the next one.")
         .Add(
             "agent.run-as-user", OptionTypes.Number(0, int.MaxValue), o => o.RunAsUser, (o, v) => o.RunAsUser = v,
-            "The agents' user ID. 0: the image's, or what the platform gives.")
-        .Add("agent.cpu-request", OptionalQuantity, o => o.CpuRequest, (o, v) => o.CpuRequest = v, "The CPU that an agent requests.")
-        .Add("agent.cpu-limit", OptionalQuantity, o => o.CpuLimit, (o, v) => o.CpuLimit = v, "The CPU that an agent may use.")
-        .Add("agent.memory-request", OptionalQuantity, o => o.MemoryRequest, (o, v) => o.MemoryRequest = v, "The memory that an agent requests.")
-        .Add("agent.memory-limit", OptionalQuantity, o => o.MemoryLimit, (o, v) => o.MemoryLimit = v, "The memory that an agent may use.");
+            "The agents' user ID. 0: the image or platform decides.")
+        .Add("agent.cpu-request", OptionalQuantity, o => o.CpuRequest, (o, v) => o.CpuRequest = v, "CPU request per agent.")
+        .Add("agent.cpu-limit", OptionalQuantity, o => o.CpuLimit, (o, v) => o.CpuLimit = v, "CPU limit per agent.")
+        .Add("agent.memory-request", OptionalQuantity, o => o.MemoryRequest, (o, v) => o.MemoryRequest = v, "Memory request per agent.")
+        .Add("agent.memory-limit", OptionalQuantity, o => o.MemoryLimit, (o, v) => o.MemoryLimit = v, "Memory limit per agent.");
 
     private static OptionSet<WebhookOptions> OfWebhook() => new OptionSet<WebhookOptions>()
         .Add(
             "webhook.bind-addr", OptionTypes.OptionalAddress, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Where the webhook that adds agents to pods is served, by HTTPS.")
+            "HTTPS address of the webhook that injects agents.")
         .Add(
             "webhook.certificate-file", SharedOptions.File, o => o.CertificateFile, (o, v) => o.CertificateFile = v,
-            "The webhook's certificate chain (PEM). Read again when it changes. Without it the controller makes and rotates its own.")
-        .Add("webhook.key-file", SharedOptions.File, o => o.KeyFile, (o, v) => o.KeyFile = v, "The private key (PEM) of that certificate.")
+            "The webhook's certificate chain (PEM). Reloaded on change. If unset, the controller generates and rotates one.")
+        .Add("webhook.key-file", SharedOptions.File, o => o.KeyFile, (o, v) => o.KeyFile = v, "The webhook's private key (PEM).")
         .Include(OfSecret(), o => o)
-        .Add("webhook.service-name", Name, o => o.ServiceName, (o, v) => o.ServiceName = v, "The Service through which the API server calls the webhook.")
+        .Add("webhook.service-name", Name, o => o.ServiceName, (o, v) => o.ServiceName = v, "The webhook's Service.")
         .Add(
             "webhook.configuration-name", Name, o => o.ConfigurationName, (o, v) => o.ConfigurationName = v,
-            "The MutatingWebhookConfiguration that is told whom to trust.")
+            "MutatingWebhookConfiguration whose CA bundle the controller maintains.")
         .Add(
             "webhook.certificate-lifetime", OptionTypes.Duration(TimeSpan.FromMinutes(1), TimeSpan.FromDays(3650)), o => o.CertificateLifetime,
-            (o, v) => o.CertificateLifetime = v, "How long a certificate of the controller's is valid; it is renewed at two thirds of that.")
+            (o, v) => o.CertificateLifetime = v, "Lifetime of generated certificates. They are renewed after two thirds of it.")
         .Add(
             "webhook.drain-delay", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromSeconds(20)), o => o.DrainDelay, (o, v) => o.DrainDelay = v,
-            "How long the webhook of a stopping controller still answers, until the API server has noticed: a pod that it is asked about after would start without its agent.")
+            "How long the webhook keeps answering at shutdown, so that no pod misses its agent while the API server switches over.")
         .Add(
             "webhook.excluded-namespaces", OptionTypes.List(Name), o => o.ExcludedNamespaces, (o, v) => o.ExcludedNamespaces = v,
-            "Namespaces whose pods never get an agent, beside kube-system.");
+            "Namespaces excluded from injection, in addition to kube-system.");
 
     private static OptionSet<LeadershipOptions> OfLeadership() => OfLease()
         .Add(
             "leadership.lease-duration", OptionTypes.Duration(Second), o => o.LeaseDuration, (o, v) => o.LeaseDuration = v,
-            "After so long without a sign of the leader, another takes over.")
+            "Another controller takes over if the lease is not renewed for this long.")
         .Add(
             "leadership.renew-deadline", OptionTypes.Duration(Second), o => o.RenewDeadline, (o, v) => o.RenewDeadline = v,
-            "A leader that could not renew its lease for so long stops its work.")
+            "The leader stops working if it cannot renew its lease for this long.")
         .Add(
             "leadership.retry-period", OptionTypes.Duration(TimeSpan.FromMilliseconds(100)), o => o.RetryPeriod, (o, v) => o.RetryPeriod = v,
-            "From one try to renew or to take over to the next.");
+            "Interval between attempts to renew or acquire the lease.");
 }

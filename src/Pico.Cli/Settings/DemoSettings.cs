@@ -6,7 +6,7 @@ using Pico.Server.Hosting;
 
 namespace Pico.Cli.Settings;
 
-/// <summary>What can be set on <c>pico demo</c>: where it listens, and what it logs.</summary>
+/// <summary>The listen addresses and log options of <c>pico demo</c>.</summary>
 internal sealed class DemoSettings
 {
     public static OptionSet<DemoSettings> Definitions { get; } = new OptionSet<DemoSettings>()
@@ -18,7 +18,7 @@ internal sealed class DemoSettings
             "Where the agent connects.")
         .Add(
             "admin.bind-addr", OptionTypes.Address, s => s.Server.Admin.BindAddress, (s, v) => s.Server.Admin.BindAddress = v,
-            "Where /health, /ready, /metrics and /status are served.")
+            "Address for /health, /ready, /metrics and /status.")
         .Rules(s => ServerOptionsValidator.Validate(s.Server))
         .Include(LogOptions.Definitions, s => s.Log);
 
@@ -33,6 +33,6 @@ internal sealed class DemoSettings
         GracePeriod = TimeSpan.FromSeconds(5),
     };
 
-    /// <summary>The demo says itself what happens.</summary>
+    /// <summary>Warnings only: the demo prints its own progress.</summary>
     public LogOptions Log { get; } = new() { Level = LogLevel.Warning };
 }

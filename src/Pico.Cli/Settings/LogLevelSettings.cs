@@ -15,7 +15,7 @@ internal sealed class LogLevelSettings
     public static OptionSet<LogLevelSettings> Definitions { get; } = new OptionSet<LogLevelSettings>()
         .Include(AdminSettings.OfServer, s => s.Admin)
         .AddServerTls(s => s.Admin.ServerTls, (s, v) => s.Admin.ServerTls = v, s => [new Uri(s.Admin.Server)], "https://")
-        .Add("for", AccessLogSwitchSettings.Durations, s => s.For, (s, v) => s.For = v, "How long it holds; then what held before does again.");
+        .Add("for", AccessLogSwitchSettings.Durations, s => s.For, (s, v) => s.For = v, "Revert the change after this time.");
 
     public string Level { get; set; } = "";
 

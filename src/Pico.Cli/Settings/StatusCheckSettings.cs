@@ -17,10 +17,10 @@ internal sealed class StatusCheckSettings
         .Add("proxy", OptionTypes.HttpPort, s => s.Proxy, (s, v) => s.Proxy = v, "The server's proxy port, as clients reach it.")
         .Include(AdminSettings.Definitions, s => s.Admin)
         .AddServerTls(s => s.Admin.ServerTls, (s, v) => s.Admin.ServerTls = v, s => [new Uri(s.Admin.Server), new Uri(s.Proxy)], "https://")
-        .Add("client-token-file", OptionTypes.ExistingFile, s => s.ClientTokenFile, (s, v) => s.ClientTokenFile = v, "A file with the client's credential, for the proxy port.")
+        .Add("client-token-file", OptionTypes.ExistingFile, s => s.ClientTokenFile, (s, v) => s.ClientTokenFile = v, "File with the client's token for the proxy port.")
         .Add(
             "path", PathType, s => s.Path, (s, v) => s.Path = v,
-            "What the service is asked for, by GET: something that changes nothing there.");
+            "Path to GET. Choose one without side effects.");
 
     /// <summary>The endpoint.</summary>
     public string Id { get; set; } = "";

@@ -40,17 +40,17 @@ internal sealed class StatusSettings
         .Add(
             "output", OptionTypes.Choice<StatusOutput>(("table", StatusOutput.Table), ("wide", StatusOutput.Wide), ("json", StatusOutput.Json), ("yaml", StatusOutput.Yaml)),
             s => s.Output, (s, v) => s.Output = v,
-            "table fits the terminal; wide has every column, however long its lines are; json and yaml are for programs, and have everything.")
-        .Add("watch", OptionTypes.Switch, s => s.Watch, (s, v) => s.Watch = v, "Show it again whenever it changes, until Ctrl-C. With json each time is one line, with yaml one document.")
-        .Add("search", OptionTypes.AnyText, s => s.Search, (s, v) => s.Search = v, "Only nodes, endpoints or tunnels that have this text in their name.")
+            "table fits the terminal; wide has all columns; json and yaml have all fields.")
+        .Add("watch", OptionTypes.Switch, s => s.Watch, (s, v) => s.Watch = v, "Refresh on every change until Ctrl-C. Each update is one JSON line or YAML document.")
+        .Add("search", OptionTypes.AnyText, s => s.Search, (s, v) => s.Search = v, "Only nodes, endpoints or tunnels whose name contains this text.")
         .Add("zone", OptionTypes.AnyText, s => s.Zone, (s, v) => s.Zone = v, "Only nodes or tunnels of this availability zone.")
         .Add("protocol", Words("http", "h2c", "tcp"), s => s.Protocol, (s, v) => s.Protocol = v, "Only endpoints of this protocol.")
-        .Add("state", Words("healthy", "degraded", "failing", "unavailable", "unhealthy"), s => s.State, (s, v) => s.State = v, "Only endpoints that do so; unhealthy: all that are not healthy.")
+        .Add("state", Words("healthy", "degraded", "failing", "unavailable", "unhealthy"), s => s.State, (s, v) => s.State = v, "Only endpoints in this state. unhealthy matches every state except healthy.")
         .Add("holder", OptionTypes.AnyText, s => s.Holder, (s, v) => s.Holder = v, "Only endpoints that have an upstream at this node.")
-        .Add("endpoint", OptionTypes.AnyText, s => s.Endpoint, (s, v) => s.Endpoint = v, "Only tunnels of which this endpoint is one.")
+        .Add("endpoint", OptionTypes.AnyText, s => s.Endpoint, (s, v) => s.Endpoint = v, "Only tunnels that serve this endpoint.")
         .Add(
             "sort", OptionTypes.Choice<string>(("id", "id"), ("state", "state"), ("rate", "rate"), ("errors", "errors"), ("latency", "latency")), s => s.Sort, (s, v) => s.Sort = v,
-            "Which endpoint comes first: the first in the alphabet, or that which has most of it.");
+            "Order of endpoints: alphabetical for id, otherwise highest or worst first.");
 
     public StatusSection Section { get; set; }
 

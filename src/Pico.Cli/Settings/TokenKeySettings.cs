@@ -10,14 +10,14 @@ internal sealed class TokenKeySettings
     public static OptionSet<TokenKeySettings> Definitions { get; } = new OptionSet<TokenKeySettings>()
         .Add(
             "algorithm", TokenAuthDefinitions.Algorithm, s => s.Algorithm, (s, v) => s.Algorithm = v,
-            "What tokens will be signed with: HS256 to HS512 makes a shared secret, RS256 to RS512 an RSA pair, ES256 to ES512 an EC pair.")
-        .Add("out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v, "The folder for the files; it is made if there is none.")
+            "Signing algorithm. HS creates a shared secret, RS an RSA pair, ES an EC pair.")
+        .Add("out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v, "Output folder, created if missing.")
         .Add(
             "name", OptionTypes.Matching("name", "a file name without folder", t => t.Length > 0 && t == Path.GetFileName(t) && t[0] != '.'), s => s.Name, (s, v) => s.Name = v,
-            "What the files are called: NAME.key (private), NAME.pub and NAME.jwks, or NAME.secret.")
+            "Base name of the files: NAME.key (private), NAME.pub and NAME.jwks, or NAME.secret.")
         .Add("kid", OptionTypes.AnyText, s => s.KeyId, (s, v) => s.KeyId = v, "The key's ID in the JSON Web Key Set.", defaultText: "the thumbprint (RFC 7638)")
-        .Add("force", OptionTypes.Switch, s => s.Force, (s, v) => s.Force = v, "Replace files that exist. Tokens by the former key are then refused.")
-        .Add("output", TokenTypes.Output, s => s.Json, (s, v) => s.Json = v, "On standard output: the files' paths, a line each, or JSON.");
+        .Add("force", OptionTypes.Switch, s => s.Force, (s, v) => s.Force = v, "Overwrite existing files. Tokens signed by the old key are then refused.")
+        .Add("output", TokenTypes.Output, s => s.Json, (s, v) => s.Json = v, "Output format: one path per line, or JSON.");
 
     public string Algorithm { get; set; } = "ES256";
 

@@ -13,31 +13,31 @@ internal sealed class TokenMintSettings
     public static OptionSet<TokenMintSettings> Definitions { get; } = new OptionSet<TokenMintSettings>()
         .Add(
             "key", OptionTypes.ExistingFile, s => s.Key, (s, v) => s.Key = v,
-            "The private key (PEM, RSA or EC) or the file with the shared secret that signs the token, such as 'pico token key' makes.")
+            "File with the private key (PEM, RSA or EC) or shared secret, as from 'pico token key'.")
         .Rule("key", s => s.Key.Length == 0 ? "is missing; give a private key or a file with a shared secret, such as 'pico token key' makes" : null)
         .Add(
             "algorithm", TokenAuthDefinitions.Algorithm, s => s.Algorithm, (s, v) => s.Algorithm = v,
-            "What the token is signed with.", defaultText: "RS256 for RSA, HS256 for a secret, the curve's for EC")
+            "Signing algorithm.", defaultText: "RS256 for RSA, HS256 for a secret, the curve's for EC")
         .Add(
             "endpoints", OptionTypes.List(OptionTypes.Matching("pattern", "an endpoint ID, or a prefix such as team-a-*", TokenRequest.IsEndpointPattern)),
             s => s.Endpoints, (s, v) => s.Endpoints = v,
-            "The endpoints that an agent may register with the token, or a client may send to: IDs and prefixes such as team-a-*.", defaultText: "every endpoint")
+            "Endpoints that the holder may register or call: IDs or prefixes such as team-a-*.", defaultText: "every endpoint")
         .Add(
             "expires", OptionTypes.Duration(TimeSpan.FromSeconds(1), Longest, "never"), s => s.Lifetime, (s, v) => s.Lifetime = v,
-            "How long the token is valid from now on.")
-        .Add("subject", OptionTypes.AnyText, s => s.Subject, (s, v) => s.Subject = v, "Whom the token is for (sub); servers show it.")
-        .Add("issuer", OptionTypes.AnyText, s => s.Issuer, (s, v) => s.Issuer = v, "Who made it (iss), where servers ask for that.")
-        .Add("audience", OptionTypes.AnyText, s => s.Audience, (s, v) => s.Audience = v, "Whom it is meant for (aud), where servers ask for that.")
-        .Add("kid", OptionTypes.AnyText, s => s.KeyId, (s, v) => s.KeyId = v, "The key's ID, as it stands in the servers' JSON Web Key Set. Without it every key is tried.")
+            "Token lifetime.")
+        .Add("subject", OptionTypes.AnyText, s => s.Subject, (s, v) => s.Subject = v, "Subject (sub), which servers display.")
+        .Add("issuer", OptionTypes.AnyText, s => s.Issuer, (s, v) => s.Issuer = v, "Issuer (iss), if servers require one.")
+        .Add("audience", OptionTypes.AnyText, s => s.Audience, (s, v) => s.Audience = v, "Audience (aud), if servers require one.")
+        .Add("kid", OptionTypes.AnyText, s => s.KeyId, (s, v) => s.KeyId = v, "Key ID in the servers' JSON Web Key Set. If unset, servers try every key.")
         .Add(
             "max-streams", OptionTypes.Number(0, int.MaxValue), s => s.MaxStreams, (s, v) => s.MaxStreams = v,
-            "How many requests and connections at once each of an agent's tunnels may carry (pico.maxStreams).", defaultText: "no limit of the token's own")
+            "Maximum concurrent requests and connections per tunnel (pico.maxStreams).", defaultText: "no limit of the token's own")
         .Add(
             "rate-limit", OptionTypes.Number(0, int.MaxValue), s => s.RateLimit, (s, v) => s.RateLimit = v,
-            "How many requests and connections per second each of an agent's tunnels may carry (pico.rateLimit).", defaultText: "no limit of the token's own")
-        .Add("out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v, "Write the token to this file, readable by its owner alone, instead of standard output.")
-        .Add("force", OptionTypes.Switch, s => s.Force, (s, v) => s.Force = v, "Replace the file if it exists, at once, so that an agent that reads it sees the one or the other.")
-        .Add("output", TokenTypes.Output, s => s.Json, (s, v) => s.Json = v, "On standard output: the token alone, or JSON.");
+            "Maximum requests and connections per second per tunnel (pico.rateLimit).", defaultText: "no limit of the token's own")
+        .Add("out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v, "Write the token to this owner-only file instead of standard output.")
+        .Add("force", OptionTypes.Switch, s => s.Force, (s, v) => s.Force = v, "Replace an existing file atomically.")
+        .Add("output", TokenTypes.Output, s => s.Json, (s, v) => s.Json = v, "Output format: the bare token, or JSON.");
 
     public string Key { get; set; } = "";
 

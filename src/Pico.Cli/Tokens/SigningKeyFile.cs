@@ -32,7 +32,7 @@ internal static class SigningKeyFile
         }
     }
 
-    /// <summary>Throws <see cref="IOException"/> that says what to do when the file exists and <paramref name="replace"/> is false.</summary>
+    /// <summary>Throws <see cref="IOException"/> if the file exists and <paramref name="replace"/> is false.</summary>
     public static void ThrowIfExists(string path, bool replace)
     {
         if (!replace && Path.Exists(path))

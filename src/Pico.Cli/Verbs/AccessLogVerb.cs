@@ -14,11 +14,12 @@ internal static class AccessLogVerb
             Name = "access-log",
             Summary = "Show or switch the access log of a running server.",
             Details =
-                "Asks a server's admin port whether requests are logged, or switches that, for good or for a while. It holds until the server ends, and for that server only; where the log goes and "
-                + "what is in it are options of the server (proxy.access-log.*). Changes need an operator's token, or, without admin.auth, the server's own machine.",
+                "Shows or switches one server's access log through its admin port. A change lasts until --for expires or the server stops. "
+                + "The server's proxy.access-log.* options set output and content. Changes need an operator's token or, without admin.auth, "
+                + "must come from the server's machine.",
             Examples =
             [
-                ("Is there one, and does it lose entries?", "pico access-log"),
+                ("Is the log on, and does it drop entries?", "pico access-log"),
                 ("Log all requests for ten minutes", "pico access-log on --for 10m"),
                 ("One request in a hundred, and all that fail or are slow", "pico access-log on --sample 0.01"),
             ],
@@ -26,7 +27,7 @@ internal static class AccessLogVerb
         },
         () => AccessLogSwitchSettings.Definitions,
         RunAsync)
-        .Argument("switch", AccessLogSwitchSettings.Switches, s => s.Switch, (s, v) => s.Switch = v, "on, off, or default: as configured. Without it, what holds is shown.", required: false);
+        .Argument("switch", AccessLogSwitchSettings.Switches, s => s.Switch, (s, v) => s.Switch = v, "on, off, or default (as configured). Omit it to show the current state.", required: false);
 
     private static async Task<int> RunAsync(AccessLogSwitchSettings settings, VerbContext context)
     {

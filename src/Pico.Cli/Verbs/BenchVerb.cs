@@ -15,16 +15,16 @@ internal static class BenchVerb
         new VerbText
         {
             Name = "bench",
-            Summary = "Load an endpoint through a server, and print latencies and what failed.",
+            Summary = "Load-test an endpoint and print latencies and errors.",
             Details =
-                "Sends requests to an endpoint through the proxy port of a server, and prints latency percentiles, requests and bytes a second, statuses and Pico's error codes. These are real requests: the service "
-                + "carries them out, so ask for what changes nothing there. Ctrl-C ends it and prints what was measured so far. The exit code is 0 if every request was answered with a status below 400, 1 if one was not, "
-                + "and 2 if the command line is wrong.",
+                "Sends requests to an endpoint through a server's proxy port. Prints latency percentiles, throughput, statuses and Pico's "
+                + "error codes. These are real requests, so choose ones without side effects. Ctrl-C stops early and prints the results. Exit "
+                + "code: 0 if every request got a status below 400, 1 otherwise, 2 for invalid usage.",
             Examples =
             [
-                ("Ten connections for ten seconds, as fast as answers come, to the server on this machine", "pico bench my-endpoint"),
-                ("What do users wait at 500 requests a second?", "pico bench my-endpoint --rate 500 --connections 50 --duration 1m"),
-                ("Ten thousand posts through TLS with a token, for a program", "pico bench my-endpoint --server https://pico.example.com --token-file token --requests 10000 --body-file order.json --header 'Content-Type: application/json' --output json"),
+                ("Ten connections for ten seconds at full speed, to the local server", "pico bench my-endpoint"),
+                ("Latency at 500 requests per second", "pico bench my-endpoint --rate 500 --connections 50 --duration 1m"),
+                ("Ten thousand POSTs through TLS with a token, with JSON output", "pico bench my-endpoint --server https://pico.example.com --token-file token --requests 10000 --body-file order.json --header 'Content-Type: application/json' --output json"),
             ],
             Docs = StatusVerb.Docs,
         },

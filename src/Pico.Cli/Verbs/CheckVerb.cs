@@ -27,10 +27,10 @@ internal static class CheckVerb
         new VerbText
         {
             Name = "check",
-            Summary = "Check that requests pass through a running Pico: serve an endpoint from here, and call it.",
+            Summary = "Test a running Pico end to end: register an endpoint and call it.",
             Details =
-                "Starts a small service and an agent for it, as any user of the servers would, and sends requests through their proxy port until enough in a row have come back from the service. "
-                + "Each uses a connection of its own, so that behind a load balancer several servers are met. Nothing of it stays.",
+                "Starts a temporary service and agent, then sends requests through the proxy port until enough succeed in a row. Each "
+                + "request uses a new connection, to reach several servers behind a load balancer.",
             Examples =
             [
                 ("The server on this machine", "pico check"),

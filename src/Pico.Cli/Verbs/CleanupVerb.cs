@@ -12,7 +12,7 @@ internal static class CleanupVerb
         new VerbText
         {
             Name = "cleanup",
-            Summary = "Remove what the Kubernetes controller has made, before it is uninstalled.",
+            Summary = "Delete the objects that the Kubernetes controller created.",
             Details =
                 "Deletes the agent Deployments with their ServiceAccounts, the ConfigMaps of agents, the Lease and the webhook's certificate: everything that has the label "
                 + "app.kubernetes.io/managed-by=pico-controller and belongs to no other release. PicoEndpoints stay. "
@@ -20,7 +20,7 @@ internal static class CleanupVerb
             Examples =
             [
                 ("Before Pico is uninstalled without Helm", "pico cleanup --namespace pico --controller-deployment pico-controller"),
-                ("What a controller of two namespaces has made", "pico cleanup --namespace pico --watch-namespaces shop,billing"),
+                ("For a controller that watches two namespaces", "pico cleanup --namespace pico --watch-namespaces shop,billing"),
             ],
             Docs = "docs/kubernetes.md",
         },

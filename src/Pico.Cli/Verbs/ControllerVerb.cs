@@ -14,10 +14,10 @@ internal static class ControllerVerb
         new VerbText
         {
             Name = "controller",
-            Summary = "Run the Kubernetes controller: PicoEndpoint resources, and agents added to annotated pods.",
+            Summary = "Run the Kubernetes controller: reconcile PicoEndpoints and inject agents into annotated pods.",
             Details =
-                "Watches PicoEndpoints and tells the agents beside the pods what to serve, runs agents for Services, and serves the webhook that adds the agent to "
-                + "pods that ask for it. Of several controllers one leads; the webhook is served by all.",
+                "Watches PicoEndpoints, configures sidecar agents and runs agents for Services. Its webhook injects agents into pods that "
+                + "request one. One replica leads; all serve the webhook.",
             Examples =
             [
                 ("In a pod, for all namespaces, agents connecting to the servers' Service", "pico controller --agent.server ws://pico-upstream.pico.svc:8001"),

@@ -22,15 +22,15 @@ internal static class DemoVerb
             Name = "demo",
             Summary = "Try it out: a server, an agent and a small service on this machine.",
             Details =
-                "Starts a server, an agent and a small service in one process, on loopback, sends a request through the tunnel and shows it. The service is "
-                + "the endpoint demo. It stays up until Ctrl-C.",
+                "Runs a server, an agent and a small service (the endpoint demo) in one process on loopback. Shows one request through the "
+                + "tunnel, then runs until Ctrl-C.",
             Examples =
             [
                 ("On the default ports", "pico demo"),
                 ("Then, in another terminal", "curl -H \"x-pico-endpoint: demo\" localhost:8000"),
                 ("When port 8000 is taken", "pico demo --proxy.bind-addr localhost:9000"),
             ],
-            Docs = "README.md, docs/overview.md",
+            Docs = "README.md, docs/concepts.md",
         },
         () => DemoSettings.Definitions,
         RunAsync);

@@ -12,22 +12,22 @@ internal static class LogLevelVerb
         new VerbText
         {
             Name = "log-level",
-            Summary = "Show or change what a running server logs.",
+            Summary = "Show or change the log levels of a running server.",
             Details =
-                "Asks a server's admin port for the levels of its log, or sets one: of all categories, or of those that begin with a name, for good or for a while. It holds until the server ends, and for "
-                + "that server only. Changes need an operator's token, or, without admin.auth, the server's own machine.",
+                "Shows or sets one server's log levels through its admin port, for all categories or a prefix. A change lasts until --for "
+                + "expires or the server stops. Changes need an operator's token or, without admin.auth, must come from the server's machine.",
             Examples =
             [
                 ("What does the server log?", "pico log-level"),
                 ("Everything about requests, for ten minutes", "pico log-level debug Pico.Server.Proxy --for 10m"),
-                ("All as it was configured", "pico log-level default"),
+                ("Restore the configured levels", "pico log-level default"),
             ],
             Docs = StatusVerb.Docs,
         },
         () => LogLevelSettings.Definitions,
         RunAsync)
-        .Argument("level", LogLevelSettings.Levels, s => s.Level, (s, v) => s.Level = v, "The least severe messages to log; default: as configured. Without it, what holds is shown.", required: false)
-        .Argument("category", LogLevelSettings.Categories, s => s.Category, (s, v) => s.Category = v, "What the categories' names begin with. Without it: all of them.", required: false);
+        .Argument("level", LogLevelSettings.Levels, s => s.Level, (s, v) => s.Level = v, "Minimum log level, or default (as configured). Omit it to show the current levels.", required: false)
+        .Argument("category", LogLevelSettings.Categories, s => s.Category, (s, v) => s.Category = v, "Prefix of the log categories. Omit it for all.", required: false);
 
     private static async Task<int> RunAsync(LogLevelSettings settings, VerbContext context)
     {

@@ -12,7 +12,7 @@ internal static class ReferenceDataVerb
         new VerbText
         {
             Name = "reference-data",
-            Summary = "Print every name that users may write down, in JSON.",
+            Summary = "Print all public names, in JSON.",
             Details = "Prints docs/reference.json from the definitions in the programs, the chart and the manifests.",
             Examples = [("Write the file, from the repository's folder", "pico reference-data > docs/reference.json")],
             Docs = "docs/reference.json",

@@ -19,20 +19,20 @@ internal static class ServerVerb
             Name = "server",
             Summary = "Run a server: clients send requests to it, agents hold tunnels to it.",
             Details =
-                "Runs one Pico server. Agents open tunnels to its upstream port and register endpoints; clients send requests to its proxy port, with the "
-                + "endpoint in the x-pico-endpoint header or as the first label of Host, and the server passes them down the right tunnel. The admin port "
-                + "tells health, metrics and status. SIGTERM, Ctrl-C or POST /drain on the admin port drains: no new work, what runs may finish.",
+                "Runs one Pico server. Agents open tunnels to the upstream port and register endpoints. Clients send requests to the proxy "
+                + "port and name the endpoint in the x-pico-endpoint header or the first label of Host. The admin port serves health, metrics "
+                + "and status. SIGTERM, Ctrl-C or POST /drain (admin port) stops new work and lets running work finish.",
             Examples =
             [
                 ("All ports on their defaults: proxy 8000, upstream 8001, gossip 8002, admin 8003", "pico server"),
                 ("Endpoints as subdomains: orders.example.com is the endpoint orders", "pico server --proxy.base-domain example.com"),
-                ("Behind a load balancer that tells the client's address", "pico server --proxy.trusted-proxies 10.0.0.0/8"),
-                ("A second node, on another machine: both serve as one", "pico server --cluster.join first.example.com"),
+                ("Behind a load balancer that forwards the client's address", "pico server --proxy.trusted-proxies 10.0.0.0/8"),
+                ("A second node, on another machine, joins the first", "pico server --cluster.join first.example.com"),
                 ("One of three nodes that find each other by a name", "pico server --cluster.join pico.internal --cluster.key-files gossip.key"),
                 (
-                    "In Kubernetes: nodes found by the API too, agents known by their ServiceAccount",
+                    "In Kubernetes: discover nodes through the API and authenticate agents by ServiceAccount",
                     "pico server --cluster.join pico-gossip.pico.svc --cluster.kubernetes.selector app=pico --upstream.auth.issuers '{\"name\":\"cluster\",\"kubernetes-keys\":true}'"),
-                ("Options from a file, one of them overruled", "PICO_LOG_LEVEL=debug pico server --config pico.yaml"),
+                ("Options from a file, with one overridden", "PICO_LOG_LEVEL=debug pico server --config pico.yaml"),
             ],
             CommonOptions =
             [
@@ -40,7 +40,7 @@ internal static class ServerVerb
                 "upstream.bind-addr", "upstream.tls.certificate-file", "upstream.tls.key-file", "upstream.auth.public-key-files", "upstream.auth.jwks-url",
                 "admin.bind-addr", "admin.auth.public-key-files", "cluster.join", "cluster.bind-addr", "cluster.key-files", "node-id", "log.level", "log.format",
             ],
-            Docs = "docs/overview.md, docs/configuration.md",
+            Docs = "docs/operations.md, docs/configuration.md",
         },
         () => ServerSettings.Definitions,
         RunAsync);

@@ -15,14 +15,15 @@ internal static class StatusCheckVerb
         new VerbText
         {
             Name = "check",
-            Summary = "Walk a request's way to an endpoint, and say which step fails and what to do.",
+            Summary = "Diagnose the request path to an endpoint, step by step.",
             Details =
-                "Walks a request's way to an endpoint: the address of the proxy port, connection and TLS, the node, the route, the tunnels, and a real request (GET) to the service. Says which step fails and "
-                + "what to do. TCP endpoints are followed as far as the tunnel. The exit code is 0 if the way works, 1 if a step fails, and 2 if the command line is wrong.",
+                "Checks the proxy address, connection, TLS, node, route and tunnels, then sends a real GET to the service. Reports the "
+                + "failing step and a remedy. TCP endpoints are checked up to the tunnel. Exit code: 0 on success, 1 if a step fails, 2 for "
+                + "invalid usage.",
             Examples =
             [
                 ("Why does my-endpoint not answer? Server on this machine", "pico status check my-endpoint"),
-                ("Elsewhere, with tokens", "pico status check my-endpoint --proxy https://pico.example.com --server http://localhost:8003 --token-file operator.token --client-token-file client.token"),
+                ("A remote server, with tokens", "pico status check my-endpoint --proxy https://pico.example.com --server http://localhost:8003 --token-file operator.token --client-token-file client.token"),
             ],
             Docs = StatusVerb.Docs,
         },

@@ -16,8 +16,8 @@ internal static class StatusVerb
             Name = "status",
             Summary = "Show the nodes, endpoints and tunnels that a server knows.",
             Details =
-                "Asks a server's admin port and prints tables, JSON or YAML: an overview with what is not well first, or one list, whole. Figures are of the node that is asked, or of --node. "
-                + "The exit code is 0 if the server answered, whatever it said, 1 if it did not, and 2 if the command line is wrong.",
+                "Queries a server's admin port and prints an overview, problems first, or one full list. Figures are for that server, or "
+                + "for --node. Exit code: 0 if the server answered (even with problems), 1 otherwise, 2 for invalid usage.",
             Examples =
             [
                 ("An overview, from the server on this machine", "pico status"),
@@ -33,7 +33,7 @@ internal static class StatusVerb
         () => StatusSettings.Definitions,
         RunAsync)
         .Argument("what", StatusSettings.Sections, s => s.Section, (s, v) => s.Section = v, "nodes, endpoints, endpoint ID, upstreams, tunnels, gossip, or all (the default): the overview.", required: false)
-        .Argument("id", OptionTypes.AnyText, s => s.Id, (s, v) => s.Id = v, "With endpoint: which.", required: false)
+        .Argument("id", OptionTypes.AnyText, s => s.Id, (s, v) => s.Id = v, "The endpoint ID, for 'status endpoint'.", required: false)
         .With(StatusCheckVerb.Create())
         .Suggest("id", (s, begun, stop) => s.Section == StatusSection.Endpoint ? KnownNames.EndpointsAsync(s.Admin, begun, stop) : KnownNames.None)
         .Suggest("endpoint", (s, begun, stop) => KnownNames.EndpointsAsync(s.Admin, begun, stop))

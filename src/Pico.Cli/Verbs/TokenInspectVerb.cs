@@ -17,17 +17,17 @@ internal static class TokenInspectVerb
         new VerbText
         {
             Name = "inspect",
-            Summary = "Explain a token: until when it is valid, what it permits, and why it is refused.",
+            Summary = "Explain a token: its expiry, its permissions and any reason to refuse it.",
             Details =
-                "Tells whether a token is valid and until when, what it permits, and, with --key, which key verifies it. The token itself is not shown. The exit code is 0 if "
-                + "nothing that was checked is wrong, and 1 if a server would refuse the token. A token on the command line can be seen by others on the machine: in "
-                + "production use --file or standard input.",
+                "Shows a token's validity, expiry and permissions and, with --key, the key that verifies it. Never prints the token. Exit "
+                + "code: 0 if the checks pass, 1 if a server would refuse the token. Other local users can see arguments, so use --file or "
+                + "standard input in production.",
             Examples =
             [
                 ("An agent's token, with the keys that the servers have", "pico token inspect --file agent.token --key keys/pico.pub"),
-                ("Would a server with these options take it?", "pico token inspect --file agent.token --key keys/pico.pub --issuer https://ci.example.com --audience pico"),
+                ("Would a server with these options accept the token?", "pico token inspect --file agent.token --key keys/pico.pub --issuer https://ci.example.com --audience pico"),
                 ("From a pipe", "kubectl get secret pico-agent -o jsonpath='{.data.token}' | base64 -d | pico token inspect -"),
-                ("In a script: renew what does not hold for another hour", "pico token inspect --file agent.token --output json | jq -e '(.expires | fromdateiso8601) > now + 3600'"),
+                ("In a script: check that the token is valid for another hour", "pico token inspect --file agent.token --output json | jq -e '(.expires | fromdateiso8601) > now + 3600'"),
             ],
             Docs = TokenVerb.Docs,
         },

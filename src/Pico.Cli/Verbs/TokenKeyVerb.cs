@@ -13,14 +13,15 @@ internal static class TokenKeyVerb
         new VerbText
         {
             Name = "key",
-            Summary = "Make a key pair or a shared secret that signs tokens.",
+            Summary = "Create a key pair or shared secret for signing tokens.",
             Details =
-                "Makes a key that signs tokens and writes it to files: NAME.key, the private half, which only its owner can read, NAME.pub and NAME.jwks, the public half for "
-                + "servers, as PEM and as JSON Web Key Set; or NAME.secret, a shared secret, for HS256 to HS512. The files' paths are printed. Files that exist are left alone.",
+                "Creates a signing key and prints the file paths. NAME.key is the private key, readable only by its owner. NAME.pub (PEM) "
+                + "and NAME.jwks hold the public key for servers. HS256 to HS512 create the shared secret NAME.secret instead. Existing files "
+                + "are kept.",
             Examples =
             [
                 ("An EC pair: keys/pico.key, keys/pico.pub and keys/pico.jwks", "pico token key --out keys"),
-                ("An RSA pair with a name and a key ID, to take the place of another", "pico token key --algorithm RS256 --out keys --name 2027-01 --kid 2027-01"),
+                ("An RSA pair with a name and a key ID, for rotation", "pico token key --algorithm RS256 --out keys --name 2027-01 --kid 2027-01"),
                 ("A shared secret: keys/pico.secret", "pico token key --algorithm HS256 --out keys"),
             ],
             Docs = TokenVerb.Docs,

@@ -14,14 +14,14 @@ internal static class TokenMintVerb
         new VerbText
         {
             Name = "mint",
-            Summary = "Make a token, signed by a key.",
+            Summary = "Create a signed token.",
             Details =
-                "Makes a token, signed by a private key or a shared secret, and prints it, alone, on standard output; what it permits is told on standard error. Each token is "
-                + "verified as a server would before it is given out.",
+                "Signs a token with a private key or shared secret and verifies it as a server would. Prints the token on standard output "
+                + "and its permissions on standard error.",
             Examples =
             [
-                ("For an agent: one endpoint and a family of endpoints, for a day", "pico token mint --key keys/pico.key --endpoints 'orders,team-a-*' --expires 24h --out agent.token"),
-                ("A new one in its place, which the agent takes while it runs", "pico token mint --key keys/pico.key --endpoints 'orders,team-a-*' --out agent.token --force"),
+                ("For an agent: one endpoint and a prefix, for a day", "pico token mint --key keys/pico.key --endpoints 'orders,team-a-*' --expires 24h --out agent.token"),
+                ("Renew the token of a running agent", "pico token mint --key keys/pico.key --endpoints 'orders,team-a-*' --out agent.token --force"),
                 ("For an operator, where the admin port asks for tokens", "curl -H \"Authorization: Bearer $(pico token mint --key keys/admin.key --expires 5m)\" localhost:8003/status"),
                 ("For servers that ask for an issuer and an audience", "pico token mint --key keys/pico.key --issuer https://ci.example.com --audience pico --subject ci"),
             ],

@@ -2,7 +2,7 @@ using Pico.Configuration.Loading;
 
 namespace Pico.Configuration.Commands;
 
-/// <summary>What people are told about their configuration.</summary>
+/// <summary>Reports on the configuration to the user.</summary>
 internal static class UsageReport
 {
     /// <summary>Everything that is wrong, a line each, and where to read on.</summary>

@@ -14,7 +14,7 @@ public abstract class Verb
         Command = new Command(text.Name, text.Summary) { Hidden = hidden };
     }
 
-    /// <summary>What help says.</summary>
+    /// <summary>The verb's help text.</summary>
     public VerbText Text { get; }
 
     /// <summary>The options, in the order in which they are shown.</summary>

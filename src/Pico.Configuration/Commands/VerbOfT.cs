@@ -12,7 +12,7 @@ public sealed class Verb<T> : Verb
 {
     // Not part of the options of T: it asks what they are.
     private static readonly OptionDefinition PrintConfig = new(
-        "print-config", OptionTypes.Switch.Name, OptionTypes.Switch.Allowed, "", "Print the options in effect, as YAML with the source of each, and exit.",
+        "print-config", OptionTypes.Switch.Name, OptionTypes.Switch.Allowed, "", "Print the effective options and their sources as YAML, then exit.",
         isSecret: false, isList: false, isSwitch: true);
 
     private readonly Lazy<OptionSet<T>> _options;
@@ -23,7 +23,7 @@ public sealed class Verb<T> : Verb
     private readonly Dictionary<string, Func<T, string, CancellationToken, Task<IEnumerable<string>>>> _suggestions = [];
 
     /// <summary>Defines the verb.</summary>
-    /// <param name="text">What help says.</param>
+    /// <param name="text">The verb's help text.</param>
     /// <param name="options">The options. Asked for when they are needed: defining those of all verbs takes a third of the time of `pico version`.</param>
     /// <param name="run">Does the work and gives the exit code; see <see cref="ExitCode"/>.</param>
     /// <param name="hidden">True if help leaves the verb out.</param>
@@ -77,8 +77,8 @@ public sealed class Verb<T> : Verb
     }
 
     /// <summary>
-    /// Says who knows what the value of the option or argument <paramref name="name"/> could be: asked by a shell, with what the line says so far and what the value begins with. It has
-    /// a second, and may fail.
+    /// Registers shell completion for the option or argument <paramref name="name"/>. The callback gets the options parsed so far and the value's
+    /// prefix. It has one second and is allowed to fail.
     /// </summary>
     public Verb<T> Suggest(string name, Func<T, string, CancellationToken, Task<IEnumerable<string>>> values)
     {

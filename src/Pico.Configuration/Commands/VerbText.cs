@@ -1,15 +1,15 @@
 namespace Pico.Configuration.Commands;
 
-/// <summary>What help says about a verb.</summary>
+/// <summary>The help text of a verb.</summary>
 public sealed record VerbText
 {
     /// <summary>The word on the command line.</summary>
     public required string Name { get; init; }
 
-    /// <summary>What it does, in one line.</summary>
+    /// <summary>A one-line description.</summary>
     public required string Summary { get; init; }
 
-    /// <summary>What it does, so that a newcomer understands it.</summary>
+    /// <summary>A full description for new users.</summary>
     public required string Details { get; init; }
 
     /// <summary>Command lines to try, each with what it is for.</summary>

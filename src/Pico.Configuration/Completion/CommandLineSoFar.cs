@@ -19,7 +19,7 @@ internal sealed class CommandLineSoFar
     /// <summary>The verb; null if none is named yet.</summary>
     public Verb? Verb { get; private set; }
 
-    /// <summary>The words that are no flags and no flags' values, before the one that is being written.</summary>
+    /// <summary>The positional arguments before the word being completed.</summary>
     public List<string> Positional { get; } = [];
 
     /// <summary>The options that are given, by name.</summary>

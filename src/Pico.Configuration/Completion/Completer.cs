@@ -63,7 +63,7 @@ internal sealed class Completer(IReadOnlyList<Verb> verbs, VerbEnvironment envir
         }
         catch (Exception)
         {
-            // A shell has no place for what went wrong, and whoever goes on will be told.
+            // Completion cannot display errors. The command reports them when it runs.
             return [];
         }
     }

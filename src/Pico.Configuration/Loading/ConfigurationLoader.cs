@@ -4,15 +4,15 @@ using Pico.Options.Types;
 namespace Pico.Configuration.Loading;
 
 /// <summary>
-/// Joins the sources in the order of their precedence: 1. flags, 2. environment, 3. file, 4. defaults. Every value of every source is
-/// checked, also one that another overrules, and everything that is wrong is told at once.
+/// Merges the sources by precedence: 1. flags, 2. environment, 3. file, 4. defaults. Validates every value, even an overridden one, and reports all
+/// errors together.
 /// </summary>
 internal static class ConfigurationLoader
 {
     /// <summary>The option that names the file. It cannot stand in the file itself.</summary>
     public static OptionDefinition ConfigFile { get; } = new(
         "config", OptionTypes.ExistingFile.Name, OptionTypes.ExistingFile.Allowed, "",
-        "A YAML file with options; flags and environment variables overrule it.", isSecret: false, isList: false, isSwitch: false);
+        "YAML options file. Flags and environment variables override it.", isSecret: false, isList: false, isSwitch: false);
 
     /// <summary>
     /// Reads the sources. <paramref name="others"/> are the options of the program's other verbs, whose variables may be set too, and which may stand in a file that a variable names.
@@ -71,7 +71,7 @@ internal static class ConfigurationLoader
     private static void AskRules<T>(OptionSet<T> options, T target, List<EffectiveOption> effective, bool isAllRead, List<ConfigurationProblem> problems)
         where T : class, new()
     {
-        // A value that could not be read was told already: what a rule sees there is not what was meant.
+        // Skip rule errors for values that failed to parse: those are already reported, and the rule saw a different value.
         var told = problems.Select(p => p.Key).ToHashSet();
         foreach (var (name, message) in options.AskRules(target))
         {

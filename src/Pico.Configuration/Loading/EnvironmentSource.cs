@@ -39,7 +39,7 @@ internal static class EnvironmentSource
     private static Comparer<KeyValuePair<string, string>> ByName { get; } =
         Comparer<KeyValuePair<string, string>>.Create((a, b) => string.CompareOrdinal(a.Key, b.Key));
 
-    // Without the option a server would ask nobody for a token, say, while its operator believes that it does. A variable that is nearer to another verb's option is meant for that.
+    // A misspelt security option could silently leave a port open. A variable that is closer to another verb's option belongs to that verb.
     private static string? MisspeltGuard(string variable, Dictionary<string, OptionDefinition> known, IEnumerable<OptionDefinition> others) =>
         Spelling.Nearest(variable, known.Keys.Concat(others.Select(o => o.Variable))) is { } nearest && known.TryGetValue(nearest, out var option) && option.IsGuard
         && Spelling.IsSlip(variable[OptionDefinition.VariablePrefix.Length..], nearest[OptionDefinition.VariablePrefix.Length..])

@@ -10,7 +10,7 @@ public static class YamlText
     /// <summary>A file may have this many bytes.</summary>
     public const int MaxSize = 1024 * 1024;
 
-    /// <summary>What is said of <c>key:value</c>.</summary>
+    /// <summary>The error message for <c>key:value</c>.</summary>
     public const string NoSpace = "a space is missing after the colon";
 
     // Readers recurse, and the scanner's time grows with the square of the depth.

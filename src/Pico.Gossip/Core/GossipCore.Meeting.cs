@@ -4,14 +4,14 @@ using Pico.Gossip.Wire;
 namespace Pico.Gossip.Core;
 
 /// <summary>
-/// How this node comes to know a life. What others say introduces it only: it is asked, and is up when it has answered, to this node or to a helper.
+/// Admits new node instances. A second-hand report only introduces an instance. It is up once it answers a ping from this node or a helper.
 /// <code>
-///   0 ms     ping ─────────────▶ it, with this node's own record: so it knows this node by the same packet
-///   200 ms   ping again, and ask another to ping it; so again after 400 ms, and after 800 ms
-///   2 s      forget it, until somebody tells of it again
+///   0 ms     ping ─────────────▶ instance, with this node's record, so that it learns of this node too
+///   200 ms   ping again, and ask a helper to ping it; repeat after 400 ms and after 800 ms
+///   2 s      forget it until it is reported again
 /// </code>
-/// So one that is over comes up nowhere by the word of somebody who has not noticed yet. Values that come with the introduction (a first exchange brings all of them) are kept until the
-/// answer, and told after it. Pings go out at a bounded rate and carry nothing else, so that who names many lives makes this node send little.
+/// This keeps stale reports from reviving a dead instance. Values that arrive with an introduction (the first sync brings all) are held back until
+/// the answer. These pings are rate-limited and carry no other gossip, so many introductions cause little traffic.
 /// </summary>
 internal sealed partial class GossipCore
 {
@@ -25,7 +25,7 @@ internal sealed partial class GossipCore
     private long _askAt;
     private long _joinBy = Never;
 
-    /// <summary>When something is due here.</summary>
+    /// <summary>When the next introduction ping or the join deadline is due.</summary>
     private long NextMeeting
     {
         get
@@ -35,14 +35,14 @@ internal sealed partial class GossipCore
         }
     }
 
-    /// <summary>Others say that an unknown life is up.</summary>
+    /// <summary>Handles a second-hand report that an unknown instance is up.</summary>
     private void Introduce(MemberRecord record, uint incarnation)
     {
         if (_introductions.Find(record.Tag) is null && _table.Up.Count + _introductions.Count < MemberTable.MaxUp)
             _introductions.Add(new Peer(record, incarnation, Gate) { IsIntroduced = true }, _now);
     }
 
-    /// <summary>A life speaks for itself. If it was introduced it is met; null if it was not, or is over.</summary>
+    /// <summary>Admits an introduced instance that has answered. Returns null if it was not introduced or is dead.</summary>
     private Peer? HearIntroduced(ulong tag, uint incarnation)
     {
         if (_introductions.Find(tag) is not { } introduced)
@@ -51,7 +51,7 @@ internal sealed partial class GossipCore
         return _table.Find(tag);
     }
 
-    /// <summary>An unknown life has spoken itself.</summary>
+    /// <summary>Admits an unknown instance after first-hand contact.</summary>
     private void Meet(MemberRecord record, uint incarnation)
     {
         if (_table.FindNode(record.Life.NodeId) is { } older)
@@ -76,7 +76,7 @@ internal sealed partial class GossipCore
         Raise(peer);
     }
 
-    /// <summary>Asks those that are due, a bounded number at once, and forgets those that did not answer.</summary>
+    /// <summary>Pings a bounded batch of due introductions and drops those that never answered.</summary>
     private void FollowIntroductions()
     {
         for (var asked = 0; _now >= _askAt && _introductions.TryTake(_now, out var introduction);)
@@ -109,7 +109,7 @@ internal sealed partial class GossipCore
         _introductions.Return(introduction, _now + Patience[introduction.Asked++]);
     }
 
-    /// <summary>An exchange has told everything that somebody knows: this node has joined as soon as whom it was told of has answered, or has had the time to.</summary>
+    /// <summary>After a complete sync, marks this node as joined once all introduced instances have answered or timed out.</summary>
     private void JoinAfterMeeting() => _joinBy = Math.Min(_joinBy, _now + AnswersWithin);
 
     private void BeJoinedAfterMeeting()

@@ -4,17 +4,17 @@ using Pico.Gossip.Wire;
 namespace Pico.Gossip.Core;
 
 /// <summary>
-/// What is believed of whom. Of two reports about a life the higher incarnation counts, which only the life itself can raise; at the same one, bad news count.
+/// Tracks member states. Of two reports about an instance, the higher incarnation wins. Only the instance itself raises its incarnation. At equal
+/// incarnations the worse state wins.
 /// <code>
 ///                    ┌──── higher incarnation ────┐
 ///                    ▼                            │
 ///   introduced ──▶ Alive ──── not reached ──▶ Suspect ── time is up ──▶ Failed ── higher incarnation ──▶ Alive
 ///                    └──────────┬─────────────────┴──────────────────────┘
-///                               └── said that it leaves · a newer life of the node · declared dead ──▶ over, for good
+///                               └── left · replaced by a newer instance · declared dead ──▶ permanently dead
 /// </code>
-/// Nobody believes another's word that a third has failed: it only starts the same clock. So when parts of a cluster find together again, of which each held the other to be dead,
-/// nobody goes down once more. And nobody believes another's word that one lives which has failed or is not known: it is asked itself. So one that was killed
-/// comes up nowhere, however long somebody has not noticed.
+/// A reported failure only starts this node's own suspicion timer, so a healed partition takes no member down again. If a failed or unknown instance
+/// is reported alive, this node pings it first, so stale reports cannot revive it.
 /// </summary>
 internal sealed partial class GossipCore
 {
@@ -25,7 +25,7 @@ internal sealed partial class GossipCore
     private readonly List<Peer> _suspects = [];
     private readonly HashSet<ulong> _declared = [];
 
-    /// <summary>A life is over: somebody knows. It goes down at the next tick, which is now. False for this node's own life.</summary>
+    /// <summary>Declares an instance dead at the next tick, which becomes due at once. Returns false for this node's own instance.</summary>
     public bool DeclareDead(NodeLife life) => life != Self.Record.Life && _declared.Add(MemberUpdate.TagOf(life));
 
     private void EndDeclared()
@@ -35,7 +35,7 @@ internal sealed partial class GossipCore
         _declared.Clear();
     }
 
-    /// <summary>A life was said to be up: by itself (<paramref name="isFirstHand"/>), or by another.</summary>
+    /// <summary>Handles a report that an instance is up, from the instance itself (<paramref name="isFirstHand"/>) or from another member.</summary>
     internal void HearAlive(MemberRecord record, uint incarnation, bool isFirstHand)
     {
         if (record.Tag == Self.Tag)
@@ -73,7 +73,9 @@ internal sealed partial class GossipCore
         }
     }
 
-    /// <summary>A member was heard of as up, or heard itself, with this incarnation. One that failed comes up by its own word only, given after it was asked.</summary>
+    /// <summary>
+    /// Handles a report that a member is up at this incarnation. A failed member recovers only by a first-hand report with a higher incarnation.
+    /// </summary>
     private void HearIncarnation(Peer peer, uint incarnation, bool isFirstHand = false)
     {
         if (!peer.IsUp && !(isFirstHand && incarnation > peer.Incarnation))
@@ -101,7 +103,7 @@ internal sealed partial class GossipCore
         Tell(UpdateKind.Alive, peer);
     }
 
-    /// <summary>A member is up: it is new, or it had failed.</summary>
+    /// <summary>Marks a new or recovered member as up.</summary>
     private void Raise(Peer peer)
     {
         if (_options.Anchor?.Judge(peer.Record.Life) == LifeStanding.Over)
@@ -125,7 +127,7 @@ internal sealed partial class GossipCore
         Tell(UpdateKind.Alive, peer);
     }
 
-    /// <summary>Somebody holds a member to be up that this node holds to have failed: it is asked, and if it has not answered by the next time, the other is told.</summary>
+    /// <summary>Pings a failed member that was reported alive. If it is still failed at the next report, corrects the sender.</summary>
     private void Contradict(Peer peer)
     {
         var since = _now - peer.ContradictedAt;
@@ -139,7 +141,7 @@ internal sealed partial class GossipCore
             Notice(UpdateKind.Failed, peer.Tag, peer.Incarnation);
     }
 
-    /// <summary>Somebody could not reach a member.</summary>
+    /// <summary>Handles a report that a member is unreachable.</summary>
     private void HearSuspect(ulong tag, uint incarnation)
     {
         if (tag == Self.Tag)
@@ -184,7 +186,7 @@ internal sealed partial class GossipCore
         Tell(UpdateKind.Suspect, peer);
     }
 
-    /// <summary>Somebody holds this node to be dead: it says that it lives.</summary>
+    /// <summary>Refutes a report about this node by announcing a higher incarnation.</summary>
     private void Refute(uint incarnation)
     {
         Self.Incarnation = Math.Max(Self.Incarnation, incarnation) + 1;
@@ -207,7 +209,7 @@ internal sealed partial class GossipCore
             Bury(_table.Failed[0]);
     }
 
-    /// <summary>A life is over for good.</summary>
+    /// <summary>Handles a report that an instance is permanently dead.</summary>
     private void HearEnd(ulong tag, UpdateKind kind)
     {
         _introductions.Remove(tag);

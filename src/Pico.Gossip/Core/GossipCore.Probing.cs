@@ -5,14 +5,15 @@ using Pico.Gossip.Wire;
 namespace Pico.Gossip.Core;
 
 /// <summary>
-/// Who answers. Each interval a node asks two members: the one after it in the ring, so that each member is watched by somebody in every interval, and one of all in turn.
+/// Detects failures. In each interval a node probes its successor in the ring, so every member is probed. It also probes one member in round-robin
+/// order.
 /// <code>
 ///   0 ms    ping ─────────────▶ member
 ///   200 ms  ping again, and ask three others to ping it
-///   500 ms  suspect it, tell everybody, and go on asking it with the suspicion in the packet, so that it hears what it has to refute
-///   2.5 s   give it up
+///   500 ms  suspect it, broadcast that, and keep pinging it with the suspicion, so that it can refute
+///   2.5 s   mark it as failed
 /// </code>
-/// So a crash is known everywhere about 2.5 to 3.5 s later, however many nodes there are.
+/// All nodes learn of a crash after about 2.5 to 3.5 s, regardless of cluster size.
 /// </summary>
 internal sealed partial class GossipCore
 {
@@ -28,7 +29,7 @@ internal sealed partial class GossipCore
     private uint _number;
     private double _roundTrip = 10;
 
-    /// <summary>How long an answer is awaited: four round trips, where they are long.</summary>
+    /// <summary>The ping time-out: four round trips, clamped, then scaled by this node's health.</summary>
     private long AnswerTime => (long)(Math.Clamp(4 * _roundTrip, DirectTimeout, 5 * DirectTimeout) * _health.Factor);
 
     private void StartProbes()
@@ -48,7 +49,7 @@ internal sealed partial class GossipCore
             Ping(peer, PingKind.Probe, UpdateKind.Suspect, peer.Member.State == MemberState.Suspect ? peer : null);
     }
 
-    /// <summary>All members one after the other, in an order that chance gives anew each time.</summary>
+    /// <summary>Returns the next member in round-robin order, reshuffled for each round.</summary>
     private Peer? NextInTurn()
     {
         while (true)
@@ -68,7 +69,7 @@ internal sealed partial class GossipCore
         }
     }
 
-    /// <summary>Sends a ping, with a piece of news that the target has to hear, and waits for the answer as its kind says.</summary>
+    /// <summary>Sends a ping with an optional update. Tracks the answer unless the ping is only a notice.</summary>
     private void Ping(Peer target, PingKind kind, UpdateKind news, Peer? about, Requester requester = default)
     {
         var number = ++_number;
@@ -97,7 +98,7 @@ internal sealed partial class GossipCore
             Send(target.Record.Address, target.Tag, ref writer);
     }
 
-    /// <summary>Takes pings further whose answers are late.</summary>
+    /// <summary>Escalates or expires overdue pings.</summary>
     private void FollowPings()
     {
         for (var i = _pings.Count - 1; i >= 0; i--)
@@ -144,7 +145,7 @@ internal sealed partial class GossipCore
 
     private void ProbeFailed(PendingPing ping)
     {
-        // Helpers answer in any case: if none of them did, it may well be this node.
+        // Helpers always send an Ack or a Nack. If none arrived, the fault is probably on this node.
         if (ping.HelpersAsked > 1 && ping.HelpersHeard == 0)
             _health.Worse();
         Suspect(ping.Target, ping.Target.Incarnation, isOwn: true);
@@ -217,7 +218,7 @@ internal sealed partial class GossipCore
             ping.HelpersHeard++;
     }
 
-    /// <summary>Tells whoever asked for a ping what came of it.</summary>
+    /// <summary>Sends the result of an indirect ping to its requester.</summary>
     private void Answer(Requester requester, Section section, Peer? target)
     {
         Span<byte> buffer = stackalloc byte[MaxPayload];
@@ -234,7 +235,7 @@ internal sealed partial class GossipCore
         Send(requester.Address, requester.Tag, ref writer);
     }
 
-    /// <summary>Asks one of the members that failed, so that a partition that has healed is noticed from inside too.</summary>
+    /// <summary>Pings a random failed member to detect a healed partition.</summary>
     private void Reconnect()
     {
         _reconnectAt = _now + ReconnectInterval - 200 + _random.Next(400);
@@ -252,7 +253,7 @@ internal sealed partial class GossipCore
         Notice,
     }
 
-    /// <summary>Who asked for a ping of a third node, and by which number.</summary>
+    /// <summary>The sender and sequence number of an indirect ping request.</summary>
     private readonly record struct Requester(IPEndPoint Address, ulong Tag, uint Number);
 
     private sealed class PendingPing(uint number, Peer target, PingKind kind, Requester requester)

@@ -4,7 +4,7 @@ using Pico.Gossip.Wire;
 
 namespace Pico.Gossip.Core;
 
-/// <summary>What comes in by packet. Answers are collected while a packet is read, and leave as one.</summary>
+/// <summary>Handles incoming packets. Replies are collected while a packet is read and are sent together.</summary>
 internal sealed partial class GossipCore
 {
     private const int MaxAnswers = 256;
@@ -17,12 +17,12 @@ internal sealed partial class GossipCore
     private long _greetingsSecond;
     private int _greetings;
 
-    /// <summary>A packet came whose seal is good, if there are seals.</summary>
+    /// <summary>Handles a packet. If keys are configured, the caller has authenticated it.</summary>
     /// <param name="now">The time.</param>
-    /// <param name="from">Where it came from.</param>
-    /// <param name="tag">The life that sent it.</param>
-    /// <param name="isGreeting">It was sent to whoever is here, so it may be an old one: it is answered, and changes nothing.</param>
-    /// <param name="payload">What was in it.</param>
+    /// <param name="from">The sender's address.</param>
+    /// <param name="tag">The sending instance.</param>
+    /// <param name="isGreeting">True if the packet addresses no particular instance. It could be a replay, so it is answered but changes no state.</param>
+    /// <param name="payload">The packet's content.</param>
     public void Receive(long now, IPEndPoint from, ulong tag, bool isGreeting, ReadOnlySpan<byte> payload)
     {
         if (HasEnded || tag == Self.Tag)
@@ -53,7 +53,7 @@ internal sealed partial class GossipCore
         Answer(from, tag, ping);
     }
 
-    /// <summary>First what the packet says of members, whoever sent it; the sender's own record may be there.</summary>
+    /// <summary>Reads membership updates first, even from an unknown sender, because they can include the sender's own record.</summary>
     private void HearNews(ReadOnlySpan<byte> payload, ulong tag, out uint incarnation, out ulong hash)
     {
         incarnation = 0;
@@ -205,7 +205,7 @@ internal sealed partial class GossipCore
         writer.End();
     }
 
-    /// <summary>Tells the sender of the packet that is being read something about a life.</summary>
+    /// <summary>Queues an update about an instance for the reply to the current packet.</summary>
     private void Notice(UpdateKind kind, ulong tag, uint incarnation)
     {
         if (_notices.Count < MaxAnswers && !_notices.Exists(n => n.Tag == tag))
@@ -218,7 +218,7 @@ internal sealed partial class GossipCore
             _wants.Add(tag);
     }
 
-    /// <summary>Sends the records of lives that somebody knows nothing of.</summary>
+    /// <summary>Sends the member records that a peer requested.</summary>
     private void HearWant(ref PayloadReader body, IPEndPoint to, ulong asker)
     {
         Span<byte> buffer = stackalloc byte[MaxPayload];
@@ -276,7 +276,7 @@ internal sealed partial class GossipCore
         _output.Send(from, tag, writer.Written);
     }
 
-    /// <summary>A greeting was answered: here is a member. It hears who this is, and gives what it knows.</summary>
+    /// <summary>Handles the answer to a greeting: admits the member, announces this node to it and, until joined, requests a sync.</summary>
     private void HearWelcome(ref PayloadReader body, ulong tag)
     {
         if (MemberUpdate.ReadRecord(ref body, out var incarnation) is not { } record || record.Tag != tag)
@@ -290,7 +290,7 @@ internal sealed partial class GossipCore
             RequestSync(peer);
     }
 
-    /// <summary>Begins a packet: who sends it, and a hash of what it knows; that it leaves, if it does.</summary>
+    /// <summary>Starts a packet with this node's incarnation and state hash, and a Left update if the node is leaving.</summary>
     private PayloadWriter Open(Span<byte> buffer)
     {
         var writer = new PayloadWriter(buffer);
@@ -308,7 +308,7 @@ internal sealed partial class GossipCore
         return writer;
     }
 
-    /// <summary>Fills a packet up with news and sends it.</summary>
+    /// <summary>Fills the rest of a packet with pending broadcasts and sends it.</summary>
     private void Send(IPEndPoint to, ulong tag, ref PayloadWriter writer)
     {
         _broadcasts.Write(ref writer, _table.Up.Count);

@@ -6,12 +6,12 @@ using Pico.Gossip.Wire;
 namespace Pico.Gossip.Core;
 
 /// <summary>
-/// What others have, and this node doesn't (scuttlebutt). Two ways lead there:
+/// Fetches state that this node lacks (scuttlebutt), in two ways:
 /// <code>
-///   news      a change makes its owner's version hot: for some rounds everybody who has it tells three others the version (Digest); who is older asks for the changes (Pull, Delta)
-///   the rest  pings and their answers carry a hash of everything; who sees another one sends its hash of each bucket (Summary), and gets the versions in those that differ (Digest)
+///   news      a change makes its owner's version hot: for some rounds each holder sends it to three nodes (Digest); nodes that lag fetch the changes (Pull, Delta)
+///   repair    pings and acks carry a state hash; on a mismatch a node sends its bucket hashes (Summary) and gets the versions in those that differ (Digest)
 /// </code>
-/// Changes travel on request only, so each reaches a node about once, however many tell of it. More than fits some packets goes by TCP.
+/// Changes are sent only on request, so each reaches a node about once. Changes that exceed a few packets go over TCP.
 /// </summary>
 internal sealed partial class GossipCore
 {
@@ -33,7 +33,7 @@ internal sealed partial class GossipCore
     private int _syncs;
     private long _syncAt;
 
-    /// <summary>Something is new: it is told soon, together with what else is new by then.</summary>
+    /// <summary>Schedules a gossip round after a short delay, so that changes are batched.</summary>
     private void ScheduleGossip() => _gossipAt = Math.Min(_gossipAt, Math.Max(_now + FirstGossipDelay, _gossipedAt + _options.GossipInterval));
 
     private void VersionAdvanced(Peer peer)
@@ -104,7 +104,7 @@ internal sealed partial class GossipCore
         writer.VarInt((ulong)peer.Log.Version);
     }
 
-    /// <summary>Somebody says which versions it has: asks for what is newer there, offers what is newer here.</summary>
+    /// <summary>Handles a peer's digest: pulls the versions that are newer there and offers those that are newer here.</summary>
     private void HearDigest(ref PayloadReader body)
     {
         body.Byte();
@@ -183,7 +183,7 @@ internal sealed partial class GossipCore
         writer.End();
     }
 
-    /// <summary>Somebody asks for changes: sends what some packets hold, and says so if that is not all.</summary>
+    /// <summary>Sends the requested changes in a bounded number of packets, and signals if more remain.</summary>
     private void HearPull(ref PayloadReader body, Peer asker)
     {
         Span<byte> buffer = stackalloc byte[MaxPayload];
@@ -206,7 +206,7 @@ internal sealed partial class GossipCore
                     break;
                 if (rebuild && before == head)
                 {
-                    // A rebuild is one piece, or goes by TCP.
+                    // A rebuild must fit in one packet. Otherwise it goes over TCP.
                     writer.Rewind(before);
                     more = true;
                     break;
@@ -256,7 +256,7 @@ internal sealed partial class GossipCore
         }
     }
 
-    /// <summary>The other life whose values are taken: it is up, or may be by the time that they have come.</summary>
+    /// <summary>Finds the peer that owns incoming values. Returns null unless it is another instance that is up or introduced.</summary>
     internal Peer? OwnerOf(ulong tag) => (_table.Find(tag) ?? _introductions.Find(tag)) is { } peer && peer != Self && (peer.IsUp || peer.IsIntroduced) ? peer : null;
 
     private void Replace(Peer peer, KeyValueLog rebuilt)
@@ -271,7 +271,7 @@ internal sealed partial class GossipCore
         VersionAdvanced(peer);
     }
 
-    /// <summary>A ping or its answer told the hash of all that the other knows.</summary>
+    /// <summary>Compares a peer's state hash with this node's. On a mismatch, sends a summary at a limited rate.</summary>
     private void Compare(Peer peer, ulong hash)
     {
         if (hash == _table.Hash)
@@ -292,7 +292,7 @@ internal sealed partial class GossipCore
         Send(peer.Record.Address, peer.Tag, ref writer);
     }
 
-    /// <summary>Lists what is in the buckets that differ, as many as fit, beginning anywhere.</summary>
+    /// <summary>Replies with the versions in the differing buckets, as many as fit, starting at a random bucket.</summary>
     private void HearSummary(ref PayloadReader body, Peer asker)
     {
         Span<uint> hashes = stackalloc uint[MemberTable.BucketCount];

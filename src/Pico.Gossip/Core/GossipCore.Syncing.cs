@@ -4,13 +4,13 @@ using Pico.Gossip.Wire;
 
 namespace Pico.Gossip.Core;
 
-/// <summary>Exchanges of state over connections: what <see cref="SyncConversation"/> needs of the core.</summary>
+/// <summary>The operations that <see cref="SyncConversation"/> uses to sync state over a connection.</summary>
 internal sealed partial class GossipCore
 {
     /// <summary>Begins the exchange on a connection.</summary>
     public SyncConversation OpenSync(bool isCaller) => new(this, isCaller);
 
-    /// <summary>An exchange that <see cref="IGossipOutput.Synchronize"/> asked for has ended.</summary>
+    /// <summary>Records the end of a sync requested through <see cref="IGossipOutput.Synchronize"/>.</summary>
     public void SyncEnded(long now, bool complete)
     {
         _now = Math.Max(_now, now);

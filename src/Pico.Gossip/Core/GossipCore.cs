@@ -6,19 +6,19 @@ using Pico.Gossip.Wire;
 namespace Pico.Gossip.Core;
 
 /// <summary>
-/// The gossip without sockets, clock and chance of its own: time, packets and changes go in, packets and events come out by <see cref="IGossipOutput"/>. The same inputs and the same
-/// seed give the same outputs, which is what the simulator lives on.
+/// The gossip state machine. It has no sockets, clock or randomness of its own. It takes time, packets and changes, and emits packets and events
+/// through <see cref="IGossipOutput"/>. The same inputs and seed give the same outputs, which the simulator relies on.
 /// <code>
-///   Tick(now) ─────────┐                      ┌─▶ Send(packet)            GossipCore.Probing     who answers (SWIM)
-///   Receive(packet) ───┼─▶ one state machine ─┼─▶ Synchronize(TCP)        GossipCore.Members     what is believed of whom
-///   Set, Remove, … ────┘                      └─▶ MemberUp, ValueSet, …   GossipCore.Meeting     who is up that is not known yet
-///                                                                         GossipCore.Reconciling what others have, and I don't (scuttlebutt)
+///   Tick(now) ─────────┐                      ┌─▶ Send(packet)            GossipCore.Probing     failure detection (SWIM)
+///   Receive(packet) ───┼─▶ one state machine ─┼─▶ Synchronize(TCP)        GossipCore.Members     member states
+///   Set, Remove, … ────┘                      └─▶ MemberUp, ValueSet, …   GossipCore.Meeting     admission of new members
+///                                                                         GossipCore.Reconciling state replication (scuttlebutt)
 /// </code>
-/// Every public method is called under <see cref="Gate"/>, with a time that never goes back, in milliseconds.
+/// Call every public method under <see cref="Gate"/>, with monotonic time in milliseconds.
 /// </summary>
 internal sealed partial class GossipCore
 {
-    /// <summary>What a packet carries at the most, so that it and its headers stay under an MTU of 1450 bytes.</summary>
+    /// <summary>The maximum payload that keeps a packet and its headers under an MTU of 1450 bytes.</summary>
     public const int MaxPayload = PacketSealer.MaxPacket - PacketSealer.Overhead;
 
     private const long Never = long.MaxValue;
@@ -69,7 +69,7 @@ internal sealed partial class GossipCore
             BeJoined();
     }
 
-    /// <summary>Guards everything here.</summary>
+    /// <summary>Guards all state of this class.</summary>
     public Lock Gate { get; } = new();
 
     /// <summary>This node.</summary>
@@ -78,10 +78,10 @@ internal sealed partial class GossipCore
     /// <summary>Where it looks for members.</summary>
     public IReadOnlyList<IPEndPoint> JoinAddresses => _joinAddresses;
 
-    /// <summary>Who is a member.</summary>
+    /// <summary>The known members.</summary>
     public MemberTable Table => _table;
 
-    /// <summary>This life is over, or has been left: nothing goes in or out any more.</summary>
+    /// <summary>True once this instance has left, stopped or been expelled. It then sends and receives nothing.</summary>
     public bool HasEnded { get; private set; }
 
     /// <summary>When <see cref="Tick"/> is due.</summary>
@@ -105,7 +105,7 @@ internal sealed partial class GossipCore
 
     private long HousekeepInterval => Math.Min(60_000, Math.Max(1000, _options.TombstoneRetention / 10));
 
-    /// <summary>Time has passed: does what is due.</summary>
+    /// <summary>Advances the clock and runs the work that is due.</summary>
     public void Tick(long now)
     {
         if (HasEnded)
@@ -158,7 +158,7 @@ internal sealed partial class GossipCore
         return true;
     }
 
-    /// <summary>This node is reached at another address than was thought: it has not told anybody yet.</summary>
+    /// <summary>Changes this node's advertised address. Call it before the node has announced itself.</summary>
     public bool Relocate(IPEndPoint address)
     {
         Self.Relocate(address);
@@ -166,7 +166,7 @@ internal sealed partial class GossipCore
         return true;
     }
 
-    /// <summary>Where to look for members. False if these are known.</summary>
+    /// <summary>Sets the addresses to join. Returns false if they are unchanged.</summary>
     public bool SetJoinAddresses(IPEndPoint[] addresses)
     {
         if (_joinAddresses.AsSpan().SequenceEqual(addresses))
@@ -176,7 +176,7 @@ internal sealed partial class GossipCore
         return true;
     }
 
-    /// <summary>Begins to tell that this life ends. <see cref="HasEnded"/> when enough others know.</summary>
+    /// <summary>Starts announcing that this node is leaving. <see cref="HasEnded"/> becomes true when enough members have acknowledged.</summary>
     public void Leave(long now)
     {
         if (_isLeaving || HasEnded)
@@ -189,7 +189,7 @@ internal sealed partial class GossipCore
             HasEnded = true;
     }
 
-    /// <summary>Ends without a word.</summary>
+    /// <summary>Stops without notifying other members.</summary>
     public void Stop() => HasEnded = true;
 
     private void TellLeaving()
@@ -206,7 +206,7 @@ internal sealed partial class GossipCore
             HasEnded = true;
     }
 
-    /// <summary>Moves the clock. A node that stood still has heard nobody: whom it waited for gets that time back.</summary>
+    /// <summary>Advances the clock. A paused process could not receive answers, so a long pause extends the suspects' deadlines.</summary>
     private void Advance(long now)
     {
         var pause = now - _tickedAt - _options.ProbeInterval;
@@ -220,7 +220,7 @@ internal sealed partial class GossipCore
             suspect.GiveUpAt += pause;
     }
 
-    /// <summary>A member has gone. If others are to join it, it is likely to start again in a moment, and may hear of nobody but by their greetings.</summary>
+    /// <summary>Greets more often after a member at a join address goes down. It will probably restart and may have no join addresses itself.</summary>
     private void Miss(Peer gone)
     {
         if (!_joinAddresses.Contains(gone.Record.Address))
@@ -229,7 +229,7 @@ internal sealed partial class GossipCore
         _greetAt = Math.Min(_greetAt, _now + 250);
     }
 
-    /// <summary>Asks addresses to join that are nobody known to be up.</summary>
+    /// <summary>Greets join addresses that belong to no live member.</summary>
     private void Greet()
     {
         var isUrgent = !_joined || _now < _missedUntil;
@@ -261,7 +261,7 @@ internal sealed partial class GossipCore
         _output.Joined();
     }
 
-    /// <summary>Forgets what nobody needs any longer: old tombstones of this node, values and lives of members that failed long ago.</summary>
+    /// <summary>Drops this node's old tombstones, and the values and records of members that failed long ago.</summary>
     private void Housekeep()
     {
         _housekeepAt = _now + HousekeepInterval;
@@ -279,7 +279,7 @@ internal sealed partial class GossipCore
         ForgetFailed();
     }
 
-    /// <summary>Some members that are up, at random, each once.</summary>
+    /// <summary>Picks distinct live members at random, excluding this node.</summary>
     private List<Peer> RandomUp(int count, Peer? except)
     {
         var up = _table.Up;

@@ -9,12 +9,12 @@ using Pico.Options.Endpoints;
 namespace Pico.Kubernetes.Discovery;
 
 /// <summary>
-/// Which namespace has which endpoint ID by its PicoEndpoints, for those who judge credentials. By the rule of the controller: of several claims the oldest holds,
-/// and what is not valid claims nothing. While the API server is away, what was known last stands. From any thread.
+/// Maps endpoint IDs to the namespaces that claim them through PicoEndpoints, for authorization. As in the controller, the oldest valid claim wins.
+/// Keeps the last known state while the API server is unavailable. Thread-safe.
 /// </summary>
 public sealed partial class EndpointClaims
 {
-    // An API server that has just started does not know of resource definitions yet, and says of what they define that it does not exist.
+    // An API server that has just started returns 404 for custom resources until it has loaded their definitions.
     private const int RefusalsToBelieve = 4;
 
     // Agents serve until the kubelet has brought them the change: two minutes at most. An old one knows no rule of its own.
@@ -52,8 +52,8 @@ public sealed partial class EndpointClaims
     public event Action<string>? Changed;
 
     /// <summary>
-    /// Completes when every claim is known for the first time. Also when the API server says again and again that it has no such kind of object, and never had one: then nobody can have claimed
-    /// anything. Before that, nobody's claim is known. An API server that says so later changes nothing of what is known.
+    /// Completes after the first full list of claims, or after repeated 404 responses show that the resource is not installed. No claim is known
+    /// before that. Later 404 responses do not change the known claims.
     /// </summary>
     public Task Known { get; }
 
@@ -120,6 +120,6 @@ public sealed partial class EndpointClaims
         return endpoint;
     }
 
-    [LoggerMessage(6611, LogLevel.Warning, "The cluster has no PicoEndpoints (their CustomResourceDefinition is not installed): no endpoint is claimed by a namespace")]
+    [LoggerMessage(6611, LogLevel.Warning, "The PicoEndpoint CustomResourceDefinition is not installed, so no namespace claims any endpoint")]
     private partial void LogNoResource();
 }

@@ -8,9 +8,9 @@ using Pico.Kubernetes.Watching;
 namespace Pico.Kubernetes.Discovery;
 
 /// <summary>
-/// The servers' pods, by the Kubernetes API: (1) the selector, given or the headless Service's; (2) an informer on the pods that it selects; (3) each
-/// change told to the observer, with the zone of the pod's machine where that may be read; (4) a pod that is out of sight is gone only if the API server, asked for it by name, says so: one
-/// whose labels were changed runs on. The API server may be away, or the permission missing: then nothing is told, and it is tried again for ever.
+/// Discovers server pods through the Kubernetes API. (1) Use the given selector or the headless Service's. (2) Watch the selected pods. (3) Report
+/// each change to the observer, with the zone if it is readable. (4) Confirm by name that a vanished pod is gone, because a relabelled pod still
+/// runs. If the API is unavailable or forbidden, report nothing and keep retrying.
 /// </summary>
 public sealed partial class ServerPods
 {
@@ -60,7 +60,7 @@ public sealed partial class ServerPods
             }
             finally
             {
-                // What nobody is told of any more is not gathered either.
+                // Stop watching, because the changes are no longer reported.
                 await end.CancelAsync();
                 await watching;
             }
@@ -141,12 +141,12 @@ public sealed partial class ServerPods
         return _zones[node] = zone;
     }
 
-    [LoggerMessage(6601, LogLevel.Warning, "The servers' Service {Service} cannot be read from the Kubernetes API, it is tried again: {Reason}")]
+    [LoggerMessage(6601, LogLevel.Warning, "Cannot read the servers' Service {Service} from the Kubernetes API; will retry: {Reason}")]
     private partial void LogNoService(string service, string reason);
 
-    [LoggerMessage(6602, LogLevel.Information, "The zone of the machine {Node} cannot be read (it needs the verb get on nodes), its pods have none: {Reason}")]
+    [LoggerMessage(6602, LogLevel.Information, "Cannot read the zone of Kubernetes node {Node} (needs the verb get on nodes), so its pods have no zone: {Reason}")]
     private partial void LogNoZone(string node, string reason);
 
-    [LoggerMessage(6603, LogLevel.Information, "Whether the pod {Pod} is gone cannot be asked (it needs the verb list on pods), so it is not held to be: {Reason}")]
+    [LoggerMessage(6603, LogLevel.Information, "Cannot check whether pod {Pod} still exists (needs the verb list on pods); assuming that it does: {Reason}")]
     private partial void LogNotConfirmed(string pod, string reason);
 }

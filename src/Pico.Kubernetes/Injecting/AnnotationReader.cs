@@ -5,8 +5,8 @@ using Pico.Kubernetes.Resources;
 namespace Pico.Kubernetes.Injecting;
 
 /// <summary>
-/// Reads <c>pico.dev/*</c> annotations of a pod. One that cannot be followed never stops the pod: it is left out, its default stands, and it is told
-/// (<see cref="PicoNames.Problems"/>).
+/// Reads a pod's <c>pico.dev/*</c> annotations. An invalid annotation never blocks the pod: the default applies, and <see cref="PicoNames.Problems"/>
+/// reports it.
 /// </summary>
 internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules rules)
 {

@@ -100,6 +100,6 @@ internal sealed partial class ApiVersion(KubeClient client, TimeProvider time, I
     [LoggerMessage(6301, LogLevel.Information, "The API server is Kubernetes {Version}: agents are {Form}")]
     private partial void LogVersion(ServerVersion version, string form);
 
-    [LoggerMessage(6302, LogLevel.Warning, "The API server's version cannot be asked for: {Reason}")]
+    [LoggerMessage(6302, LogLevel.Warning, "Cannot get the API server's version: {Reason}")]
     private partial void LogFailed(string reason);
 }

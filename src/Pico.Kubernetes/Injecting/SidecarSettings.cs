@@ -1,6 +1,6 @@
 namespace Pico.Kubernetes.Injecting;
 
-/// <summary>One agent, as its pod shall have it: the template and what annotations change of it.</summary>
+/// <summary>The settings of one pod's agent: the template with the pod's annotations applied.</summary>
 internal sealed record SidecarSettings
 {
     public required string Image { get; init; }
@@ -34,7 +34,7 @@ internal sealed record SidecarSettings
     /// <summary>The agent's options by name.</summary>
     public required IReadOnlyDictionary<string, string> Options { get; init; }
 
-    /// <summary>What the template says.</summary>
+    /// <summary>The template's settings, without annotations.</summary>
     public static SidecarSettings Of(AgentTemplate template) => new()
     {
         Image = template.Image,

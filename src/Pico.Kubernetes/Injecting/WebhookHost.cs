@@ -122,6 +122,6 @@ internal sealed partial class WebhookHost(
     [LoggerMessage(6312, LogLevel.Warning, "Pod {Namespace}/{Name}: {Problems}")]
     private partial void LogProblems(string @namespace, string name, string problems);
 
-    [LoggerMessage(6313, LogLevel.Error, "A review could not be understood; its pod starts as it is")]
+    [LoggerMessage(6313, LogLevel.Error, "Cannot process an admission review; the pod is admitted unchanged")]
     private partial void LogFailed(Exception exception);
 }

@@ -176,18 +176,18 @@ internal sealed partial class LeaderElector(
 
     private static TimeSpan Jitter(TimeSpan period) => period * (1 + (Random.Shared.NextDouble() / 5));
 
-    [LoggerMessage(6201, LogLevel.Information, "{Identity} leads from now on")]
+    [LoggerMessage(6201, LogLevel.Information, "{Identity} is now the leader")]
     private partial void LogLeading(string identity);
 
-    [LoggerMessage(6202, LogLevel.Warning, "The lease is lost, all work has stopped; it is held by \"{Holder}\"")]
+    [LoggerMessage(6202, LogLevel.Warning, "Lost the lease and stopped the leader's work; the last known holder is \"{Holder}\"")]
     private partial void LogLost(string holder);
 
     [LoggerMessage(6203, LogLevel.Warning, "The lease {Lease} cannot be read or written: {Reason}")]
     private partial void LogFailed(string lease, string reason);
 
-    [LoggerMessage(6204, LogLevel.Information, "The lease {Lease} is given back")]
+    [LoggerMessage(6204, LogLevel.Information, "Released the lease {Lease}")]
     private partial void LogGivenBack(string lease);
 
-    [LoggerMessage(6205, LogLevel.Error, "The leader's work failed; it begins anew")]
+    [LoggerMessage(6205, LogLevel.Error, "The leader's work failed; restarting it")]
     private partial void LogWorkFailed(Exception exception);
 }

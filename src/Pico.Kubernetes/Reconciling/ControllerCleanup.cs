@@ -198,7 +198,7 @@ public sealed partial class ControllerCleanup : IDisposable
     [LoggerMessage(6541, LogLevel.Information, "Removed {Kind} {Key}")]
     private partial void LogRemoved(string kind, string key);
 
-    [LoggerMessage(6542, LogLevel.Information, "The Deployment {Deployment} is scaled to none, and its pods are gone")]
+    [LoggerMessage(6542, LogLevel.Information, "Scaled the Deployment {Deployment} to zero; its pods are gone")]
     private partial void LogStopped(string deployment);
 
     [LoggerMessage(6543, LogLevel.Information, "There is no Deployment {Deployment} to stop")]

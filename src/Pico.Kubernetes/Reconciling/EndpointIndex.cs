@@ -33,7 +33,7 @@ internal sealed class EndpointIndex
         }
     }
 
-    /// <summary>Everybody else who claims what <paramref name="endpoint"/> claims or claimed.</summary>
+    /// <summary>The other resources that claim the same ID as <paramref name="endpoint"/>.</summary>
     public IReadOnlyList<ObjectKey> Rivals(PicoEndpoint? endpoint)
     {
         lock (_lock)
@@ -56,8 +56,8 @@ internal sealed class EndpointIndex
     }
 
     /// <summary>
-    /// What the servers are to hold for the ID. Agents serve on for a while when their resource turns invalid or is being deleted, so one with
-    /// <c>access</c> still counts then; an invalid one lets nobody in. It does not count against another namespace that has the ID.
+    /// The policy that servers enforce for the ID. Agents keep serving briefly after their resource becomes invalid or starts being deleted, so its
+    /// <c>access</c> still counts. An invalid resource then denies all clients. This does not apply if another namespace owns the ID.
     /// </summary>
     public EndpointPolicy Policy(string endpointId)
     {

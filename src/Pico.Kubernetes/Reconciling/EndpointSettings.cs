@@ -7,7 +7,7 @@ namespace Pico.Kubernetes.Reconciling;
 /// <summary>The settings of an endpoint under the names that the agent has for them, on its command line and in its file.</summary>
 internal static class EndpointSettings
 {
-    /// <summary>Those of <see cref="Of"/>, and those that later agents pass on to the servers.</summary>
+    /// <summary>The settings of <see cref="Of"/>, plus the policy that newer agents pass to the servers.</summary>
     public static IEnumerable<(string Name, string Value)> All(PicoEndpointSpec spec) => Of(spec).Concat(PicoEndpointPolicy.Of(spec).Values);
 
     /// <summary>Those that agents of every version know.</summary>
@@ -37,7 +37,7 @@ internal static class EndpointSettings
         return $"{spec.EndpointId}/{AgentConfigWriter.Protocol(spec)}://{address}{(settings.Length > 0 ? "?" + settings : "")}";
     }
 
-    // Older agents read one number with ms, s, m or h. What has that form stays as it is, so that no gateway is restarted for it.
+    // Older agents accept only one number with ms, s, m or h. Values in that form stay unchanged, so that no gateway restarts.
     private static string ForEveryAgent(string text) =>
         text.AsSpan().TrimStart("0123456789") is not ("ms" or "s" or "m" or "h") && Duration.TryParse(text, out var duration) ? $"{(long)duration.TotalMilliseconds}ms" : text;
 }

@@ -121,6 +121,6 @@ internal sealed partial class EventRecorder(KubeClient client, string identity, 
 
     private sealed record Entry(EventTarget Target, string Type, string Reason, string Message);
 
-    [LoggerMessage(6501, LogLevel.Debug, "The event {Reason} about {Target} is dropped: {Why}")]
+    [LoggerMessage(6501, LogLevel.Debug, "Dropped the event {Reason} about {Target}: {Why}")]
     private partial void LogDropped(string reason, string target, string why);
 }

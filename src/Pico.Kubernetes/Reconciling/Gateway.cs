@@ -76,8 +76,8 @@ internal static class Gateway
     }
 
     /// <summary>
-    /// An agent of the first release does not start with a setting that it does not know, so settings come as <see cref="AgentFiles"/>, made of the pod's
-    /// annotations. But another Pico learns of <c>access</c> from the agent alone, and there one that cannot tell it must not start.
+    /// First-release agents refuse to start with an unknown setting, so settings are passed as <see cref="AgentFiles"/> from pod annotations. The
+    /// exception is <c>access</c> with an external Pico, which learns it only from the agent: there an old agent must fail to start.
     /// </summary>
     private static V1PodTemplateSpec PodTemplate(PicoEndpoint endpoint, string address, AgentTemplate template, Dictionary<string, string> selector, NamespaceFacts facts)
     {

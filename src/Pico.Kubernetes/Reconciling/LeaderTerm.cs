@@ -100,6 +100,6 @@ internal sealed partial class LeaderTerm(
             planner.AddAll(null);
     }
 
-    [LoggerMessage(6531, LogLevel.Information, "The cluster is known: {Endpoints} PicoEndpoints, {Pods} pods with agents or asking for one")]
+    [LoggerMessage(6531, LogLevel.Information, "Caches are synced: {Endpoints} PicoEndpoints, {Pods} pods that have or request an agent")]
     private partial void LogSynced(int endpoints, int pods);
 }

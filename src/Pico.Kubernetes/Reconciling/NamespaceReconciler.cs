@@ -121,9 +121,9 @@ internal sealed partial class NamespaceReconciler(KubeClient client, ClusterView
     [LoggerMessage(6511, LogLevel.Information, "The ConfigMap of namespace {Namespace} has {Count} endpoints")]
     private partial void LogWritten(string @namespace, int count);
 
-    [LoggerMessage(6512, LogLevel.Error, "The namespace {Namespace} has a ConfigMap {Name} that is not the controller's: it is left alone, and agents there learn no endpoints")]
+    [LoggerMessage(6512, LogLevel.Error, "Namespace {Namespace} has a ConfigMap {Name} that the controller does not own. The controller leaves it unchanged, so agents there get no endpoints")]
     private partial void LogForeign(string @namespace, string name);
 
-    [LoggerMessage(6513, LogLevel.Warning, "The pod {Pod} cannot be touched, its agent learns of changes within two minutes only: {Reason}")]
+    [LoggerMessage(6513, LogLevel.Warning, "Cannot annotate pod {Pod}, so its agent can take up to two minutes to see changes: {Reason}")]
     private partial void LogNotTouched(string pod, string reason);
 }

@@ -15,9 +15,9 @@ internal interface IInformer
 }
 
 /// <summary>
-/// Keeps a store what the API server has: (1) list, page by page; (2) watch from there, bookmarks moving the version on; (3) a watch that ended is
-/// taken up where it was, and a version that is no longer kept (410) means to list again; (4) whatever fails is tried again, with back-off and
-/// jitter, for ever, while the store keeps what was known last; after a few failures by listing, since what comes back may have been restored from a backup and be behind.
+/// Keeps a store in sync with the API server. (1) List in pages. (2) Watch from that version; bookmarks advance it. (3) Resume a closed watch, or
+/// list again if the version has expired (410). (4) Retry every failure with backoff and jitter, and keep the store's content. After a few failures
+/// list again, because the API server may have been restored from an older backup.
 /// </summary>
 /// <param name="client">The API server.</param>
 /// <param name="type">The kind.</param>
@@ -162,7 +162,7 @@ internal sealed partial class Informer<T, TItem>(
         LogRecovered(type.Plural);
     }
 
-    [LoggerMessage(6101, LogLevel.Warning, "Watching {Resource} failed, what was known stays; it is tried again: {Reason}")]
+    [LoggerMessage(6101, LogLevel.Warning, "Watching {Resource} failed; keeping the cached state and retrying: {Reason}")]
     private partial void LogFailed(string resource, string reason);
 
     [LoggerMessage(6102, LogLevel.Debug, "Watching {Resource} still fails: {Reason}")]
@@ -171,9 +171,9 @@ internal sealed partial class Informer<T, TItem>(
     [LoggerMessage(6103, LogLevel.Information, "Watching {Resource} works again")]
     private partial void LogRecovered(string resource);
 
-    [LoggerMessage(6104, LogLevel.Debug, "The API server no longer keeps what was seen last of {Resource}: they are listed again")]
+    [LoggerMessage(6104, LogLevel.Debug, "The resource version of {Resource} has expired; listing them again")]
     private partial void LogExpired(string resource);
 
-    [LoggerMessage(6105, LogLevel.Warning, "Watching {Resource} is not permitted: it needs the verbs list and watch {Where}. What was known stays; it is tried again: {Reason}")]
+    [LoggerMessage(6105, LogLevel.Warning, "Watching {Resource} is not permitted: it needs the verbs list and watch {Where}. Keeping the cached state and retrying: {Reason}")]
     private partial void LogForbidden(string resource, string where, string reason);
 }

@@ -10,7 +10,7 @@ internal abstract class BoundOption<T>(OptionDefinition definition)
     /// <summary>Sets the value from what a source gave. Gives what is wrong, in words for people; nothing is set then.</summary>
     public abstract IReadOnlyList<string> Apply(T target, IReadOnlyList<string> items);
 
-    /// <summary>What of the value that is set is not allowed. That of <paramref name="defaults"/> is, whatever it is: it stands for none.</summary>
+    /// <summary>Validates the current value. The value in <paramref name="defaults"/> always passes, because it means unset.</summary>
     public abstract IEnumerable<OptionError> Check(T target, T defaults);
 
     /// <summary>The value that is set, as it would be written.</summary>

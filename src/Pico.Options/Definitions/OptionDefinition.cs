@@ -63,7 +63,7 @@ public sealed class OptionDefinition
     public bool IsFile => TypeName.StartsWith("file", StringComparison.Ordinal);
 
     /// <summary>
-    /// True if something may stand open when the option is missing: who may enter, what is encrypted, with which key. The name says it, by one of its words: <c>upstream.auth.issuer</c>,
+    /// True for security options, whose absence can leave a port unprotected. Decided by the words of the name: <c>upstream.auth.issuer</c>,
     /// <c>cluster.key-files</c>, <c>token-file</c>.
     /// </summary>
     public bool IsGuard => Name.Split('.', '-').Any(GuardWords.Contains);
@@ -83,7 +83,7 @@ public sealed class OptionDefinition
     /// <summary>The same option with another default.</summary>
     internal OptionDefinition WithDefault(string defaultText) => new(Name, TypeName, Allowed, defaultText, Description, IsSecret, IsList, IsSwitch) { HasObjects = HasObjects, Choices = Choices, ReadMapping = ReadMapping };
 
-    /// <summary>What people are told about a value that is not allowed.</summary>
+    /// <summary>The error message for an invalid value.</summary>
     internal string Refuse(RefusedValue refused) => refused.Reason ?? $"'{Show(refused.Item)}' is not allowed; allowed: {Allowed}";
 
     /// <summary>The value as it may be shown.</summary>

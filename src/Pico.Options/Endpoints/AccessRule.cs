@@ -34,7 +34,7 @@ public sealed record AccessRule
         init => field = value?.Distinct().OrderBy(n => n.ToString(), StringComparer.Ordinal).ToArray();
     }
 
-    /// <summary>True if it keeps somebody out whom a port may let in.</summary>
+    /// <summary>True if the rule can reject a client that the port would admit.</summary>
     public bool Restricts => NeedsToken || Networks is not null;
 
     /// <summary>Reads a rule, whose parts stand between <c>+</c>, commas or spaces; false if <paramref name="text"/> is none.</summary>
@@ -68,7 +68,7 @@ public sealed record AccessRule
         return false;
     }
 
-    /// <summary>The rule that lets in only those whom both let in.</summary>
+    /// <summary>The rule that admits only clients that both rules admit.</summary>
     public AccessRule And(AccessRule other)
     {
         ArgumentNullException.ThrowIfNull(other);

@@ -50,7 +50,7 @@ public sealed record PemBlock(string Label, int Line, byte[] Data)
         }
     }
 
-    /// <summary>The private keys of a file, at least one. Throws <see cref="FormatException"/> that says what is there instead.</summary>
+    /// <summary>The private keys of a file. If there is none, throws a <see cref="FormatException"/> that describes the file's content.</summary>
     public static IReadOnlyList<PemBlock> PrivateKeys(byte[] file)
     {
         var all = ReadAll(InputFile.Decode(file)).Where(b => b.IsPrivateKey).ToList();

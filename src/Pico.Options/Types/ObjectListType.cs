@@ -49,7 +49,7 @@ internal sealed class ObjectListType<TItem>(string name, string allowed, Func<Js
         }
     }
 
-    // A reader that says what is wrong with text knows nothing of objects: rules judge those.
+    // The parser validates only text. Rules validate objects.
     public override bool IsAllowed(IReadOnlyList<TItem> value) => true;
 
     public override string Format(IReadOnlyList<TItem> value) => value.Count == 0 ? "" : $"[{string.Join(',', value.Select(format))}]";

@@ -27,13 +27,10 @@ public abstract class OptionType<TValue>
     /// <summary>True if the flag can stand alone, which means <c>true</c>.</summary>
     public virtual bool IsSwitch => false;
 
-    /// <summary>Reads one value; false if <paramref name="text"/> is not what <see cref="Allowed"/> says.</summary>
+    /// <summary>Parses one value; false if <paramref name="text"/> does not match <see cref="Allowed"/>.</summary>
     public abstract bool TryParse(string text, [MaybeNullWhen(false)] out TValue value);
 
-    /// <summary>
-    /// True if <paramref name="value"/>, which need not have been text, is one that <see cref="TryParse"/> could give. What changes by itself, such as whether a file is there, is not asked:
-    /// whoever uses it finds out.
-    /// </summary>
+    /// <summary>True if <see cref="TryParse"/> could return <paramref name="value"/>. Does not check external state, such as whether a file exists.</summary>
     public abstract bool IsAllowed(TValue value);
 
     /// <summary>What of <paramref name="value"/> is not allowed, as it would be written.</summary>

@@ -23,7 +23,7 @@ internal sealed class ParsedListType<TItem>(
         return [.. errors.Select(e => new RefusedValue("", e))];
     }
 
-    // A reader that says what is wrong with text knows nothing of objects: rules judge those.
+    // The parser validates only text. Rules validate objects.
     public override bool IsAllowed(IReadOnlyList<TItem> value) => true;
 
     public override string Format(IReadOnlyList<TItem> value) => string.Join(',', value.Select(format));

@@ -11,7 +11,7 @@ internal static class AdminDefinitions
     public static OptionSet<AdminOptions> All { get; } = new OptionSet<AdminOptions>()
         .Add(
             "admin.bind-addr", OptionTypes.Address, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Where /health, /ready, /metrics, /status and /drain are served. For operators only.")
-        .Include(TlsDefinitions.Of("admin.tls", " Probes of /health and /ready need none."), o => o.Tls)
+            "Address for /health, /ready, /metrics, /status and /drain. For operators only.")
+        .Include(TlsDefinitions.Of("admin.tls", " /health and /ready need no certificate."), o => o.Tls)
         .Include(TokenAuthDefinitions.Of("admin.auth", "operators"), o => o.Auth);
 }

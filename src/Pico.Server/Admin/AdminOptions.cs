@@ -15,6 +15,6 @@ public sealed class AdminOptions
     /// <summary>The tokens that operators (probes need none) need, <c>admin.auth.*</c>. Default: none.</summary>
     public TokenAuthOptions Auth { get; } = new();
 
-    /// <summary>Lets operators change what is logged, while the server runs; it stays the owner's. Null: nobody can.</summary>
+    /// <summary>Lets operators change log levels at run time; null disables that. The caller keeps ownership.</summary>
     public ILogLevels? LogLevels { get; set; }
 }

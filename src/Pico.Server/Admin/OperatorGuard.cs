@@ -8,12 +8,12 @@ using Pico.Server.Errors;
 namespace Pico.Server.Admin;
 
 /// <summary>
-/// Who may change something on the admin port: whoever has shown an operator's token; without tokens only this machine. A page that a browser shows may not,
-/// though the browser may be on this machine: Pico's own page changes nothing, and whether another's is what its name says, a name of the DNS that leads here does not tell.
+/// Authorizes changes on the admin port. They need an operator's token or, if tokens are off, must come from this machine. Browser pages are always
+/// rejected: Pico's own page changes nothing, and DNS rebinding makes a page's origin unreliable.
 /// </summary>
 internal static class OperatorGuard
 {
-    /// <summary>Lets <paramref name="change"/> answer for those who may.</summary>
+    /// <summary>Runs <paramref name="change"/> only for authorized requests.</summary>
     public static RequestDelegate For(RequestDelegate change) => async context =>
     {
         if (IsFromAPage(context.Request))

@@ -5,23 +5,23 @@ namespace Pico.Server.Auth;
 /// <summary>What the verification of tokens logs. Event IDs 2700 to 2799. Tokens and keys are never logged.</summary>
 internal static partial class AuthLog
 {
-    [LoggerMessage(2700, LogLevel.Information, "{Source}: {Count} keys are in force")]
+    [LoggerMessage(2700, LogLevel.Information, "{Source}: {Count} keys are in use")]
     public static partial void KeysLoaded(ILogger logger, string source, int count);
 
-    [LoggerMessage(2701, LogLevel.Error, "{Source} cannot be read; the keys of before stay in force: {Reason}")]
+    [LoggerMessage(2701, LogLevel.Error, "{Source} cannot be read; keeping the previous keys: {Reason}")]
     public static partial void KeysNotLoaded(ILogger logger, string source, string reason);
 
     [LoggerMessage(2702, LogLevel.Warning, "{Source}: {Skipped}")]
     public static partial void KeySkipped(ILogger logger, string source, string skipped);
 
-    [LoggerMessage(2703, LogLevel.Warning, "No token is asked for on the upstream port: whoever reaches it may register every endpoint, and take the traffic of those that others have. "
-        + "Give --upstream.auth.* a key or an issuer, and see docs/security.md.")]
+    [LoggerMessage(2703, LogLevel.Warning, "The upstream port requires no token: anyone who can reach it can register any endpoint and take other agents' traffic. Set a key or an "
+        + "issuer in --upstream.auth.*; see docs/security.md.")]
     public static partial void NoAgentKeys(ILogger logger);
 
-    [LoggerMessage(2705, LogLevel.Warning, "A token for the audience '{Audience}' is accepted although --{Option} is '{Expected}'. They differ by the slash at the end: let the issuer and the option name the same")]
+    [LoggerMessage(2705, LogLevel.Warning, "A token for the audience '{Audience}' is accepted although --{Option} is '{Expected}'. They differ by a trailing slash; use the same value in the issuer and the option")]
     public static partial void AudienceDiffers(ILogger logger, string audience, string expected, string option);
 
-    [LoggerMessage(2704, LogLevel.Error, "{Source} has no key that can be used for signatures: every token that only its keys would verify is refused. It may have RSA keys of at least 2048 bits, "
-        + "EC keys on P-256, P-384 or P-521, and shared secrets of at least 32 bytes")]
+    [LoggerMessage(2704, LogLevel.Error, "{Source} has no key that can be used for signatures, so tokens that depend on it are refused. Supported are RSA keys of at least 2048 "
+        + "bits, EC keys on P-256, P-384 or P-521, and shared secrets of at least 32 bytes")]
     public static partial void NoKeys(ILogger logger, string source);
 }

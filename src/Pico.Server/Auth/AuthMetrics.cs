@@ -11,7 +11,7 @@ internal sealed class AuthMetrics
     public AuthMetrics(IMeterFactory meters, AuthGates gates)
     {
         _gates = gates;
-        ServerMeter.Of(meters).CreateObservableCounter("pico.token.refusals", Measure, "{token}", "Tokens that were refused.");
+        ServerMeter.Of(meters).CreateObservableCounter("pico.token.refusals", Measure, "{token}", "Tokens refused.");
     }
 
     private IEnumerable<Measurement<long>> Measure()

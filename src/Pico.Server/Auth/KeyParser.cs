@@ -9,7 +9,8 @@ using Pico.Server.Node;
 namespace Pico.Server.Auth;
 
 /// <summary>
-/// Reads verification keys. Pure: text in, keys out. What was read may have no key; what cannot be read throws <see cref="FormatException"/>, which says what is wrong without repeating a secret.
+/// Parses verification keys, without I/O. The result can be empty. Invalid input throws a <see cref="FormatException"/> whose message contains no
+/// secret.
 /// </summary>
 internal static class KeyParser
 {

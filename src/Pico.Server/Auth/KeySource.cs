@@ -16,7 +16,7 @@ internal abstract class KeySource(string name)
     /// <summary>The keys that are in force.</summary>
     public IReadOnlyList<SecurityKey> Keys => _keys;
 
-    /// <summary>What the source has beside them that cannot be used, and what is odd about them, in words.</summary>
+    /// <summary>Warnings about unusable or suspicious entries in the source.</summary>
     public IReadOnlyList<string> Skipped { get; private set; } = [];
 
     /// <summary>True if the source can have new keys.</summary>

@@ -19,8 +19,8 @@ internal static class SharedSecret
         Read(Encoding.UTF8.GetBytes(text), text.TrimEnd(), notes) is { Count: > 0 } keys ? keys : throw new FormatException(notes.FirstOrDefault() ?? "the secret is empty");
 
     /// <summary>
-    /// The readings of a file; none when it is too short or has only comments. <paramref name="notes"/> is told what is odd. Throws <see cref="FormatException"/> for what is public:
-    /// whoever has that could make tokens.
+    /// The candidate secrets in a file; none if it is too short or has only comments. Adds warnings to <paramref name="notes"/>. Throws
+    /// <see cref="FormatException"/> for public material, with which anyone could sign tokens.
     /// </summary>
     public static IReadOnlyList<SecurityKey> OfFile(byte[] file, ICollection<string> notes) => Read(file, Text(file), notes);
 

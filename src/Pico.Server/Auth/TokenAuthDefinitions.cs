@@ -17,34 +17,34 @@ public static class TokenAuthDefinitions
     internal static OptionSet<TokenAuthOptions> Of(string prefix, string who) => new OptionSet<TokenAuthOptions>()
         .Add(
             $"{prefix}.secret", OptionTypes.AnyText, o => o.Secret, (o, v) => o.Secret = v,
-            $"A shared secret (HS256, HS384, HS512) that verifies the tokens of {who}: at least 32 bytes. Any key here makes tokens necessary.", secret: true)
+            $"Shared secret (HS256, HS384, HS512; at least 32 bytes) for tokens of {who}. Setting any key makes tokens mandatory.", secret: true)
         .Add(
             $"{prefix}.secret-files", OptionTypes.List(OptionTypes.ExistingFile), o => o.SecretFiles, (o, v) => o.SecretFiles = v,
-            "Files with a shared secret each; read again when they change. Several allow rotation.")
+            "Files with one shared secret each; several allow rotation. Reloaded on change.")
         .Add(
             $"{prefix}.public-key", OptionTypes.AnyText, o => o.PublicKey, (o, v) => o.PublicKey = v,
             "Public keys (RSA, EC) or certificates as PEM text.")
         .Add(
             $"{prefix}.public-key-files", OptionTypes.List(OptionTypes.ExistingFile), o => o.PublicKeyFiles, (o, v) => o.PublicKeyFiles = v,
-            "Files with public keys or certificates (PEM), one or several in each; read again when they change.")
+            "PEM files, each with one or more public keys or certificates. Reloaded on change.")
         .Add(
             $"{prefix}.jwks-file", OptionTypes.ExistingFile, o => o.JwksFile, (o, v) => o.JwksFile = v,
-            "A file with a JSON Web Key Set; read again when it changes.")
+            "JSON Web Key Set file. Reloaded on change.")
         .Add(
             $"{prefix}.jwks-url", OptionTypes.Url("https", "http"), o => o.JwksUrl, (o, v) => o.JwksUrl = v,
-            "The URL of a JSON Web Key Set; fetched again for keys that are not known, kept while the source is down.")
+            "JSON Web Key Set URL. Refetched for unknown keys; cached during outages.")
         .Add(
             $"{prefix}.algorithms", OptionTypes.List(Algorithm), o => o.Algorithms, (o, v) => o.Algorithms = v,
-            "The algorithms that are accepted, of HS256 to HS512, RS256 to RS512, ES256 to ES512.", defaultText: "all that a key fits")
+            "Accepted signature algorithms.", defaultText: "all that a key fits")
         .Add(
             $"{prefix}.issuer", OptionTypes.AnyText, o => o.Issuer, (o, v) => o.Issuer = v,
-            "If set, a token's issuer (iss) must be this.")
+            "Required issuer (iss), if set.")
         .Add(
             $"{prefix}.audience", OptionTypes.AnyText, o => o.Audience, (o, v) => o.Audience = v,
-            "If set, a token's audience (aud) must contain this.")
+            "If set, the audience (aud) must contain this.")
         .Add(
             $"{prefix}.clock-skew", ClockSkew, o => o.ClockSkew, (o, v) => o.ClockSkew = v,
-            "How far clocks may differ when a token's times are judged.")
+            "Clock skew tolerated when validating tokens.")
         .Add(
             $"{prefix}.require-endpoints", OptionTypes.Switch, o => o.RequireEndpoints, (o, v) => o.RequireEndpoints = v,
             "A token without the claim pico.endpoints permits nothing instead of everything.");

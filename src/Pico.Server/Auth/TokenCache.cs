@@ -10,7 +10,7 @@ namespace Pico.Server.Auth;
 /// </summary>
 internal sealed class TokenCache(TimeSpan clockSkew, TimeProvider time)
 {
-    /// <summary>A generation that is full becomes the former one, and the one before that is forgotten: what is in use moves along.</summary>
+    /// <summary>A full generation replaces the previous one, which is dropped. Entries in use move to the new generation.</summary>
     public const int GenerationSize = 10_000;
 
     private readonly Lock _turning = new();

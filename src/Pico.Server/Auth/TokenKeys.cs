@@ -57,7 +57,7 @@ internal sealed class TokenKeys : IAsyncDisposable
         _timer = time.CreateTimer(_ => BeginRefresh(static source => (source.HadKeys ? source.Interval : source.LeastInterval) - (RefreshInterval / 2)), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Another number whenever there are other keys. Whoever reads it before <see cref="Find"/> knows that what was found is not older.</summary>
+    /// <summary>Changes whenever the keys change. Read it before <see cref="Find"/>: the keys found are then at least that new.</summary>
     public int Version => Volatile.Read(ref _version);
 
     /// <summary>True once one of the sources had a key.</summary>
@@ -113,8 +113,8 @@ internal sealed class TokenKeys : IAsyncDisposable
     }
 
     /// <summary>
-    /// Reads the sources again, for a token that none of the keys of <paramref name="version"/> verifies, if their limits allow it
-    /// (<see cref="KeySource.LeastInterval"/>); who comes meanwhile shares it. True when there are other keys than those.
+    /// Reloads the sources, at most once per <see cref="KeySource.LeastInterval"/>, for a token that no key verifies. Concurrent callers share the
+    /// reload. True if the keys have changed since <paramref name="version"/>.
     /// </summary>
     public async ValueTask<bool> TryRefreshAsync(int version, CancellationToken cancellationToken)
     {

@@ -179,7 +179,8 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     }
 
     /// <summary>
-    /// Which registered claim (RFC 7519, section 4.1) has the wrong type, or null, also for what is no JWT: the handler says that, but it would not say which claim.
+    /// Names the registered claim (RFC 7519, section 4.1) with a wrong type, which the handler does not. Null if there is none or the token is not a
+    /// JWT.
     /// </summary>
     private static string? Mistyped(string token)
     {

@@ -13,24 +13,26 @@ internal static class ClusterDefinitions
     public static OptionSet<ClusterOptions> All { get; } = new OptionSet<ClusterOptions>()
         .Add(
             "cluster.join", OptionTypes.List(OptionTypes.MatchingInForce("host[:port]", "a name or an address, with a port or without", t => DialAddress.TryParse(t, out _))), o => o.Join, (o, v) => o.Join = v,
-            "Nodes that are there already: addresses, or names of which all addresses are tried, again and again. The port is that of cluster.bind-addr where none is given. "
-            + "This node may be among them. The first node needs none: it is alone until others join it.")
+            "Addresses or DNS names of nodes to join; may include this node. All addresses are tried repeatedly. The port defaults to that "
+            + "of cluster.bind-addr. The first node needs none.")
         .Add(
             "cluster.join-timeout", OptionTypes.Duration(TimeSpan.Zero), o => o.JoinTimeout, (o, v) => o.JoinTimeout = v,
-            "A node that finds no other for this long is ready alone, and goes on looking. It stays not ready while it finds a node that it cannot join, as with a wrong key.")
+            "After this time without peers, the node becomes ready and keeps looking. It stays unready while it finds a node that it cannot join, as with a wrong key.")
         .Add(
             "cluster.bind-addr", OptionTypes.OptionalAddress, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Where other nodes reach this one, by UDP and TCP. For nodes only. A node without cluster.join and cluster.kubernetes starts also when the port is taken, and stays alone.")
+            "Gossip address (UDP and TCP), for nodes only. If the port is taken, a node without cluster.join and cluster.kubernetes runs alone.")
         .Add(
             "cluster.advertise-addr", OptionTypes.MatchingInForce("address[:port]", "an IP address that other nodes reach, with a port or without (IPv6 in brackets if a port follows)", AdvertiseOption.IsValid), o => o.AdvertiseAddress, (o, v) => o.AdvertiseAddress = v,
-            "The address that other nodes use for this one.", defaultText: "the bound one, else that of the way to the first node to join, or to the first that joins this one")
+            "Address at which other nodes reach this node.", defaultText: "the bound address, else the local address on the route to the first peer")
         .Add(
             "cluster.key", OptionTypes.AnyText, o => o.Key, (o, v) => o.Key = v,
-            "A secret that all nodes share, 32 bytes in base64 (openssl rand -base64 32): encrypts and authenticates the gossip. Without any key whoever reaches the port can join; a node without cluster.join and cluster.kubernetes takes only nodes of private networks then, and only of its own machine if it asks for tokens.", secret: true)
+            "Shared key that encrypts and authenticates gossip: 32 bytes in base64 (openssl rand -base64 32). Without a key, anyone who can "
+            + "reach the port can join. A keyless node without cluster.join and cluster.kubernetes admits only private networks, or only its "
+            + "own machine if it requires tokens.", secret: true)
         .Add(
             "cluster.key-files", OptionTypes.List(OptionTypes.ExistingFile), o => o.KeyFiles, (o, v) => o.KeyFiles = v,
-            "Files with such keys, one a line; read again when they change. The first key of all encrypts, every one decrypts: so keys are exchanged without a gap.")
+            "Files with one gossip key per line. Reloaded on change. The first key encrypts and all keys decrypt, which allows rotation.")
         .Add(
             "cluster.zone", OptionTypes.ShortText("text", MaxZoneBytes), o => o.Zone, (o, v) => o.Zone = v,
-            "The availability zone of this node: requests stay within a zone while they can.");
+            "This node's availability zone. Requests stay in their zone if possible.");
 }

@@ -39,28 +39,28 @@ internal sealed class ClusterMetrics
         var meter = ServerMeter.Of(meters);
         meter.CreateObservableGauge("pico.cluster.peers", MeasurePeers, "{node}", "Other nodes that are up.");
         _membersDown = meter.CreateCounter<long>("pico.cluster.peers.down", "{node}", "Other nodes that went down.");
-        meter.CreateObservableCounter("pico.cluster.moves", () => Volatile.Read(ref _moves), "{tunnel}", "Tunnels that this node has asked agents to move to other nodes, so that the cluster evens out.");
-        meter.CreateObservableCounter("pico.cluster.evictions", () => Volatile.Read(ref _evictions), "{node}", "Other nodes whose machine was silent and that this node has had evicted.");
+        meter.CreateObservableCounter("pico.cluster.moves", () => Volatile.Read(ref _moves), "{tunnel}", "Tunnel moves requested for rebalancing.");
+        meter.CreateObservableCounter("pico.cluster.evictions", () => Volatile.Read(ref _evictions), "{node}", "Unreachable nodes evicted by this node.");
 
-        meter.CreateObservableGauge("pico.peer_links", () => _peers.All.Count(p => p.Link.Current is not null), "{link}", "Peer links that this node has dialled.");
-        meter.CreateObservableCounter("pico.peer_links.dialed", () => Volatile.Read(ref _linksDialed), "{link}", "Peer links that this node has dialled so far.");
-        meter.CreateObservableCounter("pico.peer_links.failed", () => ByReason(_linksFailed), "{try}", "Tries to dial a peer link that failed.");
-        meter.CreateObservableCounter("pico.peer_links.accepted", () => Volatile.Read(ref _linksAccepted), "{link}", "Peer links that other nodes have dialled so far.");
-        meter.CreateObservableCounter("pico.peer_links.refused", () => ByReason(_linksRefused), "{connection}", "Connections to the gossip port that were no peer link of a member.");
+        meter.CreateObservableGauge("pico.peer_links", () => _peers.All.Count(p => p.Link.Current is not null), "{link}", "Open outbound peer links.");
+        meter.CreateObservableCounter("pico.peer_links.dialed", () => Volatile.Read(ref _linksDialed), "{link}", "Outbound peer links established.");
+        meter.CreateObservableCounter("pico.peer_links.failed", () => ByReason(_linksFailed), "{try}", "Failed attempts to open a peer link.");
+        meter.CreateObservableCounter("pico.peer_links.accepted", () => Volatile.Read(ref _linksAccepted), "{link}", "Inbound peer links accepted.");
+        meter.CreateObservableCounter("pico.peer_links.refused", () => ByReason(_linksRefused), "{connection}", "Gossip port connections rejected as peer links.");
 
-        meter.CreateObservableGauge("pico.relays", () => Volatile.Read(ref _relaying), "{stream}", "Streams that are being relayed for other nodes, idle ones included.");
-        meter.CreateObservableCounter("pico.relays.opened", () => Volatile.Read(ref _relays), "{stream}", "Streams relayed for other nodes so far.");
-        _relaysRefused = meter.CreateCounter<long>("pico.relays.refused", "{stream}", "Streams that other nodes asked for and did not get.");
+        meter.CreateObservableGauge("pico.relays", () => Volatile.Read(ref _relaying), "{stream}", "Open relayed streams, including idle ones.");
+        meter.CreateObservableCounter("pico.relays.opened", () => Volatile.Read(ref _relays), "{stream}", "Streams relayed for other nodes.");
+        _relaysRefused = meter.CreateCounter<long>("pico.relays.refused", "{stream}", "Streams that this node refused to relay.");
 
-        meter.CreateObservableCounter("pico.relay.bytes", () => Both(Traffic.Received, Traffic.Sent), "By", "Bytes that this node passed on between other nodes and services: sent to services, received from them.");
+        meter.CreateObservableCounter("pico.relay.bytes", () => Both(Traffic.Received, Traffic.Sent), "By", "Bytes relayed for other nodes, sent to or received from services.");
 
-        meter.CreateObservableGauge("pico.gossip.members", MeasureMembers, "{node}", "Nodes that the gossip knows of, this one included.");
-        meter.CreateObservableCounter("pico.gossip.packets", () => Both(_gossip?.Counters.PacketsReceived, _gossip?.Counters.PacketsSent), "{packet}", "Packets of gossip.");
-        meter.CreateObservableCounter("pico.gossip.bytes", () => Both(_gossip?.Counters.BytesReceived, _gossip?.Counters.BytesSent), "By", "Bytes of gossip.");
-        meter.CreateObservableCounter("pico.gossip.syncs", MeasureSyncs, "{sync}", "Exchanges of state over TCP.");
-        meter.CreateObservableCounter("pico.gossip.suspicions", () => _gossip?.Counters.Suspicions ?? 0, "{suspicion}", "Members that were found not to answer.");
-        meter.CreateObservableCounter("pico.gossip.refutations", () => _gossip?.Counters.Refutations ?? 0, "{refutation}", "How often this node had to say that it lives.");
-        meter.CreateObservableCounter("pico.gossip.dropped", MeasureDropped, "{packet}", "Packets and connections of gossip that were thrown away unread.");
+        meter.CreateObservableGauge("pico.gossip.members", MeasureMembers, "{node}", "Known nodes, including this one.");
+        meter.CreateObservableCounter("pico.gossip.packets", () => Both(_gossip?.Counters.PacketsReceived, _gossip?.Counters.PacketsSent), "{packet}", "Gossip packets.");
+        meter.CreateObservableCounter("pico.gossip.bytes", () => Both(_gossip?.Counters.BytesReceived, _gossip?.Counters.BytesSent), "By", "Gossip bytes.");
+        meter.CreateObservableCounter("pico.gossip.syncs", MeasureSyncs, "{sync}", "State syncs over TCP.");
+        meter.CreateObservableCounter("pico.gossip.suspicions", () => _gossip?.Counters.Suspicions ?? 0, "{suspicion}", "Times this node suspected a member after a failed probe.");
+        meter.CreateObservableCounter("pico.gossip.refutations", () => _gossip?.Counters.Refutations ?? 0, "{refutation}", "Times this node refuted a report of its failure.");
+        meter.CreateObservableCounter("pico.gossip.dropped", MeasureDropped, "{packet}", "Gossip packets and connections dropped unread.");
     }
 
     /// <summary>Measures the gossip from now on.</summary>

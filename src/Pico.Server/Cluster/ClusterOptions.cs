@@ -3,8 +3,8 @@ using Pico.Server.Cluster.Discovery;
 namespace Pico.Server.Cluster;
 
 /// <summary>
-/// How the node takes part in a cluster. Without <see cref="Join"/> and <see cref="Discovery"/> it is the first node: alone until others join it. What each option does, and what it may
-/// be, stands in <see cref="ClusterDefinitions"/>.
+/// The cluster options, described in <see cref="ClusterDefinitions"/>. Without <see cref="Join"/> and <see cref="Discovery"/>, the node runs alone
+/// until others join it.
 /// </summary>
 public sealed class ClusterOptions
 {
@@ -29,7 +29,7 @@ public sealed class ClusterOptions
     /// <summary><c>cluster.zone</c>.</summary>
     public string Zone { get; set; } = "";
 
-    /// <summary>Who else knows the nodes, beside <see cref="Join"/>; it stays the owner's. Null: nobody.</summary>
+    /// <summary>Discovers nodes in addition to <see cref="Join"/>; null for none. The caller keeps ownership.</summary>
     public INodeDiscovery? Discovery { get; set; }
 
     /// <summary>True if the node is told where others are: it cannot start without its port then.</summary>

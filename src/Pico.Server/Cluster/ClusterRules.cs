@@ -3,7 +3,7 @@ using Pico.Options.Definitions;
 
 namespace Pico.Server.Cluster;
 
-/// <summary>What <see cref="ClusterDefinitions"/> cannot say of <see cref="ClusterOptions"/>.</summary>
+/// <summary>The checks of <see cref="ClusterOptions"/> that <see cref="ClusterDefinitions"/> cannot express.</summary>
 internal static class ClusterRules
 {
     /// <summary>Adds what is wrong with <paramref name="options"/> to <paramref name="errors"/>.</summary>

@@ -29,7 +29,7 @@ internal static class ClusterServices
         return services
             .AddSingleton<ClusterMetrics>()
 
-            // Gossip: what others tell, and what this node tells
+            // Gossip, incoming and outgoing
             .AddSingleton<GossipKeys>()
             .AddSingleton(provider => new JoinGuard(
                 scope, provider.GetRequiredService<PeerDirectory>(), provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILogger<JoinGuard>>()))

@@ -200,9 +200,9 @@ internal sealed partial class FirstNode(
     [LoggerMessage(2697, LogLevel.Information, "Other nodes can join this one at {Address}: {How}.")]
     private partial void LogOpen(IPEndPoint address, string how);
 
-    [LoggerMessage(2696, LogLevel.Warning, "No other node can join this one, which serves alone: {Reason}")]
+    [LoggerMessage(2696, LogLevel.Warning, "No other node can join this one, so it serves alone: {Reason}")]
     private partial void LogClosed(string reason);
 
-    [LoggerMessage(2698, LogLevel.Warning, "A node that wanted to join this one could not: {Reason} The next one can in {Seconds:0} s.")]
+    [LoggerMessage(2698, LogLevel.Warning, "Another node could not join this one: {Reason} Accepting joins again in {Seconds:0} s.")]
     private partial void LogNotJoined(string reason, double seconds);
 }

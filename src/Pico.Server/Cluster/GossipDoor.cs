@@ -5,8 +5,8 @@ using Pico.Gossip;
 namespace Pico.Server.Cluster;
 
 /// <summary>
-/// The gossip port of a node that is alone: whoever wants to join knocks by a first packet. It is held by UDP alone, and yields to a node that was told to be in a cluster: who waits for nobody in
-/// particular stands in nobody's way.
+/// The gossip port of a lone node, which waits for the first packet of a joining node. It binds only UDP and yields the port to a node that is
+/// configured for a cluster.
 /// </summary>
 internal sealed class GossipDoor : IDisposable
 {

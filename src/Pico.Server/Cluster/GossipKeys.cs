@@ -97,10 +97,10 @@ internal sealed partial class GossipKeys(ClusterOptions options, TimeProvider ti
     private static GossipKey Parse(string text, string where) =>
         GossipKey.TryParse(text, out var key) ? key! : throw new FormatException($"{where} is no gossip key; one has {Rule}");
 
-    [LoggerMessage(2671, LogLevel.Information, "The gossip keys changed and are in force: {Count}.")]
+    [LoggerMessage(2671, LogLevel.Information, "The gossip keys changed; {Count} are now in use.")]
     private partial void LogTaken(int count);
 
-    [LoggerMessage(2672, LogLevel.Error, "Gossip keys could not be read again, and those that they were stay in force: {Reason}")]
+    [LoggerMessage(2672, LogLevel.Error, "Cannot reload the gossip keys; keeping the previous ones: {Reason}")]
     private partial void LogNotTaken(string reason);
 
     /// <summary>The keys of one file, a line each, beside comments that begin with <c>#</c>.</summary>
@@ -109,7 +109,7 @@ internal sealed partial class GossipKeys(ClusterOptions options, TimeProvider ti
         private readonly KeyFile _file = new(path);
         private string? _text;
 
-        /// <summary>Those that it had when it could last be read.</summary>
+        /// <summary>The keys from the last successful read.</summary>
         public IReadOnlyList<GossipKey> Keys { get; private set; } = [];
 
         /// <summary>Reads the file again. Throws when it cannot be read, or has something else than keys.</summary>

@@ -26,7 +26,7 @@ internal sealed class GossipStarter(
         return bind.IsAny && !Socket.OSSupportsIPv6 ? new IPEndPoint(IPAddress.Any, bind.EndPoint.Port) : bind.EndPoint;
     }
 
-    /// <summary>What to say of a port that cannot be had.</summary>
+    /// <summary>The error for a gossip port that cannot be bound.</summary>
     public static ServerStartException Refused(ClusterOptions options, SocketException exception) =>
         new($"cluster.bind-addr: cannot listen on '{options.BindAddress}': {Listeners.Words(exception)}", exception);
 

@@ -4,7 +4,10 @@ using Pico.Server.Cluster.Members;
 
 namespace Pico.Server.Cluster;
 
-/// <summary>This node's part in a cluster, as the rest of the server sees it: <see cref="ClusterNode"/> if it is told of others, <see cref="FirstNode"/> if not, <see cref="LoneNode"/> if nobody can join it.</summary>
+/// <summary>
+/// The server's view of the cluster: <see cref="ClusterNode"/> if peers are configured, <see cref="FirstNode"/> if not, and <see cref="LoneNode"/> if
+/// joining is disabled.
+/// </summary>
 internal interface ICluster : IAsyncDisposable
 {
     /// <summary>Where the gossip port listens; null if it is closed.</summary>
@@ -27,7 +30,7 @@ internal interface ICluster : IAsyncDisposable
     /// </summary>
     Task<Asking.PeerAnswer> AskAsync(string nodeId, string question, CancellationToken cancellationToken);
 
-    /// <summary>The others are told to use this node for what nobody else has only.</summary>
+    /// <summary>Tells other nodes to use this node only as a last resort.</summary>
     void BeginDraining();
 
     /// <summary>Completes when agents that were told to go have registered elsewhere, or have had time enough for it; at once if there is no elsewhere.</summary>

@@ -50,7 +50,7 @@ internal sealed partial class JoinGuard
         if (Scope == JoinScope.Everybody)
             return true;
         var plain = PlainAddress.Of(address);
-        // Machines have several addresses: who is a member may speak from the one that he advertises.
+        // A machine can have several addresses, so also admit each member's advertised address.
         if (IPAddress.IsLoopback(plain) || (Scope == JoinScope.PrivateNetworks && IsPrivate(plain)) || IsOwn(plain) || _peers.All.Any(p => p.Member.Address.Address.Equals(plain)))
             return true;
         var told = Volatile.Read(ref _toldAt);
@@ -84,7 +84,7 @@ internal sealed partial class JoinGuard
         return own.All.Contains(address);
     }
 
-    // The gossip tells of every member; what to do about the missing key is told once.
+    // Warn about the missing key only once. The gossip already logs every member.
     private void OnJoined(PeerNode peer)
     {
         if (Interlocked.Increment(ref _joins) == 1)
@@ -95,13 +95,14 @@ internal sealed partial class JoinGuard
 
     [LoggerMessage(
         2694, LogLevel.Warning,
-        "Node {Node} at {Address} has joined without a gossip key. Everybody in your private networks who reaches this port can do so, and take traffic. With a key only your nodes can: "
-        + "openssl rand -base64 32 > gossip.key; then start every node with it: pico server --cluster.key-files gossip.key")]
+        "Node {Node} at {Address} has joined without a gossip key. Anyone in your private networks who can reach this port can join and "
+        + "take traffic. To prevent that, create a key: openssl rand -base64 32 > gossip.key; then start every node with it: pico server "
+        + "--cluster.key-files gossip.key")]
     private partial void LogJoined(string node, IPEndPoint address);
 
     [LoggerMessage(
         2695, LogLevel.Warning,
-        "Refused to talk to {Address} on the gossip port: without a gossip key {Rule}. If it is a node of yours: "
-        + "openssl rand -base64 32 > gossip.key; then start every node with it: pico server --cluster.key-files gossip.key")]
+        "Refused to talk to {Address} on the gossip port: without a gossip key {Rule}. If that node is yours, create a key: openssl rand "
+        + "-base64 32 > gossip.key; then start every node with it: pico server --cluster.key-files gossip.key")]
     private partial void LogRefused(IPAddress address, string rule);
 }

@@ -96,7 +96,7 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
         _ => "answers by TCP, but does not let it in. Give all nodes the same gossip key (cluster.key-files or cluster.key), and open the gossip port for UDP too.",
     };
 
-    // It hears and tells nothing any more. Started anew it is another life.
+    // An expelled node no longer gossips. It must restart to join as a new instance.
     private async Task WatchLifeAsync(GossipNode gossip)
     {
         try
@@ -116,10 +116,10 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
     [LoggerMessage(2691, LogLevel.Information, "Joined the cluster: {Nodes} other nodes are up.")]
     private partial void LogJoined(int nodes);
 
-    [LoggerMessage(2692, LogLevel.Warning, "No other node was found at {Targets} within {Seconds:0.#} s: this one serves alone, and goes on looking.")]
+    [LoggerMessage(2692, LogLevel.Warning, "No other node was found at {Targets} within {Seconds:0.#} s. This node serves alone and keeps looking.")]
     private partial void LogAlone(string targets, double seconds);
 
-    [LoggerMessage(2693, LogLevel.Error, "The cluster holds this node's life to be over ({Reason}): it drains and ends.")]
+    [LoggerMessage(2693, LogLevel.Error, "The cluster has declared this node dead ({Reason}); draining and exiting.")]
     private partial void LogExpelled(MemberDownReason reason);
 
     [LoggerMessage(2690, LogLevel.Error, "{Problem} The node is not ready, and goes on trying.")]

@@ -7,7 +7,7 @@ using Pico.Server.Upstreams.Tunnels;
 
 namespace Pico.Server.Cluster;
 
-/// <summary>A node that nobody can join: no port, nobody to tell anything.</summary>
+/// <summary>A node without a gossip port, which no other node can join.</summary>
 internal sealed class LoneNode(NodeLifecycle lifecycle) : ICluster, ITunnelPlacement
 {
     /// <inheritdoc/>

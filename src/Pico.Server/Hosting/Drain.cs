@@ -85,6 +85,6 @@ internal sealed partial class Drain(
         }
     }
 
-    [LoggerMessage(2011, LogLevel.Information, "The node drains: {Connections} connections of clients are open. A second signal ends it at once.")]
+    [LoggerMessage(2011, LogLevel.Information, "The node is draining: {Connections} client connections are open. A second signal stops it at once.")]
     private partial void LogDraining(int connections);
 }

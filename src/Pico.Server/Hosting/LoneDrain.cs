@@ -56,6 +56,6 @@ internal sealed partial class LoneDrain(ClientConnections connections, TimeProvi
         }
     }
 
-    [LoggerMessage(2012, LogLevel.Information, "No other node takes over. {Count} connections with WebSockets, event streams or TCP streams are closed now, so that the next start can follow.")]
+    [LoggerMessage(2012, LogLevel.Information, "No other node takes over. Closing {Count} connections with WebSockets, event streams or TCP streams so that a restart is not delayed.")]
     private partial void LogCut(int count);
 }

@@ -134,7 +134,7 @@ public sealed partial class PicoServer : IAsyncDisposable
         using var sending = new CancellationTokenSource(LastBytes, _time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop.Token, sending.Token);
         await _app.StopAsync(end.Token);
-        LogStopped(isComplete ? "everything was finished" : "what still ran was cut off");
+        LogStopped(isComplete ? "everything was finished" : "unfinished work was aborted");
     }
 
     /// <summary>Closes everything at once; <see cref="StopAsync"/> before it lets running work finish.</summary>

@@ -25,9 +25,9 @@ public static class ServerDefinitions
             "The node's ID, unique in the cluster; in Kubernetes the pod's name.", defaultText: "the host name and a random suffix")
         .Add(
             "grace-period", OptionTypes.Duration(TimeSpan.Zero), o => o.GracePeriod, (o, v) => o.GracePeriod = v,
-            "How long requests and streams in flight may take to finish when the server stops.")
+            "Time for requests and streams to finish at shutdown.")
         .Add(
             "drain-delay", OptionTypes.Duration(TimeSpan.Zero), o => o.DrainDelay, (o, v) => o.DrainDelay = v,
-            "How long a stopping server still accepts connections, while /ready says no, until load balancers have noticed (HAProxy's default checks need 6 s); up to three times as long while clients still come. Part of the grace period.")
+            "How long a stopping server accepts connections after /ready fails, so that load balancers notice (HAProxy's default checks need 6 s). Up to three times as long while clients keep arriving. Part of the grace period.")
         .Rules(ServerOptionsValidator.Validate);
 }

@@ -10,7 +10,7 @@ using Pico.Server.Upstreams;
 
 namespace Pico.Server.Hosting;
 
-/// <summary>Everything that can be set on a server. What each option does, and what it may be, stands in <see cref="ServerDefinitions"/> and in docs/configuration.md.</summary>
+/// <summary>All server options, described in <see cref="ServerDefinitions"/> and docs/configuration.md.</summary>
 public sealed class ServerOptions
 {
     /// <summary>The proxy port: requests from clients.</summary>

@@ -19,7 +19,7 @@ internal sealed partial class LimitMetrics
     {
         (_time, _logger) = (time, logger);
         Array.Fill(_loggedAt, long.MinValue);
-        ServerMeter.Of(meters).CreateObservableCounter("pico.limit.hits", Measure, "{hit}", "What a limit refused.");
+        ServerMeter.Of(meters).CreateObservableCounter("pico.limit.hits", Measure, "{hit}", "Refusals caused by a limit.");
     }
 
     /// <summary>A limit was hit, by whom, and how often so far: as often as it is logged.</summary>

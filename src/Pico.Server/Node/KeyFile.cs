@@ -3,8 +3,8 @@ using Pico.Options.Files;
 namespace Pico.Server.Node;
 
 /// <summary>
-/// A file of keys or certificates that is looked at again and again. Tells one whose keys were taken out, or that was taken away itself (as the file of an entry that a Secret has no more), from one that is
-/// being written or replaced. Read by one caller at a time.
+/// A polled file of keys or certificates. Distinguishes a file that was emptied or removed (as with a deleted Secret entry) from one that is being
+/// written or replaced. One caller at a time.
 /// </summary>
 internal sealed class KeyFile(string path)
 {

@@ -5,9 +5,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Pico.Server.Node;
 
-/// <summary>
-/// A connection as somebody else sees it: the same pipes, nothing copied. Features that are set here stay here, those of the real one shine through.
-/// </summary>
+/// <summary>A wrapper that shares a connection's pipes without copying. It inherits the connection's features; features set here stay local.</summary>
 internal abstract class LentConnection(ConnectionContext inner) : ConnectionContext
 {
     private readonly FeatureCollection _features = new(inner.Features);

@@ -52,10 +52,7 @@ internal sealed class Listeners(IReadOnlyDictionary<ServerPort, string> configur
     /// <summary>True if <paramref name="port"/> is configured.</summary>
     public bool Has(ServerPort port) => configured[port].Length > 0;
 
-    /// <summary>
-    /// Why the server did not start, in words that name the option. Kestrel's exceptions do not always say which address it was: so the
-    /// addresses are tried one by one, now that none is held.
-    /// </summary>
+    /// <summary>Explains a failed start and names the option. Kestrel's exceptions do not always name the address, so this tries to bind each one.</summary>
     public string Explain(Exception exception)
     {
         foreach (var port in _bound.Keys)

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Pico.Server.Observing;
 
-/// <summary>What a request's head says that traces and the access log tell. Slices of the head, or what was made of it.</summary>
+/// <summary>The request data for traces and the access log, sliced or derived from the request head.</summary>
 internal ref struct RequestFacts
 {
     /// <summary>As it was received.</summary>
@@ -45,7 +45,7 @@ internal ref struct RequestFacts
     /// <summary>False for the length of a name that <see cref="Take"/> has no use for.</summary>
     public static bool MayTake(int length) => length is >= 9 and <= 12 or 16 or 17;
 
-    /// <summary>Takes a header of the request, if it is one of those that count.</summary>
+    /// <summary>Keeps a request header if it is relevant.</summary>
     public void Take(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
         switch (name.Length)

@@ -9,13 +9,13 @@ using Pico.Server.Upstreams;
 namespace Pico.Server.Observing;
 
 /// <summary>
-/// Follows one request after another, for traces and the access log; what is off costs nothing:
+/// Records one request at a time for tracing and the access log:
 /// <code>
 ///   Begin ─▶ { BeginUpstream ─▶ Connected ─▶ EndUpstream } for each try ─▶ End
-///                                  └▶ Answered: the response's head has come
+///                                  └▶ Answered: the response head has arrived
 /// </code>
-/// A request that nobody wants to know of has no Begin, and all else does nothing then. One request at a time; <see cref="AddIn"/> and <see cref="AddOut"/> may run
-/// beside each other.
+/// If neither is on, Begin is never called and every other method does nothing. Only <see cref="AddIn"/> and <see cref="AddOut"/> may run
+/// concurrently.
 /// </summary>
 internal sealed class RequestWatch(RequestObserver observer)
 {
@@ -32,13 +32,13 @@ internal sealed class RequestWatch(RequestObserver observer)
     /// <summary>True from <see cref="Begin"/> to <see cref="End"/>.</summary>
     public bool HasBegun { get; private set; }
 
-    /// <summary>True if the next request is to be followed.</summary>
+    /// <summary>True if tracing or the access log is on.</summary>
     public bool IsWanted => observer.IsOn;
 
-    /// <summary>True if the service is told another <c>traceparent</c> than the client's.</summary>
+    /// <summary>True if the service gets a new <c>traceparent</c> instead of the client's.</summary>
     public bool ReplacesParent => _span is not null || _unrecorded is not null;
 
-    /// <summary>True for a header of the client's that the service does not get: <c>traceparent</c>, and <c>tracestate</c> if that belongs to no trace.</summary>
+    /// <summary>True for client headers to drop: a replaced <c>traceparent</c>, and a <c>tracestate</c> without a valid parent.</summary>
     public bool Replaces(ReadOnlySpan<byte> name) => ReplacesParent && name.Length switch
     {
         11 => Ascii.EqualsIgnoreCase(name, "traceparent"u8),
@@ -46,16 +46,16 @@ internal sealed class RequestWatch(RequestObserver observer)
         _ => false,
     };
 
-    /// <summary>The headers of requests that the log wants, if it is on.</summary>
+    /// <summary>The request headers to log; null if the access log is off.</summary>
     public LoggedHeaders? RequestHeaders => _entry is null ? null : observer.Log.RequestHeaders;
 
-    /// <summary>The same of responses.</summary>
+    /// <summary>The response headers to log; null if the access log is off.</summary>
     public LoggedHeaders? ResponseHeaders => _entry is null ? null : observer.Log.ResponseHeaders;
 
-    /// <summary>What the service is told as its parent: the span of its stream.</summary>
+    /// <summary>The parent context sent to the service, normally the upstream span.</summary>
     public ActivityContext Context => (_upstream ?? _span)?.Context ?? _unrecorded?.ToContext() ?? default;
 
-    /// <summary>A request's head was read.</summary>
+    /// <summary>Starts recording a request whose head has been read.</summary>
     public void Begin(in RequestFacts facts)
     {
         BeginEntry();
@@ -86,7 +86,7 @@ internal sealed class RequestWatch(RequestObserver observer)
         }
     }
 
-    /// <summary>Something came that is no request, or a connection that is none of HTTP's.</summary>
+    /// <summary>Starts recording a malformed request or a non-HTTP connection.</summary>
     public void BeginOther(string protocol, IPAddress? client)
     {
         BeginEntry();
@@ -96,7 +96,7 @@ internal sealed class RequestWatch(RequestObserver observer)
         _entry.Client = client;
     }
 
-    /// <summary>Starts a span for a connection that is not HTTP's.</summary>
+    /// <summary>Starts a span for a non-HTTP connection.</summary>
     public void BeginConnectionSpan(string endpointId, string name, IPAddress? client)
     {
         _span = observer.Tracer.IsEnabled && observer.Tracer.MayRecord(default) ? observer.Tracer.Start(name, ActivityKind.Server, default) : null;
@@ -107,10 +107,10 @@ internal sealed class RequestWatch(RequestObserver observer)
         _span.SetTag("client.address", client?.ToString());
     }
 
-    /// <summary>Keeps a header for the log; its number is of <see cref="RequestHeaders"/> or <see cref="ResponseHeaders"/>.</summary>
+    /// <summary>Keeps a header for the log. <paramref name="header"/> is an index into <see cref="RequestHeaders"/> or <see cref="ResponseHeaders"/>.</summary>
     public void KeepHeader(int header, bool isResponse, ReadOnlySpan<byte> value) => _entry?.KeepHeader(header, isResponse, value);
 
-    /// <summary>A stream to a service is about to be got; the context goes with it.</summary>
+    /// <summary>Starts an attempt to get a stream. Returns the trace context to send with it.</summary>
     public ActivityContext BeginUpstream(string endpointId)
     {
         _tries++;
@@ -136,7 +136,7 @@ internal sealed class RequestWatch(RequestObserver observer)
         return Context;
     }
 
-    /// <summary>There is a stream to a service.</summary>
+    /// <summary>Records the upstream that provided the stream.</summary>
     public void Connected(Upstream upstream, bool isReused)
     {
         if (!HasBegun)
@@ -161,7 +161,7 @@ internal sealed class RequestWatch(RequestObserver observer)
             TraceParent.Write(target, Context);
     }
 
-    /// <summary>The response's head has come.</summary>
+    /// <summary>Records the arrival of the response head.</summary>
     public void Answered(int status)
     {
         if (!HasBegun)
@@ -173,21 +173,21 @@ internal sealed class RequestWatch(RequestObserver observer)
             Tracer.Fail(_upstream, StatusText(status));
     }
 
-    /// <summary>So many bytes of a body, or of a stream, came from the client.</summary>
+    /// <summary>Counts body or stream bytes received from the client.</summary>
     public void AddIn(long bytes)
     {
         if (_entry is not null)
             _entry.BytesIn += bytes;
     }
 
-    /// <summary>So many went to the client.</summary>
+    /// <summary>Counts body or stream bytes sent to the client.</summary>
     public void AddOut(long bytes)
     {
         if (_entry is not null)
             _entry.BytesOut += bytes;
     }
 
-    /// <summary>A try is over.</summary>
+    /// <summary>Ends the current attempt.</summary>
     public void EndUpstream(ProxyError error)
     {
         if (_upstream is null)
@@ -196,14 +196,14 @@ internal sealed class RequestWatch(RequestObserver observer)
         _upstream = null;
     }
 
-    /// <summary>Makes a recorded span the current one, so that what is measured until <see cref="End"/> is told to be of that trace.</summary>
+    /// <summary>Makes a recorded span current, so that metrics recorded before <see cref="End"/> get its trace as an exemplar.</summary>
     public void Measure()
     {
         if (_span is { Recorded: true })
             Activity.Current = _span;
     }
 
-    /// <summary>The request is over: <paramref name="status"/> is that of the response, 0 where there is none.</summary>
+    /// <summary>Ends the request. <paramref name="status"/> is 0 if there was no response.</summary>
     public void End(string endpointId, int status, ProxyError error, bool isUpgraded = false)
     {
         if (!HasBegun)
@@ -237,7 +237,7 @@ internal sealed class RequestWatch(RequestObserver observer)
         _entry.StartedAt = observer.Time.GetTimestamp();
     }
 
-    /// <summary>Forgets a request that is of no interest any more: another watch follows it.</summary>
+    /// <summary>Discards the current request without reporting it, as when another watch takes it over.</summary>
     public void Abandon()
     {
         if (_entry is not null)
@@ -254,7 +254,7 @@ internal sealed class RequestWatch(RequestObserver observer)
         _hasParent = TraceParent.TryParse(facts.TraceParent, facts.TraceState, out var parent);
         if (!observer.Tracer.MayRecord(parent))
         {
-            // A client's own passes as it is.
+            // The client's traceparent passes through unchanged.
             if (!_hasParent)
                 _unrecorded = UnrecordedTrace.Create();
             return;
@@ -292,7 +292,7 @@ internal sealed class RequestWatch(RequestObserver observer)
                 span.SetTag("http.response.status_code", status);
             if (error != ProxyError.None)
                 span.SetTag("pico.error", ProxyErrors.Code(error));
-            // What a client did wrong is no error of the server's (OpenTelemetry, HTTP spans).
+            // A client error does not fail a server span (OpenTelemetry, HTTP spans).
             if (status >= 500 || error is not ProxyError.None && (status is 0 or < 400 or 499))
                 Tracer.Fail(span, error == ProxyError.None ? StatusText(status) : ProxyErrors.Code(error));
         }

@@ -52,7 +52,7 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
         }
     }
 
-    /// <summary>Asks every connection to end, also those that still come: a busy one after what it is doing, an idle one at once or in a moment. Completes when none is open.</summary>
+    /// <summary>Asks all current and future connections to close: busy ones after their work, idle ones promptly. Completes when none is open.</summary>
     public Task DrainAsync()
     {
         _draining = true;
@@ -83,7 +83,7 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
         return cut.Length;
     }
 
-    /// <summary>Tells an HTTP/1.1 client why; one that speaks anything else learns that the connection ended.</summary>
+    /// <summary>Sends an HTTP/1.1 error response. Clients of other protocols only see the connection close.</summary>
     public async Task RefuseAsync(ConnectionContext connection, ProxyError error)
     {
         ProblemResponse.WriteHttp11(connection.Transport.Output, error, headOnly: false, close: true, time.GetUtcNow());

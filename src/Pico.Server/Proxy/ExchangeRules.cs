@@ -35,8 +35,8 @@ internal static class ExchangeRules
         HttpMethods.IsGet(request.Method) && EventStream.Equals(request.Headers.Accept, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>
-    /// True if a request for events gets no answer instead of this error: browsers reconnect after a network error, but give up for good after a 502.
-    /// Not for one that has passed an HTTP proxy: that would make a 502 of it anyway, and count this node as failing.
+    /// True if an event stream request gets a closed connection instead of this error. Browsers reconnect after a network error but not after a 502.
+    /// Not for requests through an HTTP proxy, which would return 502 anyway and mark this node as failing.
     /// </summary>
     public static bool IsHiddenFromEvents(ProxyError error) => RestartWait.Helps(error);
 }

@@ -6,12 +6,12 @@ using Pico.Server.Upstreams;
 
 namespace Pico.Server.Proxy;
 
-/// <summary>The proxy port. What each option does, and what it may be, stands in <see cref="ProxyDefinitions"/>.</summary>
+/// <summary>The proxy port's options, described in <see cref="ProxyDefinitions"/>.</summary>
 public sealed class ProxyOptions
 {
     internal const int DefaultMaxConnections = 50_000;
 
-    /// <summary>What <see cref="RestartWait"/> is if it is not set. Tools that wait for an error allow for it.</summary>
+    /// <summary>The default of <see cref="RestartWait"/>. Tools that wait for an error add it to their time-out.</summary>
     public static readonly TimeSpan DefaultRestartWait = TimeSpan.FromSeconds(5);
 
     /// <summary><c>proxy.bind-addr</c>.</summary>

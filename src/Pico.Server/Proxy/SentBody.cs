@@ -29,7 +29,7 @@ internal sealed class SentBody
     /// <summary>The body's last byte is in it. Set by the body's flow.</summary>
     public bool IsComplete { get; set; }
 
-    /// <summary>What was sent. Only for whoever knows that nobody adds to it any more.</summary>
+    /// <summary>The bytes sent. Read this only after the writer has stopped.</summary>
     public ReadOnlyMemory<byte> Written => _bytes.Written;
 
     /// <summary>Begins to keep what is sent.</summary>

@@ -116,6 +116,6 @@ internal sealed partial class TcpRelay(
         return new(default, default, error, detail);
     }
 
-    [LoggerMessage(2401, LogLevel.Debug, "A connection to {Endpoint} was cut: {Reason}.")]
+    [LoggerMessage(2401, LogLevel.Debug, "A connection to {Endpoint} was aborted: {Reason}.")]
     private partial void LogBroken(string endpoint, StreamError reason);
 }

@@ -8,8 +8,8 @@ using Pico.Server.Node;
 namespace Pico.Server.Tls;
 
 /// <summary>
-/// One port's side of TLS. Its files are looked at every <see cref="LookInterval"/>: what they hold then is used by the next handshakes, connections that exist
-/// keep what they began with, and files that are wrong change nothing.
+/// TLS for one port. Polls its files every <see cref="LookInterval"/>. New handshakes use changed files; existing connections are unaffected. Invalid
+/// files are not applied.
 /// </summary>
 internal sealed partial class PortTls : IDisposable
 {
@@ -131,19 +131,19 @@ internal sealed partial class PortTls : IDisposable
         _warned = warning;
     }
 
-    [LoggerMessage(2020, LogLevel.Information, "{Port}: TLS with the certificate {Subject}, until {NotAfter:u}; client certificates: {ClientAuth}.")]
+    [LoggerMessage(2020, LogLevel.Information, "{Port}: TLS with the certificate {Subject}, valid until {NotAfter:u}; client certificates: {ClientAuth}.")]
     private partial void LogBegins(string port, string subject, DateTimeOffset notAfter, TlsClientAuth clientAuth);
 
-    [LoggerMessage(2021, LogLevel.Information, "{Port}: the files have changed and are used from now on: {Subject}, until {NotAfter:u}.")]
+    [LoggerMessage(2021, LogLevel.Information, "{Port}: reloaded the TLS files: {Subject}, valid until {NotAfter:u}.")]
     private partial void LogTaken(string port, string subject, DateTimeOffset notAfter);
 
-    [LoggerMessage(2022, LogLevel.Warning, "{Port}: the files have changed but cannot be used, what was before stays: {Reason}")]
+    [LoggerMessage(2022, LogLevel.Warning, "{Port}: the files have changed but cannot be used; keeping the previous ones: {Reason}")]
     private partial void LogNotTaken(string port, string reason);
 
     [LoggerMessage(2023, LogLevel.Warning, "{Port}: the certificate {Subject} {State}; it is valid from {NotBefore:u} until {NotAfter:u}.")]
     private partial void LogTime(string port, string subject, string state, DateTimeOffset notBefore, DateTimeOffset notAfter);
 
-    [LoggerMessage(2025, LogLevel.Error, "{Port}: '{File}' has no authority any more: no client's certificate is accepted until it has one.")]
+    [LoggerMessage(2025, LogLevel.Error, "{Port}: '{File}' no longer contains a CA certificate; all client certificates are refused until it does.")]
     private partial void LogNoAuthority(string port, string file);
 
     [LoggerMessage(2024, LogLevel.Debug, "{Port}: a client's certificate {Subject} is refused: {Reason}")]

@@ -9,7 +9,7 @@ public enum TlsClientAuth
     /// <summary>Nobody is asked.</summary>
     Off,
 
-    /// <summary>Everybody is asked. Who has none may enter; one that is given must be valid.</summary>
+    /// <summary>A client certificate is optional, but must be valid if sent.</summary>
     Request,
 
     /// <summary>Nobody enters without a valid one.</summary>

@@ -9,17 +9,16 @@ internal static class TlsDefinitions
     public static OptionSet<TlsOptions> Of(string prefix, string aboutClientAuth = "") => new OptionSet<TlsOptions>()
         .Add(
             $"{prefix}.certificate-file", OptionTypes.ExistingFile, o => o.CertificateFile, (o, v) => o.CertificateFile = v,
-            "The certificate (PEM) with which the port speaks TLS, followed by intermediate ones. Read again when it changes. Without it: no TLS.")
+            "Enables TLS with this certificate (PEM), followed by intermediates. Reloaded on change.")
         .Add(
             $"{prefix}.key-file", OptionTypes.ExistingFile, o => o.KeyFile, (o, v) => o.KeyFile = v,
-            "The private key (PEM) of that certificate. Read again when it changes.")
+            "The certificate's private key (PEM). Reloaded on change.")
         .Add(
             $"{prefix}.client-ca-file", OptionTypes.ExistingFile, o => o.ClientCaFile, (o, v) => o.ClientCaFile = v,
-            "The authorities (PEM) whose certificates clients may show, several for a rotation. Read again when it changes.")
+            "CA certificates (PEM) for verifying clients; several allow rotation. Reloaded on change.")
         .Add(
             $"{prefix}.client-auth",
             OptionTypes.Choice(("auto", TlsClientAuth.Auto), ("off", TlsClientAuth.Off), ("request", TlsClientAuth.Request), ("require", TlsClientAuth.Require)),
             o => o.ClientAuth, (o, v) => o.ClientAuth = v,
-            "Whether clients need a certificate (mTLS): require; request, which lets those without one in but nobody with a wrong one; or off. auto is require if "
-            + "there is a client CA file, else off." + aboutClientAuth);
+            "Client certificates (mTLS): require, request (optional, but verified if sent) or off. auto means require with a client CA file, otherwise off." + aboutClientAuth);
 }

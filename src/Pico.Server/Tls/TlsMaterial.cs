@@ -17,8 +17,8 @@ internal sealed record TlsMaterial(SslStreamCertificateContext Certificate, X509
     public DateTimeOffset NotBefore { get; } = Certificate.TargetCertificate.NotBefore.ToUniversalTime();
 
     /// <summary>
-    /// Reads what the files say, or adds everything that is wrong with them; <paramref name="prefix"/> is the options' prefix, such as <c>proxy.tls</c>.
-    /// <paramref name="isRunning"/>: the port trusts somebody already, and an empty file of authorities says that it is to trust nobody any more.
+    /// Parses the files, or adds all their errors. <paramref name="prefix"/> is the options' prefix, such as <c>proxy.tls</c>. With
+    /// <paramref name="isRunning"/>, an empty CA file revokes all trust instead of being an error.
     /// </summary>
     public static TlsMaterial? Parse(TlsOptions options, TlsFiles files, string prefix, ICollection<OptionError> errors, bool isRunning = false)
     {

@@ -26,7 +26,7 @@ internal sealed class ClientStreams : IDisposable
     /// </summary>
     /// <param name="endpoint">Where to.</param>
     /// <param name="authenticates">The request has credentials for the connection.</param>
-    /// <param name="oneAtATime">The client's requests follow each other: one without credentials has given the handshake up. Else it is another's beside it, and leaves it alone.</param>
+    /// <param name="oneAtATime">True if the client's requests are sequential, so one without credentials abandons the handshake. Concurrent requests leave the handshake alone.</param>
     /// <param name="result">The stream, or the error.</param>
     public bool TryRent(EndpointUpstreams endpoint, bool authenticates, bool oneAtATime, out ConnectResult result)
     {
@@ -106,7 +106,7 @@ internal sealed class ClientStreams : IDisposable
             entry.Close();
     }
 
-    // Who authenticates continues the handshake that there is; everybody else may do without.
+    // A request with credentials prefers a stream in mid-handshake. Other requests prefer any other stream.
     private bool TryTake(string endpointId, bool authenticates, bool oneAtATime, [NotNullWhen(true)] out Entry? entry)
     {
         lock (_access)

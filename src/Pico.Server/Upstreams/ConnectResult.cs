@@ -4,7 +4,7 @@ using Pico.Tunnel;
 
 namespace Pico.Server.Upstreams;
 
-/// <summary>What <see cref="UpstreamConnector.ConnectAsync"/> found: a stream and its upstream, or the error and what it was in words.</summary>
+/// <summary>The result of <see cref="UpstreamConnector.ConnectAsync"/>: a stream and its upstream, or an error and its message.</summary>
 internal readonly struct ConnectResult
 {
     private ConnectResult(Upstream? upstream, TunnelStream? stream, bool isReused, ProxyError error, string detail, bool isInHandshake = false)

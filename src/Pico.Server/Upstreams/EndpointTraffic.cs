@@ -91,7 +91,7 @@ internal sealed class EndpointTraffic
                 before = (slot.Requests, slot.Errors);
         }
 
-        // What this second has says it alone as soon as it is enough.
+        // Use only the current second once it has enough requests.
         var recent = current.Requests >= Enough ? current : (Requests: current.Requests + before.Requests, Errors: current.Errors + before.Errors);
 
         var span = Window - 1 + ((now % frequency) / (double)frequency);

@@ -59,8 +59,8 @@ internal sealed class EndpointUpstreams(Upstream first) : ILimitedEndpoint
     public ReadOnlySpan<Upstream> Upstreams => _upstreams;
 
     /// <summary>
-    /// Chooses an upstream, leaving out those that <paramref name="tried"/> holds, those that are closed and those ejected; when all that are
-    /// left are ejected, the one that would be back soonest. False when none is left.
+    /// Chooses an upstream that is not in <paramref name="tried"/>, closed or ejected. If only ejected ones remain, picks the one that returns
+    /// soonest. False if none is left.
     /// </summary>
     /// <param name="tried">What was tried already.</param>
     /// <param name="upstream">What was chosen.</param>
@@ -82,8 +82,8 @@ internal sealed class EndpointUpstreams(Upstream first) : ILimitedEndpoint
     }
 
     /// <summary>
-    /// Chooses (<see cref="TryChoose"/>) and counts the request in; the caller owes one <see cref="Upstream.EndRequest"/>. Upstreams that take no more just now are tried
-    /// with that. When none is left, <paramref name="error"/> is what the last of them said, else what it was.
+    /// Chooses an upstream (<see cref="TryChoose"/>) and begins a request on it. The caller must call <see cref="Upstream.EndRequest"/> once.
+    /// Upstreams at their limit count as tried, and <paramref name="error"/> gets the last such refusal.
     /// </summary>
     public bool TryBegin(ref TriedUpstreams tried, [NotNullWhen(true)] out Upstream? upstream, ref ProxyError error, bool onlyHere = false)
     {

@@ -54,7 +54,8 @@ internal sealed class IdleStreams(TimeProvider time)
     }
 
     /// <summary>
-    /// Takes charge of an idle stream that only its owner will use: nobody rents it, but it is closed with the others, and when the service closes it. False if it was closed at once.
+    /// Tracks an idle stream reserved for its owner. It cannot be rented, but closes with the pool or when the service closes it. False if it was
+    /// closed at once.
     /// </summary>
     public bool TryHold(TunnelStream stream)
     {
@@ -213,7 +214,7 @@ internal sealed class IdleStreams(TimeProvider time)
         timer?.Dispose();
     }
 
-    // Disposing waits for nothing that a request should wait for, and has nobody to tell.
+    // Not awaited: a request should not wait for disposal and has no use for its result.
     private static void Dispose(TunnelStream stream) => _ = stream.DisposeAsync().AsTask();
 
     private readonly record struct Entry(TunnelStream Stream, long Since, TimeSpan Lifetime);

@@ -19,13 +19,15 @@ internal static class IssuerDefinitions
     public static OptionSet<UpstreamOptions> All { get; } = new OptionSet<UpstreamOptions>()
         .Add(
             "upstream.auth.issuers", Issuers, o => o.Issuers, (o, v) => o.Issuers = v,
-            "Issuers of agents' tokens, beside the keys above. Each has a name, keys (jwks-file, jwks-url, public-key-files, or kubernetes-keys: true, which are those of the cluster that the server runs in), "
-            + "an audience (pico, if none is given) and, if it is to be judged, an issuer (iss). A token is its issuer's whose key verifies it. With kubernetes-keys or local: true the tokens are those of this "
-            + "cluster's ServiceAccounts, and PicoEndpoints say which namespace has which endpoint; with namespaces, such as {shop: [orders, \"shop-*\"], \"*\": [\"eu-*\"]}, those of another cluster's, which may "
-            + "register that; else tokens with the claim pico.endpoints.")
+            "Additional issuers of agent tokens. Each has a name, keys, an audience (default pico) and optionally an issuer (iss). Keys "
+            + "come from jwks-file, jwks-url, public-key-files or kubernetes-keys: true (this cluster's). The verifying key identifies a "
+            + "token's issuer. With kubernetes-keys or local: true, tokens belong to this cluster's ServiceAccounts, and PicoEndpoints decide "
+            + "ownership. For another cluster's ServiceAccounts, namespaces lists the permitted endpoints: {shop: [orders, \"shop-*\"], "
+            + "\"*\": [\"eu-*\"]}. Otherwise the claim pico.endpoints applies.")
         .Add(
             "upstream.auth.unclaimed", OptionTypes.Choice(("open", UnclaimedPolicy.Open), ("prefix", UnclaimedPolicy.Prefix)), o => o.Unclaimed, (o, v) => o.Unclaimed = v,
-            "Who of this cluster's ServiceAccounts may register an endpoint that no PicoEndpoint claims: open, everyone; prefix, those of the namespace shop what is called shop or begins with shop-.");
+            "Which of this cluster's ServiceAccounts may register endpoints that no PicoEndpoint claims. open: all. prefix: namespace shop "
+            + "may register shop and shop-*.");
 
     private static IssuerOptions? Read(JsonElement item, ICollection<string> errors)
     {
@@ -41,7 +43,7 @@ internal static class IssuerDefinitions
             errors.Add($"issuer '{name}' has the unknown key '{unknown}'; known are {Keys}");
         foreach (var key in (string[])["issuer", "audience", "jwks-url", "jwks-file"])
         {
-            // Left out without a word, what it should judge would be judged by nobody.
+            // Ignoring the value would silently disable the check that it configures.
             if (item.TryGetProperty(key, out var given) && given.ValueKind != JsonValueKind.String)
                 errors.Add($"issuer '{name}': {key} is {given.GetRawText()}; it must be text (in quotes where it looks like something else)");
         }

@@ -35,7 +35,10 @@ internal sealed class RouteTable
         _lookup = _endpoints.GetAlternateLookup<ReadOnlySpan<char>>();
     }
 
-    /// <summary>An endpoint has one more or one less upstream at this node, or another policy. Called after the change, without a lock: whoever hears it looks what there is.</summary>
+    /// <summary>
+    /// Raised when an endpoint's local upstreams or its policy change. Raised after the change and outside the lock, so handlers must read the
+    /// current state.
+    /// </summary>
     public event Action<string>? ChangedHere;
 
     /// <summary>An endpoint has its first upstream, here or elsewhere. Called after the change, without a lock.</summary>
@@ -116,7 +119,7 @@ internal sealed class RouteTable
         return null;
     }
 
-    /// <summary>Adds what another node has, whatever protocol it is of: that node was asked, not this one.</summary>
+    /// <summary>Adds a remote upstream regardless of its protocol, because the other node has already accepted it.</summary>
     public void AddRemote(Upstream upstream)
     {
         EndpointUpstreams? appeared;

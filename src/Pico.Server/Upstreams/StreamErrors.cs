@@ -3,7 +3,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Upstreams;
 
-/// <summary>The errors of streams beside those of requests: what one is to the other.</summary>
+/// <summary>Maps between stream errors and request errors.</summary>
 internal static class StreamErrors
 {
     /// <summary>How a node says on a stream why it has none to a service.</summary>
@@ -26,7 +26,7 @@ internal static class StreamErrors
         _ => ProxyError.UpstreamUnreachable,
     };
 
-    /// <summary>What the end of a stream that worked is to whoever counts errors.</summary>
+    /// <summary>The error to count when an established stream ends.</summary>
     public static ProxyError OfEnd(StreamError error) => error switch
     {
         StreamError.None => ProxyError.None,

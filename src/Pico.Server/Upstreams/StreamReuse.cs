@@ -6,7 +6,9 @@ internal enum StreamReuse
     /// <summary>None: a new one is opened.</summary>
     None,
 
-    /// <summary>One that was used within <see cref="IdleStreams.RecentAge"/>: services keep those, so that a request which could not be sent again is safe there.</summary>
+    /// <summary>
+    /// Only streams used within <see cref="IdleStreams.RecentAge"/>. Services keep those open, so they are safe for requests that cannot be retried.
+    /// </summary>
     Recent,
 
     /// <summary>Any.</summary>

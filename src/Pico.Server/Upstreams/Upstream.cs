@@ -52,7 +52,7 @@ internal abstract class Upstream(string endpointId, EndpointProtocol protocol, T
     /// <summary>What its agents ask for. What is in force is <see cref="EndpointUpstreams.Policy"/>.</summary>
     public EndpointPolicy Policy { get; init; } = EndpointPolicy.None;
 
-    /// <summary>What else they say of it.</summary>
+    /// <summary>The upstream's announced traits.</summary>
     public UpstreamTraits Traits { get; init; }
 
     /// <inheritdoc cref="UpstreamTraits.Leaving"/>
@@ -82,7 +82,7 @@ internal abstract class Upstream(string endpointId, EndpointProtocol protocol, T
     /// <summary>The timestamp until which it is left out: of ejected ones the earliest is used first.</summary>
     public virtual long EjectedUntil => IsSilent ? long.MaxValue - 1 : Volatile.Read(ref _ejection)?.Until ?? 0;
 
-    /// <summary>True if the upstream may be used: it isn't left out, or the caller is now the one that probes it.</summary>
+    /// <summary>True if the upstream is not ejected, or if this caller gets to probe it.</summary>
     public virtual bool TryTake() => !IsSilent && (Volatile.Read(ref _ejection)?.TryTake() ?? true);
 
     /// <summary>An open succeeded. True if the upstream was left out until now.</summary>

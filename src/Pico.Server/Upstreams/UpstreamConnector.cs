@@ -10,31 +10,30 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Upstreams;
 
 /// <summary>
-/// The one way to a service, for every kind of traffic:
+/// Gets a stream to a service, for every kind of traffic:
 /// <code>
 ///  endpoint ─1▶ choose an upstream ─2▶ idle stream? ──────────────▶ stream
 ///                     ▲                    └─3▶ open ──accepted───▶ stream
 ///                     ├──── 4 refused, failed ───┤ └─ time is up ─▶ error
-///                     └──── 5 silent: beside it ─┘
+///                     └──── 5 silent: hedge ─────┘
 /// </code>
-/// An open that fails has sent nothing to any service, so the next upstream is tried whatever the request, until all were or
-/// the time-out is over. Beside one that says nothing for a third of that another is tried, and the first that accepts is it: what hangs, as behind
-/// a node whose network has just gone, costs a request seconds and not its life, and one that is slow is waited for all the same.
-/// When all have refused, or there is none, the request waits a moment for a restart (<see cref="RestartWait"/>).
+/// A failed open has sent nothing to the service, so any request can try the next upstream until the time-out. If an upstream has not answered within
+/// a third of the time-out, another open starts in parallel, and the first to accept wins. A hung upstream then only delays the request, and a slow
+/// one can still succeed. If all upstreams refuse, or there is none, the request waits briefly for a restart (<see cref="RestartWait"/>).
 /// </summary>
-/// <param name="connectTimeout">How long opening a stream may take, over all tries; zero: as long as it likes.</param>
+/// <param name="connectTimeout">The total time-out for opening a stream; zero for no limit.</param>
 /// <param name="metrics">Where opens are counted.</param>
 /// <param name="time">The clock.</param>
 /// <param name="restartWait">How long a request waits for a restart; zero: not at all.</param>
 internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics metrics, TimeProvider time, TimeSpan restartWait = default)
 {
     /// <summary>
-    /// How many opens this node has under way beside ones that say nothing. Where one upstream of many hangs, those beside it end at once, and few suffice; where everything is slow,
-    /// more opens only make it slower.
+    /// The maximum number of hedged opens on this node. If one upstream hangs, hedges finish quickly and few are needed. If all are slow, more hedges
+    /// only add load.
     /// </summary>
     public const int MaxBeside = 32;
 
-    /// <summary>What the time-out is if none is set.</summary>
+    /// <summary>The connect time-out if none is configured.</summary>
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
 
     private const int Shares = 3;
@@ -45,22 +44,21 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     private readonly TimeSpan _share = (connectTimeout > TimeSpan.Zero ? connectTimeout : DefaultTimeout) / Shares;
     private int _beside;
 
-    /// <summary>An upstream is left out from now on: opens of streams fail, with the error.</summary>
+    /// <summary>Raised when an upstream is ejected after a failed open.</summary>
     public event Action<Upstream, StreamError>? Ejected;
 
-    /// <summary>An upstream that was left out works again.</summary>
+    /// <summary>Raised when an ejected upstream accepts an open again.</summary>
     public event Action<Upstream>? Recovered;
 
     /// <summary>
-    /// Gives a stream, or the error to answer with; never throws. On success the request is counted in
-    /// (<see cref="Upstream.BeginRequest"/>): the caller owes one <see cref="Upstream.EndRequest"/>, and <see cref="IdleStreams.Return"/>
-    /// or the stream's disposal.
+    /// Returns a stream or the error to respond with; never throws. On success <see cref="Upstream.BeginRequest"/> has been called. The caller must
+    /// call <see cref="Upstream.EndRequest"/> once, and must dispose of the stream or pass it to <see cref="IdleStreams.Return"/>.
     /// </summary>
-    /// <param name="endpoint">Where to.</param>
-    /// <param name="reuse">Which idle streams will do.</param>
+    /// <param name="endpoint">The endpoint to connect to.</param>
+    /// <param name="reuse">Which idle streams may be reused.</param>
     /// <param name="client">The client's address, if the stream is for this client's connection alone.</param>
     /// <param name="trace">The span that the stream is for, if any.</param>
-    /// <param name="cancellationToken">The client went away.</param>
+    /// <param name="cancellationToken">Cancelled when the client disconnects.</param>
     /// <param name="agent">The agent of the client's session (<see cref="AgentKeys"/>), which is tried first; 0 for none.</param>
     public ValueTask<ConnectResult> ConnectAsync(
         EndpointUpstreams endpoint, StreamReuse reuse, IPEndPoint? client, ActivityContext trace, CancellationToken cancellationToken, ulong agent = 0)
@@ -81,16 +79,16 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     }
 
     /// <summary>
-    /// Opens a new stream for another node: to an upstream whose tunnel ends at this node, so that nothing is relayed twice. Otherwise as
-    /// <see cref="ConnectAsync"/>, but it waits for no restart and takes no other agent than <paramref name="agent"/>: that is for the node that asks.
+    /// Opens a new stream for another node. Uses only local upstreams, so that no stream is relayed twice. Unlike <see cref="ConnectAsync"/>, it
+    /// neither waits for a restart nor falls back from <paramref name="agent"/>: the requesting node does both.
     /// </summary>
     public ValueTask<ConnectResult> ConnectHereAsync(EndpointUpstreams endpoint, IPEndPoint? client, CancellationToken cancellationToken, ulong agent = 0) =>
         OpenAsync(new(endpoint, agent, client, default, OnlyHere: true), cancellationToken);
 
-    /// <summary>Begins the wait of a request that got no stream from <paramref name="endpoint"/>.</summary>
+    /// <summary>Starts the restart wait for a request that got no stream from <paramref name="endpoint"/>.</summary>
     public RestartWait WaitFor(EndpointUpstreams endpoint, AccessRule admittedBy) => new(endpoint, admittedBy, restartWait, time);
 
-    /// <summary>An upstream accepted an open, whoever opened it.</summary>
+    /// <summary>Records a successful open, including one made outside this class.</summary>
     public void Accepted(Upstream upstream)
     {
         if (upstream.OpenSucceeded())
@@ -102,10 +100,13 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         metrics.StreamOpened();
     }
 
-    /// <summary>An upstream refused an open or left it unanswered, whoever opened it: it is left out for a while, but not one that is merely full (the caller owes it <see cref="Upstream.OpenAbandoned"/>).</summary>
+    /// <summary>
+    /// Records a refused or unanswered open and ejects the upstream temporarily. A full upstream is not ejected; the caller must then call
+    /// <see cref="Upstream.OpenAbandoned"/>.
+    /// </summary>
     public void Refused(Upstream upstream, StreamError error)
     {
-        // One that is full works: left out it would only make the others fuller.
+        // A full upstream is healthy. Ejecting it would only add load to the others.
         if (error != StreamError.TooManyStreams && upstream.OpenFailed(error))
         {
             metrics.Ejected(upstream.EndpointId, error);

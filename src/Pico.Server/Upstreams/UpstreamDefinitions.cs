@@ -12,10 +12,10 @@ internal static class UpstreamDefinitions
     public static OptionSet<UpstreamOptions> All { get; } = new OptionSet<UpstreamOptions>()
         .Add(
             "upstream.bind-addr", OptionTypes.Address, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Where agents connect. Reachable for agents, and for them only.")
+            "Where agents connect. Expose it only to agents.")
         .Add(
             "upstream.max-tunnels", OptionTypes.Number(0, int.MaxValue), o => o.MaxTunnels, (o, v) => o.MaxTunnels = v,
-            "How many tunnels may be open; further agents are sent elsewhere. 0: no limit.")
+            "Maximum tunnels. Further agents must try another node. 0: no limit.")
         .Include(LimitDefinitions.OfUpstream, o => o.Limits)
         .Include(TlsDefinitions.Of("upstream.tls"), o => o.Tls)
         .Include(TokenAuthDefinitions.Of("upstream.auth", "agents"), o => o.Auth)

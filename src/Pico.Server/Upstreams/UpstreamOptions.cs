@@ -6,7 +6,7 @@ using Pico.Server.Tls;
 
 namespace Pico.Server.Upstreams;
 
-/// <summary>The upstream port. What each option does, and what it may be, stands in <see cref="UpstreamDefinitions"/>.</summary>
+/// <summary>The upstream port's options, described in <see cref="UpstreamDefinitions"/>.</summary>
 public sealed class UpstreamOptions
 {
     /// <summary><c>upstream.bind-addr</c>.</summary>

@@ -1,6 +1,6 @@
 namespace Pico.Server.Upstreams;
 
-/// <summary>What agents say of an upstream beside its policy. The values are bits in the gossip.</summary>
+/// <summary>The properties that agents announce for an upstream in addition to its policy. The values are bits in the gossip.</summary>
 [Flags]
 internal enum UpstreamTraits : byte
 {

@@ -6,11 +6,10 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Tunnel.Connections;
 
 /// <summary>
-/// The one gathering writer of a tunnel. Writers copy their frames into the batch that is sent next; while a batch is being sent the next one
-/// fills, so that many small frames share one message. Streams whose data finds no room wait in a queue and take turns, a frame each.
-/// Batches are sent by a thread of the pool, which gathers what is written until it is awake; a little that is written alone (<see cref="WriteSpacing"/>), or by the
-/// reader of a tunnel (<see cref="Burst"/>), is sent by the thread that wrote it, once: what others write meanwhile is the pool's.
-/// It owns the tunnel's gate: the state of every stream changes only while it is held.
+/// A tunnel's single, batching writer. Writers copy frames into the next batch while the current one is sent, so small frames share a message.
+/// Streams that do not fit queue up and take turns, one frame each. A pool thread normally sends the batches. A small isolated write
+/// (<see cref="WriteSpacing"/>), or one by a tunnel's reader (<see cref="Burst"/>), is sent by the writing thread, for one batch only. This class
+/// owns the gate that guards all stream state.
 /// </summary>
 internal sealed class TunnelSender(TunnelTransport transport, TimeProvider time)
 {
@@ -59,7 +58,7 @@ internal sealed class TunnelSender(TunnelTransport transport, TimeProvider time)
     /// <summary>True when the peer does not read the answers that it causes. The tunnel has to end.</summary>
     public bool IsFlooded { get; private set; }
 
-    /// <summary>Sends batches until <see cref="Close"/>, and what was appended before it. Throws what the transport throws.</summary>
+    /// <summary>Sends batches until <see cref="Close"/>, including all frames appended before it. Transport exceptions propagate.</summary>
     public async Task RunAsync()
     {
         var isBorrowed = false; // this runs on the thread of a writer, whose batch was sent

@@ -24,7 +24,7 @@ public sealed record TunnelHello
     /// <summary>From an agent: it takes a second tunnel to a node that it already holds.</summary>
     public bool AcceptsDuplicate { get; init; }
 
-    /// <summary>From an agent: the tunnel is to replace one that a node asked to move (<see cref="TunnelError.Rebalance"/>); a node that has many refuses it.</summary>
+    /// <summary>Set by an agent whose tunnel replaces one moved by <see cref="TunnelError.Rebalance"/>. A node with many tunnels refuses it.</summary>
     public bool IsMoving { get; init; }
 
     /// <summary>From a node: it heeds <see cref="Registration.Policy"/> and <see cref="Registration.IsLeaving"/>.</summary>

@@ -307,8 +307,7 @@ internal sealed class StreamInput(TunnelStream stream) : PipeReader, IValueTaskS
     {
         if (!_lent)
             return Consume(_tail!, _tail!.End);
-        // Whoever read it may still be looking at it, in another thread than the one that completes: those arrays must not become another
-        // stream's, so the pool does not get them back.
+        // The reader may still use these arrays on another thread, so they must not return to the pool.
         var taken = (int)(EndIndex - _head!.RunningIndex - _headIndex);
         _examined = EndIndex;
         _head = _tail = null;

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 namespace Pico.Tunnel.Transports;
 
 /// <summary>
-/// What the kernel knows of a TCP connection and a socket's reads and writes do not tell: whether the peer of a half-closed one is still there, and what it has acknowledged. From Linux's
-/// <c>struct tcp_info</c> (include/uapi/linux/tcp.h), whose beginning never changes.
+/// Reads TCP state that socket calls do not expose: whether a half-closed peer is still connected, and how many bytes it has acknowledged. Uses
+/// Linux's <c>struct tcp_info</c> (include/uapi/linux/tcp.h), whose leading fields never change.
 /// </summary>
 public static class TcpState
 {
@@ -41,8 +41,8 @@ public static class TcpState
     }
 
     /// <summary>
-    /// Waits until <paramref name="sending"/> has ended and <see cref="HasTakenAll"/>, as long as the peer takes something now and then. To be called before a reset, which throws away what is on its
-    /// way. The kernel tells nobody when that is, so it is asked again and again. Where it does not tell, the wait is for <paramref name="sending"/> alone, however long that stands still.
+    /// Polls until <paramref name="sending"/> has ended and <see cref="HasTakenAll"/> is true, or the peer stops making progress. Call it before a
+    /// reset, which discards data in transit. If the kernel reports no TCP state, waits only for <paramref name="sending"/>, without a time limit.
     /// </summary>
     public static async Task WhenTakenAsync(Socket socket, Task sending, TimeProvider time)
     {

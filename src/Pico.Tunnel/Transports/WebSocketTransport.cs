@@ -107,7 +107,7 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
         }
         catch (Exception e) when (e is IOException or TimeoutException or OperationCanceledException or ObjectDisposedException or InvalidOperationException)
         {
-            // The connection is gone or the peer does not read: there is nobody to say it to.
+            // The close cannot be delivered: the connection is gone or the peer is not reading.
             Abort();
         }
     }

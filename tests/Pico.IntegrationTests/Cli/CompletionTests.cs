@@ -28,7 +28,7 @@ public sealed class CompletionTests : IDisposable
     [Theory]
     [InlineData("pico sta", "pico status ")]
     [InlineData("pico status --output=ya", "pico status --output=yaml ")]
-    [InlineData("pico status ", "check +-- Walk a request's way", "endpoints")]
+    [InlineData("pico status ", "check +-- Diagnose the request", "endpoints")]
     [InlineData("pico server --config=hosts", "pico server --config=hosts.conf ")]
     public async Task Zsh_OnTab_CompletesTheWordOrShowsWhatThereIs(string line, params string[] wanted) =>
         await TypeAsync(Tool.Zsh, ["-f", "-i"], Zsh + "source <(pico completion zsh)", line, wanted);

@@ -104,7 +104,7 @@ public sealed class ExitCodeTests
         // It would drain for ten minutes.
         await using var server = await StartServerAsync("--drain-delay", "10m", "--grace-period", "20m");
         server.Signal(Terminate);
-        await server.WaitUntilAsync("the server drains", _ => Task.FromResult(server.Log.Contains("The node drains", StringComparison.Ordinal)));
+        await server.WaitUntilAsync("the server drains", _ => Task.FromResult(server.Log.Contains("The node is draining", StringComparison.Ordinal)));
 
         server.Signal(Terminate);
 

@@ -44,7 +44,7 @@ public sealed class FirstNodeTests
             }
 
             // Its first address is none that the second node reaches: that one's greeting showed the right one.
-            Assert.Contains("This node is reached at 198.18.1.11:8002", nodes[isFirstFirst ? 0 : 1].Process.Log, StringComparison.Ordinal);
+            Assert.Contains("This node advertises 198.18.1.11:8002", nodes[isFirstFirst ? 0 : 1].Process.Log, StringComparison.Ordinal);
         }
         finally
         {

@@ -2,7 +2,7 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Failures;
 
-/// <summary>Requests that Pico itself answers (the table of failures in docs/design.md).</summary>
+/// <summary>Requests that Pico itself answers (docs/runbook.md).</summary>
 public sealed class BadRequestTests(SharedServer shared)
 {
     private const string Ok = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";

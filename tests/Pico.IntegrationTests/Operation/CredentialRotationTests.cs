@@ -31,7 +31,7 @@ public sealed class CredentialRotationTests(ITestOutputHelper output)
         // The key set learns of the second key; then the agent's token is one of the second; then the first key goes.
         var tunnels = await CountTunnelsAsync(pico);
         folder.Write("jwks.json", TokenIssuer.Jwks(first, second));
-        await pico.Server.Process.WaitUntilAsync("the server has both keys", () => pico.Server.Process.Log.Contains("2 keys are in force", StringComparison.Ordinal));
+        await pico.Server.Process.WaitUntilAsync("the server has both keys", () => pico.Server.Process.Log.Contains("2 keys are in use", StringComparison.Ordinal));
         folder.Write("agent.token", second.Mint(Hour, "web"));
         await pico.Agent.Process.WaitUntilAsync("the agent has replaced both tunnels", async _ => await CountTunnelsAsync(pico) >= tunnels + 2);
         folder.Write("jwks.json", TokenIssuer.Jwks(second));

@@ -114,7 +114,7 @@ public sealed class TokenRotationTests : IDisposable
         Assert.Equal(_time.GetUtcNow() + TimeSpan.FromSeconds(90), credential.Expires);
         var watching = source.WatchAsync(stop.Token);
 
-        await AdvanceUntilAsync(_logger.WaitForAsync("there is no newer one", TimeSpan.FromSeconds(30)));
+        await AdvanceUntilAsync(_logger.WaitForAsync("has not been renewed", TimeSpan.FromSeconds(30)));
         _folder.Write("token", "two words");
         await AdvanceUntilAsync(_logger.WaitForAsync("holds no token", TimeSpan.FromSeconds(30)));
         Assert.False(credential.Replaced.IsCompleted);
@@ -122,7 +122,7 @@ public sealed class TokenRotationTests : IDisposable
         await AdvanceUntilAsync(credential.Replaced);
 
         Assert.Equal(("opaque", (DateTimeOffset?)null), (source.Current.Token, source.Current.Expires));
-        Assert.Single(_logger.Messages, m => m.Message.Contains("no newer one", StringComparison.Ordinal));
+        Assert.Single(_logger.Messages, m => m.Message.Contains("not been renewed", StringComparison.Ordinal));
         Assert.Single(_logger.Messages, m => m.Message.Contains("holds no token", StringComparison.Ordinal));
         await stop.CancelAsync();
         await watching.WaitAsync(Soon);

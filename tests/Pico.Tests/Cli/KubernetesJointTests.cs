@@ -88,7 +88,7 @@ public sealed class KubernetesJointTests : IDisposable
         settings.Kubernetes.Selector = "app=pico";
         Assert.Null(KubernetesJoint.Join(settings, _log, TimeProvider.System));
         Assert.Null(settings.Server.Cluster.Discovery);
-        Assert.Contains(_log.Messages, m => m.Message.Contains("by cluster.join alone", StringComparison.Ordinal));
+        Assert.Contains(_log.Messages, m => m.Message.Contains("through cluster.join only", StringComparison.Ordinal));
 
         settings.Server.Upstream.Issuers = [new IssuerOptions { Name = "cluster", HasPlatformKeys = true, IsLocal = true }];
         var error = Assert.Throws<ServerStartException>(() => KubernetesJoint.Join(settings, NullLoggerFactory.Instance, TimeProvider.System));

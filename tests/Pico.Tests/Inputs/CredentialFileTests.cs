@@ -93,7 +93,7 @@ public sealed class CredentialFileTests(OpenSslFiles files) : IClassFixture<Open
 
         File.Copy(Folder.File("cut.pub"), Folder.File("live.pub"), overwrite: true);
         time.Advance(TokenKeys.RefreshInterval);
-        await log.WaitForAsync("stay in force: the PEM block that begins at line 5", TimeSpan.FromSeconds(30));
+        await log.WaitForAsync("keeping the previous keys: the PEM block that begins at line 5", TimeSpan.FromSeconds(30));
 
         Assert.Single(keys.Find("RS256", null));
     }

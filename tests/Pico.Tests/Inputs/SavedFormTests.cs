@@ -93,9 +93,9 @@ public sealed class SavedFormTests : IDisposable
     public void EndpointsFile_ThatIsMissingOrEmpty_IsWarnedOf_AndWithdrawsNothing()
     {
         var file = Open();
-        Assert.Contains("it is waited for: no such file", _log.Messages[^1].Message, StringComparison.Ordinal);
+        Assert.Contains("waiting for it: no such file", _log.Messages[^1].Message, StringComparison.Ordinal);
 
-        foreach (var (yaml, count, said) in new[] { ("", 0, "is empty: nothing"), (Endpoints, 2, "Read 2"), ("", 2, "what was in force stays"), ("endpoints: []", 0, "Read 0") })
+        foreach (var (yaml, count, said) in new[] { ("", 0, "is empty: serving no endpoints"), (Endpoints, 2, "Read 2"), ("", 2, "keeping its endpoints"), ("endpoints: []", 0, "Read 0") })
         {
             _folder.Write("f", yaml);
             Assert.Empty(file.Load());

@@ -28,7 +28,7 @@ public sealed class ControllerStopTests : IDisposable
         using var stop = new CancellationTokenSource();
         await using var controller = Controller(port.KubeConfig, log);
         var running = controller.RunAsync(stop.Token);
-        await log.WaitForAsync("leads from now on", Patience);
+        await log.WaitForAsync("is now the leader", Patience);
 
         await stop.CancelAsync();
 

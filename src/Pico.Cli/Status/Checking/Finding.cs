@@ -10,7 +10,7 @@ internal enum CheckVerdict
 
 /// <summary>What was found at a step of a request's way.</summary>
 /// <param name="Step">The step.</param>
-/// <param name="Verdict">How it is; nothing follows after one that is broken.</param>
+/// <param name="Verdict">The step's result. The check stops at the first broken step.</param>
 /// <param name="Text">What was found.</param>
 /// <param name="Advice">What to do; empty if nothing.</param>
 internal sealed record Finding(string Step, CheckVerdict Verdict, string Text, string Advice = "")

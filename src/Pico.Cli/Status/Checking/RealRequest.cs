@@ -10,8 +10,8 @@ using Pico.Tunnel;
 namespace Pico.Cli.Status.Checking;
 
 /// <summary>
-/// The last step. (1) A name that is no endpoint's shows that this is a proxy port: another port, or another server, would answer something too. (2) A real request: who answers, and what,
-/// tells which part of the way it did not pass.
+/// The last step. (1) A request for an invalid endpoint confirms that this is a Pico proxy port. (2) The response to a real request shows where on
+/// the path it failed.
 /// </summary>
 internal sealed class RealRequest(StatusCheckSettings settings, TimeProvider time)
 {
@@ -24,7 +24,7 @@ internal sealed class RealRequest(StatusCheckSettings settings, TimeProvider tim
     public async Task<Finding> SendAsync(CancellationToken cancellationToken)
     {
         var address = new Uri(settings.Proxy.TrimEnd('/') + settings.Path);
-        // The node waits for a restart before it says what is wrong.
+        // The node waits for a restart before it returns an error.
         var patience = settings.Admin.Timeout + ProxyOptions.DefaultRestartWait;
         using var timeout = new CancellationTokenSource(patience, time);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);

@@ -97,12 +97,12 @@ internal sealed partial class CertificateKeeper(KubeClient client, string @names
         LogWritten(options.SecretName);
     }
 
-    [LoggerMessage(6421, LogLevel.Information, "A new certificate for the webhook is in the Secret {Secret}")]
+    [LoggerMessage(6421, LogLevel.Information, "Stored a new webhook certificate in the Secret {Secret}")]
     private partial void LogWritten(string secret);
 
-    [LoggerMessage(6422, LogLevel.Information, "The MutatingWebhookConfiguration {Configuration} trusts the webhook's authority")]
+    [LoggerMessage(6422, LogLevel.Information, "Updated the CA bundle of the MutatingWebhookConfiguration {Configuration}")]
     private partial void LogTrusted(string configuration);
 
-    [LoggerMessage(6423, LogLevel.Warning, "There is no MutatingWebhookConfiguration {Configuration}: no pod gets an agent until it is made")]
+    [LoggerMessage(6423, LogLevel.Warning, "There is no MutatingWebhookConfiguration {Configuration}: no pod gets an agent until it is created")]
     private partial void LogNoConfiguration(string configuration);
 }

@@ -17,7 +17,7 @@ internal sealed partial class ServingCertificate(ILogger logger)
     /// <summary>When the certificate runs out; null if there is none.</summary>
     public DateTimeOffset? NotAfter => _current is { } context ? context.TargetCertificate.NotAfter : null;
 
-    /// <summary>Takes another, both PEM; one that cannot be used is told, and the one before stays. One caller at a time.</summary>
+    /// <summary>Switches to a new certificate and key (PEM). If they are unusable, logs an error and keeps the previous ones. One caller at a time.</summary>
     public void Use(string certificate, string key)
     {
         if (certificate + key == _content)
@@ -35,9 +35,9 @@ internal sealed partial class ServingCertificate(ILogger logger)
         }
     }
 
-    [LoggerMessage(6401, LogLevel.Information, "The webhook's certificate is {Subject}, until {NotAfter:u}")]
+    [LoggerMessage(6401, LogLevel.Information, "The webhook's certificate is {Subject}, valid until {NotAfter:u}")]
     private partial void LogTaken(string subject, DateTime notAfter);
 
-    [LoggerMessage(6402, LogLevel.Error, "The webhook's new certificate cannot be used, the one before stays: {Reason}")]
+    [LoggerMessage(6402, LogLevel.Error, "The webhook's new certificate cannot be used; keeping the previous one: {Reason}")]
     private partial void LogNotTaken(string reason);
 }

@@ -81,7 +81,7 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
         where T : IKubernetesObject<V1ObjectMeta> =>
         SendAsync<T>(HttpMethod.Put, type.Path(body.Metadata.NamespaceProperty, body.Metadata.Name), Json(body), "application/json", cancellationToken);
 
-    /// <summary>Server-side apply: makes it so, whatever it was, and leaves to others the fields that are theirs.</summary>
+    /// <summary>Forced server-side apply: sets the given fields and leaves other managers' remaining fields unchanged.</summary>
     public Task<T> ApplyAsync<T>(ResourceType<T> type, T body, CancellationToken cancellationToken)
         where T : IKubernetesObject<V1ObjectMeta> =>
         SendAsync<T>(
@@ -156,8 +156,8 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
         (await SendAsync<JsonElement>(HttpMethod.Get, "/openid/v1/jwks", null, null, cancellationToken)).GetRawText();
 
     /// <summary>
-    /// What happens after <paramref name="resourceVersion"/>. Ends when the API server ends it, which is asked for after <paramref name="duration"/>; one
-    /// that stands still for half a minute longer is given up with a <see cref="TimeoutException"/>.
+    /// Streams the changes after <paramref name="resourceVersion"/>. The API server closes the watch after <paramref name="duration"/>. If it stalls
+    /// for half a minute longer, throws <see cref="TimeoutException"/>.
     /// </summary>
     public async IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(
         ResourceType<T> type, ListQuery query, string resourceVersion, TimeSpan duration, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -108,6 +108,6 @@ internal sealed partial class AdminApi(AdminResources resources, NodeReporter no
         }
     }
 
-    [LoggerMessage(2801, LogLevel.Error, "{Path} could not be answered by a fault of this node's own.")]
+    [LoggerMessage(2801, LogLevel.Error, "Internal error while serving {Path}.")]
     private partial void LogFault(Exception exception, string path);
 }

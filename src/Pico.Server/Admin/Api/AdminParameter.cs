@@ -21,7 +21,7 @@ internal sealed record AdminParameter(string Name, string Summary)
 
     public static AdminParameter Protocol { get; } = new("protocol", "Only endpoints of this protocol.") { Choices = ["http", "h2c", "tcp"] };
 
-    public static AdminParameter State { get; } = new("state", "Only endpoints that do so; unhealthy: all that are not healthy.") { Choices = ["healthy", "degraded", "failing", "unavailable", "unhealthy"] };
+    public static AdminParameter State { get; } = new("state", "Only endpoints in this state. unhealthy matches every state except healthy.") { Choices = ["healthy", "degraded", "failing", "unavailable", "unhealthy"] };
 
     public static AdminParameter Holder { get; } = new("holder", "Only endpoints that have an upstream at this node.");
 
@@ -32,7 +32,7 @@ internal sealed record AdminParameter(string Name, string Summary)
 
     public static AdminParameter Zone { get; } = new("zone", "Only what is in this zone.");
 
-    public static AdminParameter Endpoint { get; } = new("endpoint", "Only tunnels of which this endpoint is one.");
+    public static AdminParameter Endpoint { get; } = new("endpoint", "Only tunnels that serve this endpoint.");
 
     public static AdminParameter After { get; } = new("after", "The ID of the last event that is known: gives those that came later. If it is left out, the last ones are given.");
 }

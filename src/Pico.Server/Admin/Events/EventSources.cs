@@ -9,7 +9,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Admin.Events;
 
-/// <summary>Puts what the other rooms tell into the <see cref="EventLog"/>. They know nothing of it.</summary>
+/// <summary>Records the other modules' events in the <see cref="EventLog"/>, so that they need not depend on it.</summary>
 internal sealed class EventSources(EventLog log)
 {
     /// <summary>Begins to listen, once, before the server starts.</summary>

@@ -15,11 +15,11 @@ internal sealed class NodeMetrics
     {
         (_node, _events) = (node, events);
         var meter = ServerMeter.Of(meters);
-        meter.CreateObservableGauge("pico.node.info", MeasureNode, null, "Always 1: which node this is, of which version, in which zone.");
-        meter.CreateObservableGauge("pico.node.ready", () => lifecycle.IsReady ? 1 : 0, null, "1 while the node listens, has joined its cluster, has keys where clients or agents need tokens, and does not drain.");
-        meter.CreateObservableGauge("pico.node.draining", () => lifecycle.IsDraining ? 1 : 0, null, "1 once the node drains.");
-        meter.CreateObservableGauge("pico.connections", () => connections.Count, "{connection}", "Open connections of clients.");
-        meter.CreateObservableCounter("pico.events", MeasureEvents, "{event}", "What happened, as /events tells it, those that it leaves out included.");
+        meter.CreateObservableGauge("pico.node.info", MeasureNode, null, "Always 1. Labels give the node's ID, version and zone.");
+        meter.CreateObservableGauge("pico.node.ready", () => lifecycle.IsReady ? 1 : 0, null, "1 if the node listens, has joined, has the required token keys and is not draining.");
+        meter.CreateObservableGauge("pico.node.draining", () => lifecycle.IsDraining ? 1 : 0, null, "1 if the node is draining.");
+        meter.CreateObservableGauge("pico.connections", () => connections.Count, "{connection}", "Open client connections.");
+        meter.CreateObservableCounter("pico.events", MeasureEvents, "{event}", "Events, including those omitted from /events.");
     }
 
     private IEnumerable<Measurement<int>> MeasureNode()

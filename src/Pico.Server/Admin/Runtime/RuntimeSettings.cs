@@ -12,12 +12,12 @@ using Pico.Server.Observing.AccessLogs;
 namespace Pico.Server.Admin.Runtime;
 
 /// <summary>
-/// What can be changed while the server runs, until it ends or for a while: <c>/log-level</c> and <c>/access-log</c>. GET says what holds, PUT with parameters
-/// changes it and says the same. It is the node's own: others are asked one by one.
+/// Serves <c>/log-level</c> and <c>/access-log</c>. GET returns the settings; PUT changes and returns them. A change affects only this node, for a
+/// given time or until it stops.
 /// </summary>
 internal static class RuntimeSettings
 {
-    // A day of debug messages is a mistake more often than a wish; no end at all is one that was said.
+    // A duration over a day is probably a mistake. A change without an end is deliberate.
     private static readonly TimeSpan MaxDuration = TimeSpan.FromDays(1);
 
     private static readonly (string Word, LogLevel Level)[] Levels =

@@ -8,7 +8,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Admin.Status;
 
-/// <summary>Tells all of one endpoint, with the settings that are in force for it and who has set each.</summary>
+/// <summary>Reports one endpoint in full, with its effective settings and their sources.</summary>
 internal sealed class EndpointDetails(EndpointReporter reporter, RouteTable routes, AuthGates gates, RequestLimits limits, ProxyOptions options)
 {
     /// <summary>One endpoint by its ID, in either case; null if nobody listens on it.</summary>

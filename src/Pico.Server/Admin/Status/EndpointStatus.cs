@@ -23,7 +23,7 @@ public enum EndpointState
     Unavailable,
 }
 
-/// <summary>One endpoint. Traffic is what clients of this node sent; that of other nodes is theirs to tell.</summary>
+/// <summary>One endpoint. Traffic figures cover only this node's clients.</summary>
 public sealed record EndpointStatus
 {
     /// <summary>The endpoint's ID.</summary>

@@ -11,8 +11,8 @@ using Pico.Server.Node;
 namespace Pico.Server.Admin.Streaming;
 
 /// <summary>
-/// The Admin API as streams of server-sent events. A resource is looked at twice a second, and said when it is another than before (<c>status</c>); events are said when they happen
-/// (<c>event</c>), from the one on that the client knows, with what was forgotten meanwhile (<c>missed</c>). What goes wrong on the way is said too (<c>problem</c>), and tried again.
+/// Streams the Admin API as server-sent events. A resource is polled twice a second and sent when it changes (<c>status</c>). Events (<c>event</c>)
+/// resume after the client's last one, and gaps are reported (<c>missed</c>). Errors are reported (<c>problem</c>) and retried.
 /// </summary>
 internal sealed class LiveAnswers(AdminApi api, EventLog events, NodeIdentity node, NodeLifecycle lifecycle, StreamSlots slots, TimeProvider time)
 {
@@ -90,7 +90,7 @@ internal sealed class LiveAnswers(AdminApi api, EventLog events, NodeIdentity no
         }
     }
 
-    // Who follows what is dear to look at, or what many look at, is told less often: looking is a twentieth of the time.
+    // Poll expensive resources less often, so that polling takes about a twentieth of the time.
     private static TimeSpan PauseAfter(TimeSpan look) => look * 20 > Interval ? look * 20 : Interval;
 
     private async Task StreamEventsAsync(HttpContext context, CancellationToken ends)

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Pico.Server.Auth.Inspecting;
 
 /// <summary>
-/// Explains a token. Every verdict is the server's own (<see cref="TokenVerifier"/>): the signature is judged with the keys that are given, and the claims, so that
-/// they can be told also when the signature is wrong or no key is at hand, by signing the same claims anew with a key that lives as long as the call.
+/// Explains a token using the server's own <see cref="TokenVerifier"/>. The given keys verify the signature. The claims are signed again with a
+/// temporary key, so that they can be checked even without a valid signature.
 /// </summary>
 public static class TokenInspector
 {
@@ -83,7 +83,7 @@ public static class TokenInspector
         return new(keys.Count > 0, verifiedBy, failures, verifiedBy is null ? failures : []);
     }
 
-    /// <summary>Everything that is wrong with the claims, and what they permit while their times are right, whoever made them for whom.</summary>
+    /// <summary>Returns all errors in the claims, and the permissions that they grant if time, issuer and audience are ignored.</summary>
     private static async Task<(IReadOnlyList<string> Problems, VerifiedToken? Permits)> JudgeClaimsAsync(
         DecodedToken decoded, TokenAuthOptions rules, TimeProvider time, CancellationToken cancellationToken)
     {

@@ -1,8 +1,8 @@
 namespace Pico.Server.Auth.Issuers;
 
 /// <summary>
-/// An issuer of tokens with a name of its own. Issuers are told apart by the key that verifies a token, not by what it says of itself: two clusters may call themselves the same.
-/// One of three kinds: of this cluster's ServiceAccounts (<see cref="IsLocal"/>), of another cluster's (<see cref="Namespaces"/>), or of tokens that say by the claim <c>pico.endpoints</c> what they permit.
+/// A named token issuer. The verifying key identifies the issuer, because two clusters can use the same <c>iss</c>. Its tokens belong to this
+/// cluster's ServiceAccounts (<see cref="IsLocal"/>) or another cluster's (<see cref="Namespaces"/>), or carry the claim <c>pico.endpoints</c>.
 /// </summary>
 public sealed class IssuerOptions
 {

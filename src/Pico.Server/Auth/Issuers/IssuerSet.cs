@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace Pico.Server.Auth.Issuers;
 
 /// <summary>
-/// Everybody whose tokens a port accepts: (1) who signs with the keys of the port's own options, (2) the issuers with a name. A token is its issuer's whose key verifies it; one that no key verifies is
-/// tried again when the keys were read again, each issuer by itself, so that one whose keys cannot be reached holds up nobody else's.
+/// The issuers that a port accepts: (1) the port's own keys, (2) the named issuers. The verifying key identifies a token's issuer. If no key matches,
+/// the keys are reloaded and the token is checked again. Issuers reload independently, so an unreachable one blocks no other.
 /// </summary>
 internal sealed class IssuerSet : IAsyncDisposable
 {

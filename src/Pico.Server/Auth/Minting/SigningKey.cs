@@ -62,7 +62,8 @@ public sealed class SigningKey : IDisposable
     };
 
     /// <summary>
-    /// Reads a private key (PEM) or a shared secret (what is no key of any form). Throws <see cref="FormatException"/> that says what is wrong without repeating a secret.
+    /// Parses a private key (PEM), or a shared secret if the content is not a key. Throws a <see cref="FormatException"/> whose message contains no
+    /// secret.
     /// </summary>
     public static SigningKey Parse(byte[] file)
     {
@@ -72,7 +73,7 @@ public sealed class SigningKey : IDisposable
             return text.TrimStart().StartsWith('{') ? throw new FormatException("this is a JSON document; a private key (PEM) or a shared secret is needed") : new(null, text);
         }
 
-        // A key is never taken for a secret: a public key as a secret would be one that everybody knows.
+        // Never treat a key as a shared secret: with a public key, anyone could sign tokens.
         var keys = PemBlock.PrivateKeys(file);
         if (keys.Count > 1)
             throw new FormatException($"a second private key begins at line {keys[1].Line}; the file must have exactly one private key");

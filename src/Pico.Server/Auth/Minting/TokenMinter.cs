@@ -8,7 +8,7 @@ namespace Pico.Server.Auth.Minting;
 /// <summary>Makes tokens. Each is verified as a server would before it is given out.</summary>
 public static class TokenMinter
 {
-    /// <summary>Makes a token. Throws <see cref="FormatException"/> that says what is wrong when a server would refuse it.</summary>
+    /// <summary>Creates a token. Throws <see cref="FormatException"/> if a server would refuse it.</summary>
     public static async Task<MintedToken> MintAsync(SigningKey key, TokenRequest request, TimeProvider time, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(key);

@@ -1,8 +1,9 @@
 namespace Pico.Server.Auth.Ownership;
 
 /// <summary>
-/// Who may have an endpoint ID: (1) the namespace that claims it, and nobody else but a token of other origin that names it in full; (2) what nobody claims, each ServiceAccount of the cluster, or by
-/// <see cref="UnclaimedPolicy.Prefix"/> those of the namespace that it begins with. (3) While the claims are not known, none of that is given. Without anybody who knows claims, tokens alone decide.
+/// Decides who may register an endpoint ID. (1) A claimed ID is reserved for its namespace, and for other issuers' tokens that name it in full. (2)
+/// An unclaimed ID is open to all of the cluster's ServiceAccounts, or with <see cref="UnclaimedPolicy.Prefix"/> to the namespace that prefixes it.
+/// (3) Until the claims are known, a token must name the ID in full. Without a source of claims, tokens alone decide.
 /// </summary>
 internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedPolicy unclaimed)
 {

@@ -67,6 +67,6 @@ internal sealed partial class Rebalancer(
     private int[] Others() =>
         [.. peers.All.Where(static p => p is { IsUsable: true, IsDraining: false }).Select(static p => p.Load).OfType<NodeLoad>().Select(static l => l.Tunnels)];
 
-    [LoggerMessage(2681, LogLevel.Information, "Asks {Count} of {Tunnels} tunnels to move to other nodes, which have {Others}.")]
+    [LoggerMessage(2681, LogLevel.Information, "Rebalancing: moving {Count} of {Tunnels} tunnels to other nodes, whose tunnel counts are {Others}.")]
     private partial void LogMoves(int count, int tunnels, string others);
 }

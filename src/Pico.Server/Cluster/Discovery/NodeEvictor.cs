@@ -9,10 +9,9 @@ using Pico.Server.Node;
 namespace Pico.Server.Cluster.Discovery;
 
 /// <summary>
-/// Has nodes evicted whose machine is dead, seconds after the gossip knows, and long before who watches over machines does: until then load balancers go on sending them clients.
-/// A node that failed is evicted only if (1) its place is still there, and has no other life; (2) its machine is silent: what crashed, hangs or merely is slow is whoever watches over its machine's;
-/// (3) more than half of the machines of all nodes answer at that moment, so that a part which is cut off never evicts the rest, whatever it still believes of it.
-/// How many at a time is for who is asked to bound.
+/// Evicts nodes on dead machines long before the platform notices, so that load balancers stop sending them clients. A failed node is evicted only
+/// if: (1) its pod still exists and runs no newer instance; (2) its machine does not answer (the platform handles crashed or slow processes); (3)
+/// more than half of all nodes' machines answer, so that an isolated minority never evicts the rest. The platform limits concurrent evictions.
 /// </summary>
 internal sealed partial class NodeEvictor(
     ClusterOptions options, NodeIdentity node, DiscoveredNodes nodes, PeerDirectory peers, ClusterMetrics metrics, TimeProvider time, ILogger<NodeEvictor> logger) : IDisposable
@@ -35,7 +34,7 @@ internal sealed partial class NodeEvictor(
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<string, PeerNode> _places = new(StringComparer.Ordinal); // that are looked after
 
-    /// <summary>Begins to look after nodes that fail, if there is somebody who evicts.</summary>
+    /// <summary>Starts watching for failed nodes if eviction is enabled.</summary>
     public void Start()
     {
         if (options.Discovery is not { Evicts: true } discovery)
@@ -136,12 +135,12 @@ internal sealed partial class NodeEvictor(
     private Task<MachineState[]> AskAsync(IEnumerable<IPEndPoint> addresses, CancellationToken stop) =>
         Task.WhenAll(addresses.Select(address => MachineProbe.AskAsync(address, time, stop)));
 
-    [LoggerMessage(2618, LogLevel.Warning, "Node {Node} ({Instance}) was evicted: the others do not reach it, and its machine does not answer at {Address}.")]
+    [LoggerMessage(2618, LogLevel.Warning, "Node {Node} ({Instance}) was evicted: other nodes cannot reach it, and its machine does not answer at {Address}.")]
     private partial void LogEvicted(string node, string instance, IPEndPoint address);
 
-    [LoggerMessage(2619, LogLevel.Information, "Node {Node} ({Instance}), whose machine does not answer, is not let go now, as when too many others are out of service, or is gone already; it is looked after on.")]
+    [LoggerMessage(2619, LogLevel.Information, "Eviction of unreachable node {Node} ({Instance}) was refused (disruption budget), or its pod is already gone; will retry.")]
     private partial void LogNotNow(string node, string instance);
 
-    [LoggerMessage(2620, LogLevel.Warning, "Node {Node} ({Instance}), whose machine does not answer, cannot be evicted, it is tried again: {Reason}")]
+    [LoggerMessage(2620, LogLevel.Warning, "Cannot evict unreachable node {Node} ({Instance}); will retry: {Reason}")]
     private partial void LogNotEvicted(string node, string instance, string reason);
 }

@@ -7,8 +7,8 @@ using Pico.Server.Node;
 namespace Pico.Server.Cluster.Discovery;
 
 /// <summary>
-/// Makes of what is known of nodes outside of the gossip (<see cref="ClusterOptions.Discovery"/>): (1) addresses to join, beside those of <see cref="ClusterOptions.Join"/>; (2) the end of lives whose
-/// place is gone; (3) this node's zone, unless <see cref="ClusterOptions.Zone"/> says it.
+/// Uses <see cref="ClusterOptions.Discovery"/> to (1) add addresses to <see cref="ClusterOptions.Join"/>, (2) declare instances dead whose pod is
+/// gone, and (3) learn this node's zone unless <see cref="ClusterOptions.Zone"/> sets it.
 /// </summary>
 internal sealed partial class NodeSeeker(
     ClusterOptions options, NodeIdentity node, DiscoveredNodes nodes, LifeRegistry lives, PeerDirectory peers, NodeAnnouncer announcer, RemoteRoutes routes, ILogger<NodeSeeker> logger)
@@ -95,15 +95,15 @@ internal sealed partial class NodeSeeker(
         }
     }
 
-    [LoggerMessage(2617, LogLevel.Warning, "The UID of this node's pod is not known (cluster.kubernetes.pod-uid): others notice the pod's deletion only by its silence.")]
+    [LoggerMessage(2617, LogLevel.Warning, "cluster.kubernetes.pod-uid is not set: if this pod is deleted, other nodes notice only when their probes time out.")]
     private partial void LogNoInstance();
 
-    [LoggerMessage(2614, LogLevel.Information, "The pod of node {Node} ({Instance}) is gone: so is the node.")]
+    [LoggerMessage(2614, LogLevel.Information, "The pod of node {Node} ({Instance}) is gone; removing the node.")]
     private partial void LogGone(string node, string instance);
 
     [LoggerMessage(2615, LogLevel.Information, "This node is in the zone {Zone}.")]
     private partial void LogZone(string zone);
 
-    [LoggerMessage(2616, LogLevel.Error, "Looking for other nodes outside of the gossip has ended.")]
+    [LoggerMessage(2616, LogLevel.Error, "Node discovery failed and has stopped; gossip continues.")]
     private partial void LogFailed(Exception exception);
 }

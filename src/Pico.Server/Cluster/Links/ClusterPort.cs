@@ -125,6 +125,6 @@ internal sealed partial class ClusterPort(LinkAcceptor links, JoinGuard guard, C
     [LoggerMessage(2621, LogLevel.Warning, "The gossip port could not accept a connection: {Reason}")]
     private partial void LogNotAccepted(string reason);
 
-    [LoggerMessage(2622, LogLevel.Debug, "A connection to the gossip port broke before anything was known of it: {Reason}")]
+    [LoggerMessage(2622, LogLevel.Debug, "A connection to the gossip port failed before it was identified: {Reason}")]
     private partial void LogBroken(string reason);
 }

@@ -104,12 +104,12 @@ internal sealed partial class LinkAcceptor(
         }
     }
 
-    [LoggerMessage(2611, LogLevel.Information, "Node {Node} at {Address} has dialled a peer link.")]
+    [LoggerMessage(2611, LogLevel.Information, "Accepted a peer link from node {Node} at {Address}.")]
     private partial void LogAccepted(string node, string address);
 
     [LoggerMessage(2612, LogLevel.Information, "The peer link of {Node} at {Address} ended: {Reason}. {Message}")]
     private partial void LogEnded(string node, string address, TunnelError reason, string message);
 
-    [LoggerMessage(2613, LogLevel.Debug, "A connection from {Address} to the gossip port is no peer link: {Reason}")]
+    [LoggerMessage(2613, LogLevel.Debug, "Rejected a peer link from {Address} on the gossip port: {Reason}")]
     private partial void LogRefused(string address, string reason);
 }

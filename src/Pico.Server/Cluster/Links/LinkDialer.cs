@@ -20,7 +20,7 @@ internal sealed class LinkDialer(NodeIdentity node, LinkIdentity identity, TimeP
     /// <param name="nodeId">Who must answer.</param>
     /// <param name="address">Where.</param>
     /// <param name="fingerprint">By which certificate.</param>
-    /// <param name="handler">What the connection tells.</param>
+    /// <param name="handler">Receives the link's events.</param>
     /// <param name="cancellationToken">Nobody wants it any more.</param>
     public Task<TunnelConnection> DialAsync(string nodeId, IPEndPoint address, string fingerprint, ITunnelHandler handler, CancellationToken cancellationToken) =>
         _limit.RunAsync(

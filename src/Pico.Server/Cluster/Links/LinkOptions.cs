@@ -10,13 +10,13 @@ internal static class LinkOptions
     /// <summary>From a connection's first byte to both HELLOs, on either side.</summary>
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Who has not answered after so long is waited for by those only who can go nowhere else.</summary>
+    /// <summary>After this time, only requests without another upstream keep waiting for the handshake.</summary>
     public static readonly TimeSpan UsualHandshake = TimeSpan.FromMilliseconds(250);
 
     /// <summary>How many connections to the gossip port may be in a handshake, or in an exchange of gossip; so many again wait in the system's queue.</summary>
     public const int MaxPending = 256;
 
-    /// <summary>How many of those from one address, so that one stranger cannot keep the others out.</summary>
+    /// <summary>The maximum pending handshakes per address, so that one sender cannot lock out the others.</summary>
     public const int MaxPendingOfAddress = 32;
 
     /// <summary>The pauses between tries to dial a node; the longest is short, for gossip says soon whether the node is gone.</summary>

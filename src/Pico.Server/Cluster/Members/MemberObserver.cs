@@ -5,7 +5,7 @@ using Pico.Server.Cluster.Routes;
 
 namespace Pico.Server.Cluster.Members;
 
-/// <summary>Makes of what the gossip tells: peers, and routes to what they have. Called by one thread at a time.</summary>
+/// <summary>Turns gossip events into peers and routes. Called by one thread at a time.</summary>
 internal sealed partial class MemberObserver(
     PeerDirectory peers, RemoteRoutes routes, LinkDialer dialer, LinkAcceptor acceptor, ClusterMetrics metrics, TimeProvider time, ILoggerFactory loggers) : IGossipObserver
 {
@@ -77,9 +77,9 @@ internal sealed partial class MemberObserver(
         time,
         loggers.CreateLogger<PeerLink>());
 
-    [LoggerMessage(2641, LogLevel.Information, "Node {Node} drains.")]
+    [LoggerMessage(2641, LogLevel.Information, "Node {Node} is draining.")]
     private partial void LogDrains(string node);
 
-    [LoggerMessage(2642, LogLevel.Warning, "What node {Node} says of itself is not understood; it gets nothing to do.")]
+    [LoggerMessage(2642, LogLevel.Warning, "Node {Node} announced metadata that this version cannot read; it gets no traffic.")]
     private partial void LogNotUnderstood(string node);
 }

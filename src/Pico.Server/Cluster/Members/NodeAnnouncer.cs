@@ -6,7 +6,7 @@ using Pico.Server.Upstreams.Tunnels;
 
 namespace Pico.Server.Cluster.Members;
 
-/// <summary>Tells the other nodes what this one is (<see cref="NodeFacts"/>), what it has (<see cref="RoutePublisher"/>), and how busy it is (<see cref="NodeLoad"/>).</summary>
+/// <summary>Announces this node's metadata (<see cref="NodeFacts"/>), routes (<see cref="RoutePublisher"/>) and load (<see cref="NodeLoad"/>).</summary>
 internal sealed class NodeAnnouncer(
     NodeIdentity node, LinkIdentity identity, NodeLifecycle lifecycle, Listeners listeners, AgentTunnels tunnels, RoutePublisher routes, TimeProvider time) : IDisposable
 {

@@ -15,7 +15,7 @@ internal sealed class PeerDirectory(NodeIdentity node, LifeRegistry lives)
     /// <summary>A node is up.</summary>
     public event Action<PeerNode>? Came;
 
-    /// <summary>A node says that it drains.</summary>
+    /// <summary>Raised when a node announces that it is draining.</summary>
     public event Action<PeerNode>? Drains;
 
     /// <summary>A node is down.</summary>

@@ -4,7 +4,7 @@ using Pico.Server.Upstreams;
 
 namespace Pico.Server.Cluster.Members;
 
-/// <summary>One life of another node, from the moment that it is up until it is down. Changed by the gossip's thread, read by anyone.</summary>
+/// <summary>One instance of another node while it is up. The gossip thread writes it; any thread can read it.</summary>
 internal sealed class PeerNode(Member member)
 {
     private const int Unknown = -1;
@@ -20,10 +20,10 @@ internal sealed class PeerNode(Member member)
     /// <summary>What the gossip knows of it.</summary>
     public Member Member { get; } = member;
 
-    /// <summary>What it says of itself; null until that was heard, and until then it cannot be used.</summary>
+    /// <summary>The node's metadata. Null until received; the node gets no traffic until then.</summary>
     public NodeFacts? Facts => _facts;
 
-    /// <summary>How busy it says it is; null until that was heard.</summary>
+    /// <summary>The node's announced load; null until received.</summary>
     public NodeLoad? Load
     {
         get => _tunnels is >= 0 and var tunnels ? new NodeLoad(tunnels) : null;
@@ -45,10 +45,10 @@ internal sealed class PeerNode(Member member)
     /// <summary>True while streams may be opened there.</summary>
     public bool IsUsable => !_gone && _facts is not null;
 
-    /// <summary>True if it is about to leave: it is used for what nobody else has.</summary>
+    /// <summary>True if the node is about to leave and is used only as a last resort.</summary>
     public bool IsDraining => _facts?.Draining ?? false;
 
-    /// <summary>It said something of itself. True if that changes how far it is.</summary>
+    /// <summary>Updates the node's metadata. True if its proximity changed.</summary>
     internal bool Learn(NodeFacts facts, string ownZone)
     {
         _facts = facts;

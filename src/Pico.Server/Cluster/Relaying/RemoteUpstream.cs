@@ -45,7 +45,7 @@ internal sealed class RemoteUpstream(PeerNode peer, string endpointId, ulong age
     public override bool IsEjected => !IsPreferred || base.IsEjected;
 
     /// <inheritdoc/>
-    /// <remarks>A node that drains still works, one that is dialled may, one that fails may work again, one without a link hardly does.</remarks>
+    /// <remarks>The fallback order is: a draining node, a node being connected, a failing node, a node without a link.</remarks>
     public override long EjectedUntil => Peer.Link.IsDown ? long.MaxValue : Math.Max(base.EjectedUntil, IsPreferred ? 0 : Peer.IsDraining ? 1 : 2);
 
     private bool HasLink => !Peer.Link.IsDown && !Peer.Link.IsHesitating;

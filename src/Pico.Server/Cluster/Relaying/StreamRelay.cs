@@ -42,7 +42,7 @@ internal sealed partial class StreamRelay(
     /// <inheritdoc/>
     public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message)
     {
-        // The other node replaces its link; what is open on this one lives on.
+        // The other node is replacing its link. Open streams continue.
     }
 
     private async Task RelayAsync(TunnelStream asked, StreamOpen open)
@@ -144,9 +144,9 @@ internal sealed partial class StreamRelay(
         }
     }
 
-    [LoggerMessage(2631, LogLevel.Debug, "A stream to {Endpoint} that was relayed for {Node} was cut: {Reason}.")]
+    [LoggerMessage(2631, LogLevel.Debug, "A stream to {Endpoint}, relayed for {Node}, was aborted: {Reason}.")]
     private partial void LogBroken(string endpoint, string node, StreamError reason);
 
-    [LoggerMessage(2632, LogLevel.Error, "A stream to {Endpoint} could not be relayed by a fault of this node's own.")]
+    [LoggerMessage(2632, LogLevel.Error, "Internal error while relaying a stream to {Endpoint}.")]
     private partial void LogFault(Exception exception, string endpoint);
 }

@@ -97,6 +97,6 @@ internal sealed partial class RemoteRoutes(RouteTable routes, TimeProvider time,
         return null;
     }
 
-    [LoggerMessage(2651, LogLevel.Warning, "Node {Node} has upstreams of {Endpoint} of protocol {Protocol}, others of {Other}: only those of one are used. Give the services different endpoints.")]
+    [LoggerMessage(2651, LogLevel.Warning, "Node {Node} serves {Endpoint} with protocol {Protocol}, but other upstreams use {Other}. Only one protocol gets traffic. Give the services different endpoints.")]
     private partial void LogOtherProtocol(string node, string endpoint, EndpointProtocol protocol, EndpointProtocol other);
 }

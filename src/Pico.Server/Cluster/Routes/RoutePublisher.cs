@@ -4,7 +4,7 @@ using Pico.Server.Upstreams;
 
 namespace Pico.Server.Cluster.Routes;
 
-/// <summary>Tells the other nodes what this one has, at each change.</summary>
+/// <summary>Announces this node's routes whenever they change.</summary>
 internal sealed partial class RoutePublisher(RouteTable routes, ILogger<RoutePublisher> logger)
 {
     private readonly Lock _publishing = new(); // whoever publishes last has looked last
@@ -38,7 +38,7 @@ internal sealed partial class RoutePublisher(RouteTable routes, ILogger<RoutePub
         }
     }
 
-    // What comes is told before what goes, so that the others always have a route.
+    // Publish additions before removals, so that other nodes always have a route.
     private void Publish(GossipNode gossip, string endpointId)
     {
         var all = routes.TryGet(endpointId, out var endpoint) ? endpoint.Upstreams : [];
@@ -72,6 +72,6 @@ internal sealed partial class RoutePublisher(RouteTable routes, ILogger<RoutePub
         return new RouteValue(upstreams[0].Protocol, upstreams.Length, withdrawals, traits) { Policy = routes.Policies.Merge(upstreams) };
     }
 
-    [LoggerMessage(2661, LogLevel.Error, "Other nodes do not hear of {Endpoint}: {Reason}")]
+    [LoggerMessage(2661, LogLevel.Error, "Cannot announce {Endpoint} to other nodes: {Reason}")]
     private partial void LogNotPublished(string endpoint, string reason);
 }

@@ -69,7 +69,7 @@ internal readonly record struct RouteValue(EndpointProtocol Protocol, int Count,
         return route.Count > 0 && Enum.IsDefined(route.Protocol);
     }
 
-    // A rule that this node cannot read is one that it cannot enforce.
+    // This node cannot enforce a policy that it cannot parse, so it denies all clients.
     private static EndpointPolicy ReadPolicy(ReadOnlySpan<byte> value)
     {
         int length = BinaryPrimitives.ReadUInt16BigEndian(value[LengthAt..]);

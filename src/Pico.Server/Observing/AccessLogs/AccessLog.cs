@@ -61,8 +61,8 @@ internal sealed partial class AccessLog : IDisposable
         _line = AccessLine.Create(options, node.Id, time.TimestampFrequency);
         _slow = options.Slow > TimeSpan.Zero ? (long)(options.Slow.TotalSeconds * time.TimestampFrequency) : long.MaxValue;
         var meter = ServerMeter.Of(meters);
-        meter.CreateObservableCounter("pico.access_log.entries", () => Volatile.Read(ref _written), "{entry}", "Entries of the access log that were written.");
-        meter.CreateObservableCounter("pico.access_log.dropped", () => Volatile.Read(ref _dropped), "{entry}", "Entries of the access log that were lost: its output takes too little, or nothing.");
+        meter.CreateObservableCounter("pico.access_log.entries", () => Volatile.Read(ref _written), "{entry}", "Access log entries written.");
+        meter.CreateObservableCounter("pico.access_log.dropped", () => Volatile.Read(ref _dropped), "{entry}", "Access log entries dropped because the output was slow or failed.");
         Reset();
     }
 
@@ -234,7 +234,7 @@ internal sealed partial class AccessLog : IDisposable
         count = 0;
     }
 
-    [LoggerMessage(2851, LogLevel.Error, "The access log cannot be written, and entries are lost until it can: {Reason}")]
+    [LoggerMessage(2851, LogLevel.Error, "The access log cannot be written; dropping entries until it recovers: {Reason}")]
     private partial void LogBroken(string reason);
 
     private sealed class EntryPolicy : PooledObjectPolicy<AccessEntry>

@@ -23,7 +23,7 @@ public enum AccessLogQuery
     Full,
 }
 
-/// <summary>The access log: an entry for each request and TCP connection, when it has ended. What each option does, and what it may be, stands in <see cref="AccessLogDefinitions"/>.</summary>
+/// <summary>The access log options, described in <see cref="AccessLogDefinitions"/>.</summary>
 public sealed class AccessLogOptions
 {
     /// <summary><c>proxy.access-log.enabled</c>.</summary>

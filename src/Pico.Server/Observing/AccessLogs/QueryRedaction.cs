@@ -5,7 +5,7 @@ namespace Pico.Server.Observing.AccessLogs;
 /// <summary>Takes the values out of a query: <c>a=1&amp;b</c> becomes <c>a=***&amp;***</c>. What has no name may be a secret itself.</summary>
 internal static class QueryRedaction
 {
-    /// <summary>What stands for what is not logged.</summary>
+    /// <summary>The placeholder for redacted values.</summary>
     public static ReadOnlySpan<byte> Mask => "***"u8;
 
     /// <summary>Writes <paramref name="query"/>, which has no question mark, without its values.</summary>

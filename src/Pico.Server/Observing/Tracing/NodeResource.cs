@@ -9,7 +9,7 @@ internal static class NodeResource
     /// <summary>The variables that say more, or something else, of it.</summary>
     public static readonly string[] Variables = ["OTEL_SERVICE_NAME", "OTEL_RESOURCE_ATTRIBUTES"];
 
-    /// <summary>Sets what <paramref name="resource"/> says: this node, as its variables (<see cref="Variables"/>) have it.</summary>
+    /// <summary>Describes this node in <paramref name="resource"/>. <see cref="Variables"/> override the defaults.</summary>
     public static void Describe(ResourceBuilder resource, NodeIdentity node) => resource.Clear()
         .AddService("pico-server", serviceVersion: node.Version, serviceInstanceId: node.Id)
         .AddTelemetrySdk()

@@ -15,7 +15,7 @@ internal sealed class RequestedUrl
     private readonly string _path;
     private readonly string? _query;
 
-    /// <summary>Reads it from what the request's head says.</summary>
+    /// <summary>Builds the URL from the request head.</summary>
     public RequestedUrl(in RequestFacts facts)
     {
         _scheme = IsHttps(facts) ? "https" : "http";
@@ -76,7 +76,7 @@ internal sealed class RequestedUrl
         span.SetTag("server.port", Port);
     }
 
-    /// <summary>The first of a list: what the proxy that the client spoke to said.</summary>
+    /// <summary>The first list element, set by the proxy closest to the client.</summary>
     private static ReadOnlySpan<byte> First(ReadOnlySpan<byte> list)
     {
         var comma = list.IndexOf((byte)',');

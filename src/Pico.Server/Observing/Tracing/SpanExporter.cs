@@ -5,7 +5,7 @@ using OpenTelemetry.Exporter;
 
 namespace Pico.Server.Observing.Tracing;
 
-/// <summary>Sends spans to the receiver, says once when it cannot and once when it can again, and counts what is lost.</summary>
+/// <summary>Exports spans and counts lost ones. Logs once per outage and once per recovery.</summary>
 internal sealed partial class SpanExporter(OtlpExporterOptions options, int capacity, ILogger logger) : OtlpTraceExporter(options)
 {
     private readonly string _receiver = $"{options.Endpoint} ({(options.Protocol == OtlpExportProtocol.Grpc ? "grpc" : "http/protobuf")})";
@@ -55,8 +55,8 @@ internal sealed partial class SpanExporter(OtlpExporterOptions options, int capa
         return result;
     }
 
-    [LoggerMessage(2861, LogLevel.Warning, "Spans cannot be sent to {Receiver} and are lost until they can. "
-        + "Receivers mostly have port 4317 for grpc and 4318 for http/protobuf (OTEL_EXPORTER_OTLP_PROTOCOL). What went wrong: {Reason}")]
+    [LoggerMessage(2861, LogLevel.Warning, "Spans cannot be sent to {Receiver} and are being dropped. Most receivers use port 4317 for grpc and 4318 for http/protobuf "
+        + "(OTEL_EXPORTER_OTLP_PROTOCOL). Cause: {Reason}")]
     private partial void LogAway(string receiver, string reason);
 
     [LoggerMessage(2862, LogLevel.Information, "Spans are sent to {Receiver} again; {Count} were lost.")]

@@ -4,8 +4,8 @@ using OpenTelemetry;
 namespace Pico.Server.Observing.Tracing;
 
 /// <summary>
-/// Holds spans for the thread that exports them. The library's queue drops what it has no room for without telling; so it has room for a batch more than may wait, and the exporter, which
-/// counts, says what may.
+/// Queues spans for the export thread. The library's queue drops spans silently when full, so it gets one extra batch of capacity. The exporter
+/// enforces the real limit and counts the drops.
 /// </summary>
 internal sealed class SpanQueue(SpanExporter receiver, BatchExportProcessorOptions<Activity> options) : BatchActivityExportProcessor(
     receiver, options.MaxQueueSize + BatchSize(options), options.ScheduledDelayMilliseconds, options.ExporterTimeoutMilliseconds, BatchSize(options))

@@ -31,7 +31,7 @@ internal sealed partial class TraceExport : IDisposable
     {
         _logger = logger;
         ServerMeter.Of(meters).CreateObservableCounter(
-            "pico.spans.lost", () => _exporter?.Lost ?? 0, "{span}", "Spans that were lost: their receiver is away, refuses them or takes too few.");
+            "pico.spans.lost", () => _exporter?.Lost ?? 0, "{span}", "Spans lost because the receiver was unreachable, slow or refused them.");
         foreach (var (name, value, instead, allowed) in options.Misunderstood())
             LogMisunderstood(name, value, instead, allowed);
         if (!options.IsEnabled)
@@ -82,7 +82,7 @@ internal sealed partial class TraceExport : IDisposable
         }
     }
 
-    // Made as the library makes them for an exporter of its own, which is not built: it would tell nobody what it loses.
+    // Let the library build the options, but not its exporter, which does not report lost spans.
     private static OtlpExporterOptions ExporterOptions(IConfiguration variables)
     {
         var services = new ServiceCollection().AddSingleton(variables);
@@ -105,9 +105,9 @@ internal sealed partial class TraceExport : IDisposable
     // A name and password in a URL are sent to nobody, and would stand in the log when the receiver is away.
     private static string WithoutUser(string url) => new UriBuilder(url) { UserName = "", Password = "" }.Uri.AbsoluteUri;
 
-    [LoggerMessage(2860, LogLevel.Warning, "{Variable} is '{Value}', which is not understood: {Instead}. It may be {Allowed}.")]
+    [LoggerMessage(2860, LogLevel.Warning, "{Variable} is '{Value}', which is not valid: {Instead}. It may be {Allowed}.")]
     private partial void LogMisunderstood(string variable, string value, string instead, string allowed);
 
-    [LoggerMessage(2863, LogLevel.Warning, "There are no traces, since they could not be sent: {Reason} One of these variables says something that cannot be: {Variables}.")]
+    [LoggerMessage(2863, LogLevel.Warning, "Tracing is off because the exporter cannot start: {Reason} Check these variables: {Variables}.")]
     private partial void LogOff(string reason, string variables);
 }

@@ -26,7 +26,7 @@ internal sealed class Tracer(NodeIdentity node, TimeProvider time, TracingOption
     private readonly Rate? _rate = options.HasSampler ? null : Rate.PerSecond(TracesPerSecond, time);
     private long _paidUntil;
 
-    /// <summary>The source: one for each server, so that two in one process are told apart.</summary>
+    /// <summary>Each server has its own source, so that servers in one process are traced separately.</summary>
     public ActivitySource Source { get; } = new(SourceName, node.Version);
 
     /// <summary>True while somebody listens.</summary>

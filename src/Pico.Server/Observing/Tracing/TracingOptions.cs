@@ -25,14 +25,17 @@ public sealed class TracingOptions
     /// <summary>True if <c>OTEL_TRACES_SAMPLER</c> says which traces are recorded, and not <see cref="Tracer"/>.</summary>
     public bool HasSampler => Value(Sampler).Length > 0;
 
-    /// <summary>What a variable says; empty if it is not set, or cannot be understood.</summary>
+    /// <summary>A variable's value; empty if it is unset or invalid.</summary>
     public string Value(string name)
     {
         var value = Variables.TryGetValue(name, out var text) ? text.Trim() : "";
         return value.Length > 0 && VariableRule.All.TryGetValue(name, out var rule) ? rule.Read(value).Meaning : value;
     }
 
-    /// <summary>The variables that are not understood: <c>(name, value, what counts instead, allowed)</c>; secrets are not shown. Without traces only those count that say whether there are some, or who the server is.</summary>
+    /// <summary>
+    /// The invalid variables as <c>(name, value, fallback, allowed)</c>, with secrets masked. If tracing is off, checks only the variables that
+    /// enable it or identify the server.
+    /// </summary>
     internal IEnumerable<(string Name, string Value, string Instead, string Allowed)> Misunderstood()
     {
         foreach (var (name, rule) in VariableRule.All)

@@ -38,7 +38,7 @@ internal sealed record VariableRule(string Allowed, Func<string, (string Meaning
     /// <summary>True if a value may hold a password or a token, and is not to be shown.</summary>
     public Func<string, bool> IsSecret { get; private init; } = static _ => false;
 
-    /// <summary>Gives what a value that is not understood was probably meant to be; null if that cannot be told.</summary>
+    /// <summary>Suggests a correction for an invalid value; null if there is none.</summary>
     public Func<string, string?> Meant { get; private init; } = static _ => null;
 
     /// <summary>The rules by the variables' names. Others are texts.</summary>

@@ -9,8 +9,8 @@ using Pico.Server.Proxy.Wire;
 namespace Pico.Server.Proxy.Access;
 
 /// <summary>
-/// Who may come in by the proxy port, for every way in: the lean path, the general one, forward clients. The token is judged before anything is said of the
-/// endpoint, so that nobody without one learns which endpoints there are, but for those that let in browsers or preflights.
+/// Authorizes clients of the proxy port: the lean path, the general path and forward clients. The token is checked first, so that anonymous clients
+/// cannot discover endpoints, except those that admit browsers or preflights.
 /// </summary>
 internal sealed class ClientAccess(AuthGates gates, RequestLimits limits)
 {

@@ -24,7 +24,7 @@ internal ref struct ClientCredential
     /// <summary>The credential; empty if there is none.</summary>
     public readonly ReadOnlySpan<byte> Value => IsRepeated ? default : _value;
 
-    /// <summary>The header that carries the credential is there more than once: nobody can say which one is meant.</summary>
+    /// <summary>True if the credential header occurs more than once, which makes it ambiguous.</summary>
     public bool IsRepeated { get; private set; }
 
     /// <summary>It came in <c>Authorization</c>, which the service must not get then.</summary>

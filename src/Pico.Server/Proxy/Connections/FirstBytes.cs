@@ -3,7 +3,7 @@ using Pico.Server.Proxy.Connections.ProxyProtocol;
 
 namespace Pico.Server.Proxy.Connections;
 
-/// <summary>What a connection's first bytes say it speaks.</summary>
+/// <summary>The protocol detected from a connection's first bytes.</summary>
 internal enum FirstBytesKind
 {
     /// <summary>Too few bytes to know.</summary>
@@ -26,8 +26,8 @@ internal static class FirstBytes
     public static ReadOnlySpan<byte> Http2Preface => "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8;
 
     /// <summary>
-    /// True if the bytes are a header of the PROXY protocol. Senders write it at once, so one that comes in pieces is not looked for. PROXY could be a method,
-    /// too, but what follows it here no target.
+    /// True if the bytes start a PROXY protocol header. Senders write it in one piece, so only the first segment is checked. PROXY could be an HTTP
+    /// method, but the words matched after it are not valid request targets.
     /// </summary>
     public static bool AreProxyHeader(in ReadOnlySequence<byte> start)
     {

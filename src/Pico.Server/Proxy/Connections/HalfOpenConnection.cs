@@ -34,7 +34,8 @@ internal sealed class HalfOpenConnection : LentConnection
     }
 
     /// <summary>
-    /// From now on an abort ends the connection in order: what was written arrives, and the length or the last chunk that is missing tells the client that it is not all (RFC 9112 8).
+    /// Makes a later abort close the connection gracefully. The client receives the output and detects the truncation from the length or the missing
+    /// last chunk (RFC 9112 8).
     /// </summary>
     public void EndInOrder() => _endsInOrder = true;
 

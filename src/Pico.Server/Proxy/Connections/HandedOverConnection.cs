@@ -5,7 +5,7 @@ using Pico.Server.Node;
 namespace Pico.Server.Proxy.Connections;
 
 /// <summary>
-/// A connection as its second listener sees it. When that disposes of it, the first is told (<see cref="Over"/>) and ends the real one.
+/// A connection handed to a second listener. Disposing of it completes <see cref="Over"/>, and the first listener then closes the real connection.
 /// </summary>
 internal sealed class HandedOverConnection(ConnectionContext inner) : LentConnection(inner)
 {

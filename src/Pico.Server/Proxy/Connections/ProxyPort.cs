@@ -37,7 +37,7 @@ internal static class ProxyPort
     {
         // Behind a proxy that ends TLS, :scheme says https on a connection in clear.
         kestrel.AllowAlternateSchemes = true;
-        // What an absolute target names is the host, whatever Host says (RFC 9112 3.2.2): OriginTarget sees to it.
+        // An absolute target overrides Host (RFC 9112 3.2.2). OriginTarget applies that rule.
         kestrel.AllowHostHeaderOverride = true;
         // Bytes in, the same bytes out.
         kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1;

@@ -2,7 +2,7 @@ using Pico.Server.Errors;
 
 namespace Pico.Server.Proxy.Errors;
 
-/// <summary>What each <see cref="ProxyError"/> says to people: what happened, and what to do about it.</summary>
+/// <summary>The user-facing texts for each <see cref="ProxyError"/>.</summary>
 internal static class ProblemTexts
 {
     /// <summary>Title and detail of an error in one of its cases.</summary>

@@ -6,8 +6,8 @@ using Pico.Server.Limits;
 namespace Pico.Server.Proxy.Forwarded;
 
 /// <summary>
-/// Says in the log whose word about clients was not taken, each sender once: a load balancer that nobody named as trusted looks like any stranger, and the services behind
-/// it redirect to https for ever. Anybody can send such headers, so what is remembered and how often it is said are bounded.
+/// Warns once per sender about dropped forwarding headers. An untrusted load balancer can cause a redirect loop to https. Anyone can send such
+/// headers, so memory and log rate are bounded.
 /// </summary>
 internal sealed partial class DroppedHeaders(TimeProvider time, ILogger<DroppedHeaders> logger)
 {
@@ -87,18 +87,18 @@ internal sealed partial class DroppedHeaders(TimeProvider time, ILogger<DroppedH
     private bool IsDue() => Volatile.Read(ref _saidAt) is var last && (last == long.MinValue || time.GetElapsedTime(last) >= Interval);
 
     [LoggerMessage(2110, LogLevel.Warning,
-        "{Sender} sent {Header}, which services do not get, since proxy.trusted-proxies does not name the sender. If it is a load balancer of yours, name it there: else services take it for the client, and may redirect to https for ever.")]
+        "{Sender} sent {Header}, which is dropped because the sender is not in proxy.trusted-proxies. If it is your load balancer, add it there. Otherwise services see it as the client and can redirect to https in a loop.")]
     private partial void LogHeader(IPAddress sender, string header);
 
     [LoggerMessage(2111, LogLevel.Warning,
-        "{Sender} sent {Header} behind a PROXY protocol header, and services do not get it, since it may be the client's own. If the sender speaks HTTP itself, name it in proxy.trusted-proxies and switch proxy.proxy-protocol-from-http-proxy on.")]
+        "{Sender} sent {Header} behind a PROXY protocol header. It is dropped because the client could have set it. If the sender is an HTTP proxy, add it to proxy.trusted-proxies and enable proxy.proxy-protocol-from-http-proxy.")]
     private partial void LogBehindProxyProtocol(IPAddress sender, string header);
 
     [LoggerMessage(2112, LogLevel.Warning,
-        "{Sender} begins connections with a PROXY protocol header, and they are refused, since proxy.proxy-protocol is off. Switch it on if the sender is a load balancer of yours.")]
+        "{Sender} begins connections with a PROXY protocol header. They are refused because proxy.proxy-protocol is off. Enable it if the sender is your load balancer.")]
     private partial void LogProxyProtocolOff(IPAddress sender);
 
     [LoggerMessage(2113, LogLevel.Warning,
-        "{Sender} begins connections with a PROXY protocol header, and they are refused, since proxy.trusted-proxies does not name the sender. Name it there if it is a load balancer of yours.")]
+        "{Sender} begins connections with a PROXY protocol header. They are refused because the sender is not in proxy.trusted-proxies. If it is your load balancer, add it there.")]
     private partial void LogProxyProtocolOfAStranger(IPAddress sender);
 }

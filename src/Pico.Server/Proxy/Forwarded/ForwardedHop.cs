@@ -3,9 +3,7 @@ using System.Text;
 
 namespace Pico.Server.Proxy.Forwarded;
 
-/// <summary>
-/// What one client connection adds to the trail of proxies: who the peer is, and how it came. Made once per connection, shared by its requests.
-/// </summary>
+/// <summary>The peer address and scheme that a connection adds to the forwarding headers. Created once per connection.</summary>
 internal sealed class ForwardedHop
 {
     private readonly DroppedHeaders? _dropped;
@@ -15,9 +13,9 @@ internal sealed class ForwardedHop
 
     /// <param name="peer">Who sent the requests: the address that the PROXY protocol gave, else the connection's. Null if it has none.</param>
     /// <param name="secure">The client's connection is encrypted.</param>
-    /// <param name="trusted">The peer is a trusted proxy: what it says of its client is believed.</param>
+    /// <param name="trusted">True if the peer's forwarding headers are trusted.</param>
     /// <param name="sender">Who sent the PROXY protocol's header; null if there was none.</param>
-    /// <param name="dropped">Is told of what is not believed.</param>
+    /// <param name="dropped">Logs the dropped headers of untrusted peers.</param>
     public ForwardedHop(IPAddress? peer, bool secure, bool trusted, IPAddress? sender = null, DroppedHeaders? dropped = null)
     {
         _dropped = dropped;

@@ -60,7 +60,7 @@ internal sealed class ForwardedTrail(ForwardedHop hop)
         return true;
     }
 
-    /// <summary>Whom the request came from, by what was taken; null if that does not say.</summary>
+    /// <summary>The client address from the collected headers; null if they name none.</summary>
     public IPAddress? FindClient(TrustedNetworks proxies) => ForwardedClient.Find(Taken(ForwardedHeader.For), Taken(ForwardedHeader.Forwarded), proxies);
 
     /// <inheritdoc cref="ForwardedClient.FindSurely"/>

@@ -8,7 +8,7 @@ internal static class MaxForwards
     /// <summary>The header's name.</summary>
     public const string HeaderName = "Max-Forwards";
 
-    /// <summary>Reads <paramref name="value"/>; false if it is no number. One that is too great to be counted is taken for the greatest that is not.</summary>
+    /// <summary>Parses <paramref name="value"/>; false if it is not a number. On overflow the result is the maximum value.</summary>
     public static bool TryParse(ReadOnlySpan<byte> value, out long left)
     {
         left = 0;

@@ -40,7 +40,7 @@ internal sealed partial class GeneralPath(
         OriginTarget.ReplaceHost(context.Request);
         observer.Metrics.RequestStarted();
         var watch = ContextObservation.Begin(context, observer);
-        // So clients of a node that drains come by new connections, and those tell whether it is still chosen.
+        // Make clients reconnect during a drain. New connections show whether load balancers still choose this node.
         if (lifecycle.IsDraining && HttpProtocol.IsHttp11(context.Request.Protocol))
         {
             context.Response.OnStarting(AskToClose, context.Response); // an error, or another try, begins the head anew
@@ -110,7 +110,7 @@ internal sealed partial class GeneralPath(
         };
     }
 
-    /// <summary>Tells the client what went wrong; gives the status that counts.</summary>
+    /// <summary>Reports the error to the client. Returns the status to record.</summary>
     private async Task<int> FailAsync(HttpContext context, string endpointId, ForwardResult result, TokenResult token)
     {
         access.Limits.CountSize(result.Error, null);
@@ -153,8 +153,8 @@ internal sealed partial class GeneralPath(
     }
 
     /// <summary>
-    /// Lets a client of HTTP/1.x get what was written before its connection is aborted. The length or the last chunk that is missing tells it that there is more; where there is neither, the
-    /// connection's end would be taken for that of the response, and must be a reset.
+    /// Lets an HTTP/1.x client receive the output before its connection is aborted. A length or chunked framing reveals the truncation. Without
+    /// either, a close would look like a complete response, so the connection must be reset.
     /// </summary>
     private static async ValueTask PrepareEndAsync(HttpContext context, ForwardResult result)
     {

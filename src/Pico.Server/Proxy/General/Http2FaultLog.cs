@@ -33,7 +33,7 @@ internal sealed partial class Http2FaultLog(ILogger<Http2FaultLog> logger)
         }
     }
 
-    [LoggerMessage(2121, LogLevel.Information, "Client {RemoteEndPoint} broke HTTP/2 ({Reason}); connection {ConnectionId} was closed, with all requests on it.")]
+    [LoggerMessage(2121, LogLevel.Information, "Client {RemoteEndPoint} violated HTTP/2 ({Reason}); closed connection {ConnectionId} and all its requests.")]
     private partial void LogBroken(EndPoint? remoteEndPoint, string reason, string connectionId);
 
     private sealed class ConnectionTags : IConnectionMetricsTagsFeature

@@ -6,10 +6,10 @@ using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Http1;
 
-/// <summary>How requests end, and what interrupts them: time-outs, the client's end, the node's drain.</summary>
+/// <summary>Handles time-outs, client disconnects and the node's drain.</summary>
 internal sealed partial class Http1Connection : IDeadline, IBodyObserver
 {
-    // When the node drains, the time in ticks for a request that is on its way.
+    // How many ticks a draining node waits for a request that may already be in transit.
     private const int LastRequestTicks = 1;
 
     private readonly Http1Timeouts _timeouts;
@@ -29,7 +29,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
     /// <inheritdoc/>
     public void OnOverdue()
     {
-        // What was waited for may have come since the heartbeat looked, and something else be waited for.
+        // The connection may have started another wait since the heartbeat read the deadline.
         if (!_path.Heartbeat.IsOver(Deadline))
             return;
 
@@ -39,7 +39,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
                 _input.CancelPendingRead();
                 break;
             case Waiting.Linger when _pump.WaitsForService && _timeouts.MayLinger:
-                // It has answered, and takes no more. What still comes is thrown away, so that a client that sends everything first gets to reading the answer.
+                // The service has answered and stopped reading. Discard the rest of the body: some clients read only after sending everything.
                 _timeouts.RenewLinger();
                 _slot.Interrupt(ProxyError.RequestTimeout);
                 break;
@@ -73,7 +73,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
                 var isClientsFault = !isFinal && !_intake.Body.IsComplete && !_pump.WaitsForService;
                 _timeouts.LookIn(Http1Timeouts.LingerTicks); // first, for the interrupted flow sets its own
                 var isInterrupted = !_slot.Interrupt(_waitsForReader ? ProxyError.ClientGone : isClientsFault ? ProxyError.RequestTimeout : ProxyError.UpstreamTimeout);
-                // Interrupted before and still there: it is the client who takes nothing.
+                // An earlier interruption did not end the exchange, so the client is not reading.
                 if (isInterrupted)
                     _connection.Abort(new ConnectionAbortedException("The exchange stood still for longer than allowed."));
                 break;
@@ -109,10 +109,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
             _timeouts.LookWithin(LastRequestTicks);
     }
 
-    /// <summary>
-    /// The transport closes the connection when all that was written has been taken, and would wait for that without end: the heartbeat looks after it
-    /// until then.
-    /// </summary>
+    /// <summary>Puts a time-out on closing. The transport would wait indefinitely for the client to read the remaining output.</summary>
     private void WatchClose()
     {
         _timeouts.Wait(Waiting.Close, _path.IdleTicks);
@@ -127,18 +124,19 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
             return;
         }
 
-        // Only the client's half is closed. Nothing tells when it has taken the rest, or that it does not.
+        // The client has only half-closed. No event reports when it has read the rest, so poll.
         _timeouts.Renew(Http1Timeouts.MaxLingerTicks);
         _timeouts.LookIn(1);
     }
 
     private bool IsSocketClosed => _connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } && TcpState.IsOver(socket);
 
-    /// <summary>The client has not taken all that was written.</summary>
+    /// <summary>True while the client has not received all output.</summary>
     private bool TakesMore => _connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } && !TcpState.HasTakenAll(socket);
 
     /// <summary>
-    /// False when the end of the wait has passed. Whenever the client has taken some of what was written since this was asked last, that is <paramref name="ticks"/> from now.
+    /// Extends the deadline to <paramref name="ticks"/> from now if the client has acknowledged more bytes. Returns false once the deadline has
+    /// passed.
     /// </summary>
     private bool StillTakes(int ticks)
     {
@@ -152,7 +150,8 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
     }
 
     /// <summary>
-    /// Breaks the connection, where its end would be taken for the end of what the service sent, but not before the client has what was written: a reset throws away what is on its way.
+    /// Resets the connection where a normal close would look like a complete response. Waits for the client to receive the output first, because a
+    /// reset discards data in transit.
     /// </summary>
     private async ValueTask ResetAsync(string reason)
     {
@@ -168,8 +167,8 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
     }
 
     /// <summary>
-    /// The connection was reset or aborted, and the client is gone; or the client has closed, or half-closed, and gets its answer as long as it is there. On an
-    /// upgraded connection its end is passed on.
+    /// Cancels the request if the connection was reset or aborted. A client that only half-closed still gets its response. On an upgraded connection
+    /// the relay forwards the close.
     /// </summary>
     private void OnClientClosed()
     {
@@ -191,8 +190,8 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
     }
 
     /// <summary>
-    /// The node drains, and nobody should choose it any more: this connection ends after the request that it serves, or that comes in a moment. Closed at once it would lose one
-    /// that is on its way, which its client may not send again (RFC 9112 9.3.1).
+    /// During a drain, closes the connection after the current request, or after a short wait for one. Closing at once could lose a request in
+    /// transit that the client must not retry (RFC 9112 9.3.1).
     /// </summary>
     private void OnCloseRequested()
     {
@@ -210,7 +209,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
     private void OnFlushed(FlushResult flush)
     {
         _waitsForReader = false;
-        // Behind TLS the writer does not say that what it writes goes nowhere.
+        // With TLS, the writer does not report a closed connection.
         if (flush.IsCompleted || flush.IsCanceled || (_timeouts.IsClientClosed && IsSocketClosed))
             _slot.Interrupt(ProxyError.ClientGone);
     }

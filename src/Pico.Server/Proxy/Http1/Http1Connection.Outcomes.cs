@@ -9,7 +9,7 @@ using HttpMethod = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpMe
 
 namespace Pico.Server.Proxy.Http1;
 
-/// <summary>What becomes of a request: an error and its answer, the rest of its body, an upgraded connection, and what is counted.</summary>
+/// <summary>Finishes a request: error responses, the remaining body, upgrades and metrics.</summary>
 internal sealed partial class Http1Connection
 {
     private RelayStep OnBroken(Exception exception)
@@ -45,17 +45,17 @@ internal sealed partial class Http1Connection
         return error;
     }
 
-    /// <summary>Lets the rest of a request's body come, within bounds.</summary>
+    /// <summary>Waits a bounded time for the rest of the request body.</summary>
     private async ValueTask LingerAsync(bool answered)
     {
-        // A service that closes its connection after the answer reads no more; nor does one that there isn't.
+        // Discard the body if the service did not answer or is closing its connection.
         if (!answered || (!_relay.ServiceKeepsAlive && !_intake.Body.IsComplete))
             _pump.Discard();
         _timeouts.BeginLinger(Http1Timeouts.LingerTicks);
         await _pump.FinishAsync();
     }
 
-    /// <summary>Answers the request with <paramref name="error"/>; ends the connection if an answer had begun. True if another request may follow.</summary>
+    /// <summary>Responds with <paramref name="error"/>, or closes the connection if a response has started. True if another request can follow.</summary>
     private async ValueTask<bool> AnswerAsync(ProxyError error)
     {
         if (error == ProxyError.ClientGone)
@@ -71,7 +71,7 @@ internal sealed partial class Http1Connection
             OnEnd(_relay.Status, error);
             if (_relay.EndsWithConnection)
                 await ResetAsync("The response could not be finished.");
-            // Else what was written arrives, and the length or the last chunk that is missing tells the client that there is more (RFC 9112 8).
+            // Otherwise the client detects the truncation from the length or the missing last chunk (RFC 9112 8).
             if (_pump.IsRunning)
                 await LingerAsync(answered: false);
             return false;
@@ -79,7 +79,7 @@ internal sealed partial class Http1Connection
 
         if (_isHandshakeLost || (ExchangeRules.IsHiddenFromEvents(error) && _intake.IsFromEventSource))
         {
-            // An answer would be taken for a refusal of the password, or for the end of the events. A client whose connection closes begins anew, as without a proxy.
+            // The client would take an error response for a wrong password or the end of the event stream. A closed connection makes it retry.
             OnEnd(ProxyErrors.Status(error), error);
             if (_pump.IsRunning)
                 await LingerAsync(answered: false);
@@ -107,10 +107,10 @@ internal sealed partial class Http1Connection
         return !close;
     }
 
-    /// <summary>Passes bytes both ways until either side ends. The connection is over then.</summary>
+    /// <summary>Relays bytes in both directions until either side ends. The connection is not reused.</summary>
     private async Task<bool> RunUpgradedAsync()
     {
-        // What follows the request's body is of the new protocol.
+        // The new protocol starts after the request body.
         if (_pump.IsRunning && await _pump.FinishAsync() is not ProxyError.None and var fault)
         {
             OnEnd(_relay.Status, fault);

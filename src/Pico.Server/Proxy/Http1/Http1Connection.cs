@@ -17,17 +17,16 @@ using HttpMethod = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpMe
 namespace Pico.Server.Proxy.Http1;
 
 /// <summary>
-/// One client connection of HTTP/1.1:
+/// Serves one HTTP/1.1 client connection:
 /// <code>
 ///   client ──1 head──▶ intake ──2 stream──▶ connector
 ///                        │  └──3 head, and the body's beginning──▶ service
-///                        └─────4 the body's rest, if any ────────▶ service     (RequestBodyPump, beside 5)
+///                        └─────4 the body's rest, if any ────────▶ service     (RequestBodyPump, concurrent with 5)
 ///   client ◀──5 heads and body, piece by piece ── relay ◀───────── service
-///                                    6 the stream goes back to its upstream, and on with 1
+///                                    6 the stream goes back to its upstream, then 1 again
 /// </code>
-/// All of it is in <see cref="RunAsync"/>, which waits on pipes and nothing else: a request on a kept connection over a kept stream starts no
-/// other asynchronous method, and so allocates nothing. What a request needs is made once here and used again; nothing is rented while the
-/// connection waits for a request. How requests end other than well is in the other parts of this class.
+/// All steps are in <see cref="RunAsync"/>. A request on a reused connection and stream awaits only pipes, so it allocates nothing. Request state is
+/// created once and reused. An idle connection rents no buffers. The other parts of this class handle failures.
 /// </summary>
 internal sealed partial class Http1Connection
 {
@@ -70,7 +69,7 @@ internal sealed partial class Http1Connection
         _pump = new RequestBodyPump(_input, _intake, this);
     }
 
-    /// <summary>Serves the connection. False: the next request is for the general path, and nothing of it was consumed.</summary>
+    /// <summary>Serves the connection. Returns false if the next request needs the general path; that request is left unconsumed.</summary>
     public async Task<bool> RunAsync()
     {
         var lifetime = _connection.Features.Get<IConnectionLifetimeNotificationFeature>();
@@ -235,7 +234,7 @@ internal sealed partial class Http1Connection
         return IntakeStep.More;
     }
 
-    /// <summary>Takes the stream that the service has authenticated for this client, or is about to, if there is one.</summary>
+    /// <summary>Rents the stream that is bound to this client by connection authentication, if there is one.</summary>
     private bool TryRentOwn(bool repeats, out ConnectResult found)
     {
         found = default;
@@ -267,7 +266,7 @@ internal sealed partial class Http1Connection
         var step = _relay.Feed(buffer, read.IsCompleted, new CloseReasons(IsLast, MayWaitFor100), out var used, out var wantsMore);
         _leftover = used < buffer.Length;
         var consumed = buffer.GetPosition(used);
-        // What follows a switch is the next reader's, and may be all that comes for now.
+        // Leave the bytes after a protocol switch unexamined, so that the next reader gets them without waiting for more.
         _stream!.Input.AdvanceTo(consumed, wantsMore && step != RelayStep.Switched ? buffer.End : consumed);
         if (_relay.HasStarted)
         {
@@ -287,10 +286,13 @@ internal sealed partial class Http1Connection
         return step;
     }
 
-    /// <summary>The connection ends with this request: so clients of a node that drains come by new connections, and those tell whether it is still chosen.</summary>
+    /// <summary>
+    /// True if the connection closes after this request. Clients must then reconnect, which shows a draining node whether load balancers still choose
+    /// it.
+    /// </summary>
     private bool IsLast => _closing || _path.Lifecycle.IsDraining;
 
-    /// <summary>The client may be waiting for the service to say 100 before it sends the body.</summary>
+    /// <summary>True if the client may be waiting for 100 (Continue) before it sends the body.</summary>
     private bool MayWaitFor100 => _intake.Request.ExpectsContinue && !_intake.Body.IsComplete;
 
     private StreamReuse Reuse() =>
@@ -306,14 +308,14 @@ internal sealed partial class Http1Connection
     }
 
     /// <summary>
-    /// A service may close an idle connection at the moment at which a request is on its way to it. The request is sent again if doing it twice is the same as doing it once, or if nothing of
-    /// it was delivered.
+    /// A service can close an idle connection while a request is in transit. The request is retried if it is idempotent or if none of it was
+    /// delivered.
     /// </summary>
     private bool IsWorthRepeating(RelayStep step, in ConnectResult found) =>
         found is { IsReused: true, IsInHandshake: false } && step == RelayStep.CutShort && !_relay.HasStarted && _slot.Interruption == ProxyError.None
         && (_intake.Request.IsIdempotent || _stream!.HasDeliveredNothingSince(_writtenBefore));
 
-    /// <summary>Stops sending; true if all that was sent can be sent again.</summary>
+    /// <summary>Stops sending. True if the bytes sent so far can be replayed.</summary>
     private async ValueTask<bool> TakeBackAsync()
     {
         if (!_pump.IsRunning)
@@ -351,7 +353,7 @@ internal sealed partial class Http1Connection
 
         stream.Abort(StreamError.Cancelled);
         stream.Input.Complete();
-        // So that the login's last step goes to no other connection, where it would be refused like a wrong password.
+        // Keep the login's last step off other connections, where the service would reject it like a wrong password.
         if (mayReuse && _relay.Offer == AuthenticationOffer.Step)
             _own.Return(_upstream, stream, _relay.Offer);
     }

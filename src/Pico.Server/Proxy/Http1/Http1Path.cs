@@ -62,7 +62,7 @@ internal sealed partial class Http1Path(
         }
     }
 
-    [LoggerMessage(2201, LogLevel.Error, "Connection {ConnectionId} was aborted by a fault of the server's own.")]
+    [LoggerMessage(2201, LogLevel.Error, "Internal error; aborted connection {ConnectionId}.")]
     private partial void LogFault(string connectionId, Exception exception);
 
     [LoggerMessage(2202, LogLevel.Debug, "Connection {ConnectionId}: a request was answered with {Error}.")]
@@ -71,6 +71,6 @@ internal sealed partial class Http1Path(
     [LoggerMessage(2203, LogLevel.Information, "Endpoint {EndpointId}: no stream to the service, {Error}: {Detail}")]
     public partial void LogNotConnected(string endpointId, ProxyError error, string detail);
 
-    [LoggerMessage(2204, LogLevel.Information, "Endpoint {EndpointId} by {Upstream}: {Error} {When}.")]
+    [LoggerMessage(2204, LogLevel.Information, "Endpoint {EndpointId} via {Upstream}: {Error} {When}.")]
     public partial void LogServiceFault(string endpointId, string upstream, ProxyError error, string when);
 }

@@ -45,8 +45,8 @@ internal sealed class RequestBodyPump(PipeReader input, RequestIntake intake, IB
     public void Clear() => _discards = _stops = false;
 
     /// <summary>
-    /// Begins to send what follows in the client's input to <paramref name="stream"/>; without one, to throw it away. What is sent is added to <paramref name="sent"/>, if it may have to be
-    /// sent again.
+    /// Starts sending the remaining body to <paramref name="stream"/>, or discards it if that is null. Copies the sent bytes to
+    /// <paramref name="sent"/>, if given, for a retry.
     /// </summary>
     public void Start(TunnelStream? stream, SentBody? sent = null)
     {

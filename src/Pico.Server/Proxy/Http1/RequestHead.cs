@@ -34,7 +34,7 @@ internal sealed class RequestHead(HeaderList fields)
     /// <summary>How the body ends.</summary>
     public BodyFraming Framing { get; private set; }
 
-    /// <summary>What the Connection fields say.</summary>
+    /// <summary>The options in the Connection headers.</summary>
     public ConnectionOptions Connection { get; private set; }
 
     /// <summary>The client asks for another protocol on this connection, and may get it: the Upgrade field is passed on.</summary>
@@ -82,7 +82,7 @@ internal sealed class RequestHead(HeaderList fields)
     public bool IsPreflight(ReadOnlySpan<byte> head) =>
         Method == HttpMethod.Options && new BodyScanner(Framing).IsComplete && !Has(head, "upgrade") && Has(head, "origin") && Has(head, "access-control-request-method");
 
-    /// <summary>True if it says that it has passed an HTTP proxy, trusted or not.</summary>
+    /// <summary>True if the headers show that the request passed an HTTP proxy, trusted or not.</summary>
     public bool HasPassedProxy(ReadOnlySpan<byte> head)
     {
         foreach (var name in ExchangeRules.SignsOfAProxy)

@@ -23,7 +23,7 @@ internal enum IntakeStep : byte
     /// <summary>Its head is not there completely.</summary>
     More,
 
-    /// <summary><see cref="RequestIntake.Credential"/> is to be verified, and what came of it told by <see cref="RequestIntake.Token"/>; nothing was consumed.</summary>
+    /// <summary>The caller must verify <see cref="RequestIntake.Credential"/> and set <see cref="RequestIntake.Token"/>. Nothing was consumed.</summary>
     Verify,
 
     /// <summary>Send it to its endpoint.</summary>
@@ -96,7 +96,7 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
     /// <summary>True if what follows <see cref="Head"/> may be more than can be kept (<see cref="SentBody"/>).</summary>
     public bool HasLongBody => !Body.IsComplete && (Body.Kind != BodyKind.Length || Body.DataLength - Body.TakenLength > SentBody.MaxSize);
 
-    /// <summary>Whom the request came from, by what the trusted proxies before this one say; null if they don't.</summary>
+    /// <summary>The client address reported by trusted proxies; null if they report none.</summary>
     public IPAddress? FindClient(TrustedNetworks proxies) => trail.FindClient(proxies);
 
     /// <summary>Begins with the next request.</summary>

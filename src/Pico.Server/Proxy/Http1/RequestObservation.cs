@@ -9,14 +9,14 @@ namespace Pico.Server.Proxy.Http1;
 
 /// <summary>Who sends a connection's requests.</summary>
 /// <param name="Peer">The other end of the connection.</param>
-/// <param name="Proxies">The trusted proxies, if the peer is one: then the requests say who their client is.</param>
+/// <param name="Proxies">The trusted proxies, if the peer is one. Each request's headers then identify its client.</param>
 /// <param name="Hop">What the connection adds to the trail of proxies.</param>
 internal sealed record IntakeClient(IPAddress? Peer, TrustedNetworks? Proxies, ForwardedHop Hop);
 
 /// <summary>Shows a request's head, and its response's, to who watches it, while their bytes are there.</summary>
 internal static class RequestObservation
 {
-    /// <summary>A request came. What it says of its client is taken as the trail takes it.</summary>
+    /// <summary>Starts observing a request. Finds the client address by the same rules as the forwarding headers.</summary>
     public static void Begin(RequestWatch watch, RequestHead request, ReadOnlySpan<byte> head, in RequestTarget target, ForwardedTrail trail, IntakeClient client)
     {
         var facts = FactsOf(request, head, target, client.Hop, readsFields: true);

@@ -212,8 +212,8 @@ internal sealed class ResponseRelay(PipeWriter output, HeaderList fields, int ma
     }
 
     /// <summary>
-    /// What the service sends before it has said 100 leaves open whether the body will come, so nothing can follow. But who is in the midst of a login goes on with it on this connection, and so sends
-    /// the body.
+    /// If the service answers without 100 (Continue), the client may or may not send its body, so the connection must close. The exception is a
+    /// multi-step login: that client stays on this connection and sends the body.
     /// </summary>
     private bool LeavesBodyOpen => !SaidContinue && !(Offer == AuthenticationOffer.Step && ServiceKeepsAlive);
 

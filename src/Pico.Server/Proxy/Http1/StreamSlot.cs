@@ -5,8 +5,8 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Proxy.Http1;
 
 /// <summary>
-/// The stream that a connection's request is using, so that others (the client's end, a time-out) can abort it. Whoever takes the stream out has it:
-/// a stream that the request took back is never aborted afterwards, when it may serve another request already.
+/// Holds a request's stream so that a client disconnect or time-out can abort it. Only one caller can take the stream out. A stream that the request
+/// took back is never aborted, because it may already serve another request.
 /// </summary>
 internal sealed class StreamSlot
 {

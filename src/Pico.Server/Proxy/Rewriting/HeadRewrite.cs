@@ -52,7 +52,7 @@ internal sealed class HeadRewrite
     public static bool IsNeeded(EndpointPolicy policy, ForwardedHop hop) =>
         hop.IsSecure || hop.IsTrusted || policy is not { Host: null, Origin: null, Session: null };
 
-    /// <summary>Begins with a request, of which <paramref name="facts"/> has the method and what says where the client sent it.</summary>
+    /// <summary>Starts a request. <paramref name="facts"/> must hold its method and the headers that give its original URL.</summary>
     public void Begin(EndpointUpstreams endpoint, in RequestFacts facts, bool isNextAction)
     {
         _policy = endpoint.Policy;

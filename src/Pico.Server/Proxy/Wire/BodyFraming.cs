@@ -83,7 +83,7 @@ internal static class Framing
             }
         }
 
-        // Beside the real one it does not matter; alone it may say how the service has framed the body.
+        // A lookalike header is harmless next to a real framing header. Alone, it makes the body's framing ambiguous.
         if (lookalikeAt < 0 || chunked || length >= 0)
             return true;
         faultAt = lookalikeAt;

@@ -24,8 +24,8 @@ internal struct BodyScanner(BodyFraming framing, MessageKind kind = MessageKind.
     public readonly BodyKind Kind => framing.Kind;
 
     /// <summary>
-    /// Takes what belongs to the body from the beginning of <paramref name="buffer"/>; the next call's buffer must begin after those
-    /// <paramref name="used"/> bytes. False if what follows them is malformed.
+    /// Consumes body bytes from the start of <paramref name="buffer"/>. The next call must start after the <paramref name="used"/> bytes. False if
+    /// the following bytes are malformed.
     /// </summary>
     public bool TryTake(in ReadOnlySequence<byte> buffer, out long used)
     {

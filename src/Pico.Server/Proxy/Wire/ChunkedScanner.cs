@@ -72,8 +72,8 @@ internal struct ChunkedScanner(MessageKind kind)
     }
 
     /// <summary>
-    /// Writes what <paramref name="buffer"/> has of a response's body to <paramref name="output"/>: as it is, but what is odd in the plain form. The next call's buffer must
-    /// begin after those <paramref name="used"/> bytes.
+    /// Copies the response body in <paramref name="buffer"/> to <paramref name="output"/> and normalizes unusual framing. The next call must start
+    /// after the <paramref name="used"/> bytes.
     /// </summary>
     public ChunkedStatus Relay(in ReadOnlySequence<byte> buffer, IBufferWriter<byte> output, out long used)
     {

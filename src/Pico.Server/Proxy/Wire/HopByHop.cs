@@ -38,7 +38,7 @@ internal static class HopByHop
         return options;
     }
 
-    /// <summary>What one Connection field says.</summary>
+    /// <summary>Parses one Connection header.</summary>
     public static ConnectionOptions Options(ReadOnlySpan<byte> value)
     {
         var options = ConnectionOptions.None;
@@ -111,7 +111,7 @@ internal static class HopByHop
         return false;
     }
 
-    /// <summary>Fields that services base decisions on and that are end-to-end whatever Connection says.</summary>
+    /// <summary>Headers that services rely on. They stay end-to-end even if Connection lists them.</summary>
     public static bool IsProtected(ReadOnlySpan<byte> name) => name.Length switch
     {
         6 => Ascii.EqualsIgnoreCase(name, "cookie"u8) || Ascii.EqualsIgnoreCase(name, "expect"u8),

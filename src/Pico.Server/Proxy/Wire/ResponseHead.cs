@@ -31,7 +31,7 @@ internal readonly struct ResponseHead
     /// <summary>True for an HTTP/1.0 response.</summary>
     public bool IsHttp10 { get; }
 
-    /// <summary>What the Connection fields say.</summary>
+    /// <summary>The options in the Connection headers.</summary>
     public ConnectionOptions Connection { get; }
 
     /// <summary>How the body ends.</summary>
@@ -101,8 +101,8 @@ internal readonly struct ResponseHead
         var code = (int)(hundreds * 100 + tens * 10 + ones);
         var isHttp10 = head[7] == '0';
         var framing = Wire.Framing.ForResponse(code, toHead, length, chunked);
-        // What follows the body would be taken for the next response. A service that frames a body where there can be none (RFC 9110 8.6, RFC 9112 6.1) may well
-        // send it; and one that says a length beside chunks, or chunks in HTTP/1.0, does not know itself how its body ends (RFC 9112 6.1).
+        // Extra bytes would be read as the next response. A service that declares a body where none is allowed (RFC 9110 8.6, RFC 9112 6.1) might
+        // send it. Chunks together with a length, or in HTTP/1.0, make the body's end unreliable (RFC 9112 6.1).
         var mayHaveMore = chunked ? length >= 0 || isHttp10 || code == 204 : code == 204 && length > 0;
         response = new ResponseHead(code, Math.Max(0, reason.Length - 1), isHttp10, HopByHop.Options(head, fields.Fields), framing, chunked, mayHaveMore);
         return HeadStatus.Complete;

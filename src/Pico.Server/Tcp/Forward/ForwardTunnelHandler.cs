@@ -34,7 +34,7 @@ internal sealed partial class ForwardTunnelHandler(
     /// <inheritdoc/>
     public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message)
     {
-        // The client opens no more; what it has open lives on.
+        // The client opens no more streams. Open ones continue.
     }
 
     private async Task ServeAsync(TunnelStream stream, StreamOpen open)
@@ -76,6 +76,6 @@ internal sealed partial class ForwardTunnelHandler(
         }
     }
 
-    [LoggerMessage(2411, LogLevel.Error, "A connection to {Endpoint} failed by a fault of the node's own.")]
+    [LoggerMessage(2411, LogLevel.Error, "Internal error on a connection to {Endpoint}.")]
     private partial void LogFault(Exception exception, string endpoint);
 }

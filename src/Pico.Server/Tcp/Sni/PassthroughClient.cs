@@ -45,7 +45,7 @@ internal sealed class PassthroughClient(ConnectionContext connection, Socket soc
     public override Task WhenTakenAsync(Task writing) => TcpState.WhenTakenAsync(socket, writing, time);
 
     /// <inheritdoc/>
-    /// <remarks>A client gets what its service said before it broke: the reset comes behind it.</remarks>
+    /// <remarks>If the service reset the connection, the client receives the earlier data before the reset.</remarks>
     public override void Abort(StreamError error)
     {
         if (error != StreamError.ServiceReset)

@@ -112,7 +112,7 @@ internal sealed partial class TlsPassthrough(TcpRelay relay, NodeLifecycle lifec
     [LoggerMessage(2421, LogLevel.Debug, "The TLS connection from {Address} to '{Name}' was refused: {Reason}")]
     private partial void LogRefused(EndPoint? address, string name, string reason);
 
-    [LoggerMessage(2422, LogLevel.Debug, "The connection from {Address} sent no whole ClientHello: {End}.")]
+    [LoggerMessage(2422, LogLevel.Debug, "The connection from {Address} sent no complete ClientHello: {End}.")]
     private partial void LogNoHello(EndPoint? address, PeekEnd end);
 
     [LoggerMessage(2423, LogLevel.Debug, "The connection from {Address} cannot be routed by its ClientHello: {Kind}.")]

@@ -7,8 +7,8 @@ using Pico.Tunnel.Streams;
 namespace Pico.Server.Upstreams.Metrics;
 
 /// <summary>
-/// What is counted of one endpoint: requests by status and error, TCP connections by error, bytes. Counted in place, turned into measurements only when somebody asks,
-/// so that a request pays for one look-up and one increment.
+/// One endpoint's counters: requests by status and error, TCP connections by error, and bytes. Measurements are created only on collection, so a
+/// request costs one look-up and one increment.
 /// </summary>
 internal sealed class EndpointCounters(string label)
 {

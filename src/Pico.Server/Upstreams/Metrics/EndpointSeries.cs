@@ -32,7 +32,7 @@ internal sealed class EndpointSeries(RouteTable routes, TimeProvider time)
         return _endpoints.GetValueOrDefault(endpointId, _other);
     }
 
-    /// <summary>All that there is to tell, after what is over was forgotten. Asked by whoever collects.</summary>
+    /// <summary>Drops expired endpoints and returns all counters. Called on metric collection.</summary>
     public IEnumerable<EndpointCounters> All()
     {
         Forget();

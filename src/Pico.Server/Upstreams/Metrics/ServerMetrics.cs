@@ -33,19 +33,19 @@ internal sealed class ServerMetrics
         _time = time;
         _endpoints = new EndpointSeries(routes, time);
         var meter = ServerMeter.Of(meters);
-        meter.CreateObservableCounter("pico.requests", () => _endpoints.All().SelectMany(e => e.MeasureRequests()), "{request}", "Requests of clients that ended.");
-        meter.CreateObservableGauge("pico.requests.in_flight", () => InFlight, "{request}", "Requests of clients that are being served.");
-        meter.CreateObservableCounter("pico.request.retries", () => Volatile.Read(ref _retries), "{retry}", "Further tries of requests on another stream.");
-        _durations = meter.CreateHistogram("pico.request.duration", "s", "From a request's head to its response's end, without upgraded connections.", tags: null, DurationBuckets);
-        _heads = meter.CreateHistogram("pico.request.time_to_head", "s", "From a request's head to the head of the service's response.", tags: null, DurationBuckets);
-        meter.CreateObservableCounter("pico.tcp.connections", () => _endpoints.All().SelectMany(e => e.MeasureConnections()), "{connection}", "Connections of clients to TCP endpoints that began, or were refused.");
-        meter.CreateObservableCounter("pico.endpoint.bytes", () => _endpoints.All().SelectMany(e => e.MeasureBytes()), "By", "Bytes that clients of this node and services exchanged: sent to services, received from them.");
-        meter.CreateObservableGauge("pico.endpoint.in_flight", MeasureInFlight, "{request}", "Requests and streams that this node has under way to the endpoint's upstreams.");
-        meter.CreateObservableGauge("pico.endpoint.upstreams", MeasureUpstreams, "{upstream}", "Upstreams of endpoints that had requests here.");
-        meter.CreateObservableCounter("pico.streams.opened", () => Volatile.Read(ref _streamsOpened), "{stream}", "Streams to services that were opened.");
-        _streamsRefused = meter.CreateCounter<long>("pico.streams.refused", "{stream}", "Opens of streams to services that failed.");
-        _ejections = meter.CreateCounter<long>("pico.upstream.ejections", "{upstream}", "Upstreams that were left out for a while, since opens of streams failed.");
-        _recoveries = meter.CreateCounter<long>("pico.upstream.recoveries", "{upstream}", "Upstreams that were left out and work again.");
+        meter.CreateObservableCounter("pico.requests", () => _endpoints.All().SelectMany(e => e.MeasureRequests()), "{request}", "Finished client requests.");
+        meter.CreateObservableGauge("pico.requests.in_flight", () => InFlight, "{request}", "Client requests in flight.");
+        meter.CreateObservableCounter("pico.request.retries", () => Volatile.Read(ref _retries), "{retry}", "Request retries on another stream.");
+        _durations = meter.CreateHistogram("pico.request.duration", "s", "Time from request head to response end, excluding upgraded connections.", tags: null, DurationBuckets);
+        _heads = meter.CreateHistogram("pico.request.time_to_head", "s", "Time from request head to response head.", tags: null, DurationBuckets);
+        meter.CreateObservableCounter("pico.tcp.connections", () => _endpoints.All().SelectMany(e => e.MeasureConnections()), "{connection}", "Client connections to TCP endpoints, including refused ones.");
+        meter.CreateObservableCounter("pico.endpoint.bytes", () => _endpoints.All().SelectMany(e => e.MeasureBytes()), "By", "Bytes that this node's clients sent to or received from services.");
+        meter.CreateObservableGauge("pico.endpoint.in_flight", MeasureInFlight, "{request}", "Requests and streams in flight from this node to the endpoint.");
+        meter.CreateObservableGauge("pico.endpoint.upstreams", MeasureUpstreams, "{upstream}", "Upstreams of endpoints requested on this node.");
+        meter.CreateObservableCounter("pico.streams.opened", () => Volatile.Read(ref _streamsOpened), "{stream}", "Streams opened to services.");
+        _streamsRefused = meter.CreateCounter<long>("pico.streams.refused", "{stream}", "Failed attempts to open a stream.");
+        _ejections = meter.CreateCounter<long>("pico.upstream.ejections", "{upstream}", "Upstreams temporarily ejected after failed opens.");
+        _recoveries = meter.CreateCounter<long>("pico.upstream.recoveries", "{upstream}", "Ejected upstreams that recovered.");
     }
 
     /// <summary>Requests that are being served.</summary>

@@ -14,16 +14,16 @@ internal sealed class UpstreamMetrics
     {
         (_tunnels, _admission) = (tunnels, admission);
         var meter = ServerMeter.Of(meters);
-        meter.CreateObservableGauge("pico.endpoints", () => routes.Count, "{endpoint}", "Endpoints that have an upstream, here or elsewhere.");
-        meter.CreateObservableGauge("pico.registrations", () => _tunnels.All.Sum(t => t.Upstreams.Count), "{registration}", "Upstreams that agents registered here.");
+        meter.CreateObservableGauge("pico.endpoints", () => routes.Count, "{endpoint}", "Endpoints with an upstream on any node.");
+        meter.CreateObservableGauge("pico.registrations", () => _tunnels.All.Sum(t => t.Upstreams.Count), "{registration}", "Upstreams registered on this node.");
         meter.CreateObservableGauge("pico.streams", () => _tunnels.All.Sum(t => t.Connection.StreamCount), "{stream}", "Open streams of all tunnels, idle ones included.");
-        meter.CreateObservableGauge("pico.tunnels", () => _tunnels.Count, "{tunnel}", "Tunnels of agents that end here.");
-        meter.CreateObservableCounter("pico.tunnels.opened", () => _tunnels.Opened, "{tunnel}", "Tunnels of agents that were admitted. An agent that comes back counts again.");
-        meter.CreateObservableCounter("pico.tunnels.refused", MeasureRefusals, "{tunnel}", "Tunnels that agents asked for and did not get.");
-        meter.CreateObservableCounter("pico.tunnel.bytes", MeasureBytes, "By", "Payload that tunnels carried.");
+        meter.CreateObservableGauge("pico.tunnels", () => _tunnels.Count, "{tunnel}", "Open agent tunnels on this node.");
+        meter.CreateObservableCounter("pico.tunnels.opened", () => _tunnels.Opened, "{tunnel}", "Agent tunnels accepted, including reconnects.");
+        meter.CreateObservableCounter("pico.tunnels.refused", MeasureRefusals, "{tunnel}", "Agent tunnels refused.");
+        meter.CreateObservableCounter("pico.tunnel.bytes", MeasureBytes, "By", "Tunnel payload bytes.");
         meter.CreateObservableCounter(
-            "pico.tunnel.window.waits", () => _tunnels.Totals.WindowWaits, "{wait}", "How often a stream had to wait with what it had for an agent, whose side had not taken what was sent before.");
-        var ended = meter.CreateCounter<long>("pico.tunnels.ended", "{tunnel}", "Tunnels of agents that are over.");
+            "pico.tunnel.window.waits", () => _tunnels.Totals.WindowWaits, "{wait}", "Times flow control blocked a stream to an agent.");
+        var ended = meter.CreateCounter<long>("pico.tunnels.ended", "{tunnel}", "Agent tunnels closed.");
         tunnels.Removed += tunnel => ended.Add(1, EndOf(tunnel));
     }
 

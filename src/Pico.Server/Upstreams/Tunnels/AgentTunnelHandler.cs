@@ -167,13 +167,13 @@ internal sealed partial class AgentTunnelHandler(
     [LoggerMessage(2301, LogLevel.Information, "Agent {Agent} ({AgentId}) registered {Endpoint} ({Protocol}).")]
     private partial void LogRegistered(string agent, string agentId, string endpoint, EndpointProtocol protocol);
 
-    [LoggerMessage(2302, LogLevel.Warning, "Agent {Agent} ({AgentId}) may not register {Endpoint}: {Reason} (not logged before this: {Untold} refusals.)")]
+    [LoggerMessage(2302, LogLevel.Warning, "Agent {Agent} ({AgentId}) may not register {Endpoint}: {Reason} ({Untold} earlier refusals were not logged.)")]
     private partial void LogRefused(string agent, string agentId, string endpoint, string reason, int untold);
 
     [LoggerMessage(2303, LogLevel.Information, "Agent {Agent} ({AgentId}) withdrew {Endpoint}.")]
     private partial void LogDeregistered(string agent, string agentId, string endpoint);
 
-    [LoggerMessage(2304, LogLevel.Information, "Agent {Agent} ({AgentId}) goes away and gets no new requests: {Reason}. {Message}")]
+    [LoggerMessage(2304, LogLevel.Information, "Agent {Agent} ({AgentId}) is leaving and gets no new requests: {Reason}. {Message}")]
     private partial void LogGoAway(string agent, string agentId, TunnelError reason, string message);
 
     [LoggerMessage(2305, LogLevel.Warning, "Agent {Agent} ({AgentId}): {Warning}")]

@@ -34,7 +34,7 @@ internal sealed class AgentTunnels
         }
     }
 
-    /// <summary>What all tunnels did, those that are over included: never goes back.</summary>
+    /// <summary>The totals of all tunnels, including closed ones. They never decrease.</summary>
     public TunnelTotals Totals
     {
         get

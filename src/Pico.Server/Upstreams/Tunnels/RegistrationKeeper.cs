@@ -102,16 +102,16 @@ internal sealed partial class RegistrationKeeper(
         }
     }
 
-    [LoggerMessage(2321, LogLevel.Warning, "The registration of {Endpoint} by agent {Agent} ({AgentId}) is ended: {Reason}")]
+    [LoggerMessage(2321, LogLevel.Warning, "Revoked the registration of {Endpoint} by agent {Agent} ({AgentId}): {Reason}")]
     private partial void LogEnded(string agent, string agentId, string endpoint, string reason);
 
-    [LoggerMessage(2322, LogLevel.Warning, "Which namespace has which endpoint is not known: agents register none by their ServiceAccount until it is. The server needs the verbs list and watch on "
-        + "picoendpoints (pico.dev), and goes on trying.")]
+    [LoggerMessage(2322, LogLevel.Warning, "Cannot read PicoEndpoints yet, so agents cannot register endpoints with ServiceAccount tokens. The server needs the verbs list and "
+        + "watch on picoendpoints (pico.dev); will keep trying.")]
     private partial void LogNotKnown();
 
-    [LoggerMessage(2323, LogLevel.Error, "Following which namespace has which endpoint has ended.")]
+    [LoggerMessage(2323, LogLevel.Error, "Watching PicoEndpoints failed and has stopped; endpoint ownership is no longer updated.")]
     private partial void LogFailed(Exception exception);
 
-    [LoggerMessage(2324, LogLevel.Error, "Whether agent {Agent} ({AgentId}) may keep what it registered could not be judged by a fault of this node's own; what it has stays until the next change.")]
+    [LoggerMessage(2324, LogLevel.Error, "Internal error while rechecking the registrations of agent {Agent} ({AgentId}); they stay until the next change.")]
     private partial void LogNotJudged(Exception exception, string agent, string agentId);
 }

@@ -134,6 +134,6 @@ internal sealed partial class TunnelAcceptor(
     [LoggerMessage(2313, LogLevel.Debug, "A tunnel from {Address} was not admitted: {Reason}")]
     private partial void LogNotAdmitted(string address, string reason);
 
-    [LoggerMessage(2314, LogLevel.Warning, "An agent at {Address} was refused ({Failure}): {Reason} (not logged before this: {Untold} refusals.)")]
+    [LoggerMessage(2314, LogLevel.Warning, "An agent at {Address} was refused ({Failure}): {Reason} ({Untold} earlier refusals were not logged.)")]
     private partial void LogUnauthorized(System.Net.IPAddress? address, TokenFailure failure, string reason, int untold);
 }

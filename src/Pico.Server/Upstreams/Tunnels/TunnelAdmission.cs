@@ -22,7 +22,7 @@ internal sealed class TunnelAdmission(
     private int _count; // under _counting
     private readonly long[] _refusals = new long[(int)TunnelError.HandshakeTimeout + 1]; // by reason
 
-    /// <summary>An agent, or what it wanted to register, was refused: who, and why.</summary>
+    /// <summary>Raised with the agent and the reason when a tunnel or registration is refused.</summary>
     public event Action<string, string>? Refused;
 
     /// <summary>Why nothing new is taken while the node drains.</summary>
@@ -77,8 +77,8 @@ internal sealed class TunnelAdmission(
     public string? JudgeOwner(TunnelRecord tunnel, string endpointId) => ownership.Judge(tunnel.Token, endpointId);
 
     /// <summary>
-    /// Lets those know who watch (<see cref="Refused"/>), and gives how many refusals before this one were not told; null if this one was not either, for there are more than
-    /// <see cref="RefusalsToldPerSecond"/>: then it is not to be logged.
+    /// Raises <see cref="Refused"/> and returns the number of refusals suppressed since the last one. Above <see cref="RefusalsToldPerSecond"/> it
+    /// returns null, and the caller must not log.
     /// </summary>
     public int? TellRefused(string who, string why)
     {

@@ -5,8 +5,8 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Upstreams.Tunnels;
 
 /// <summary>
-/// Ends a tunnel when its token expires. An agent is told and may replace it, then nothing new is sent down it, and what runs may finish. A forward client is told, opens
-/// nothing more, and what it has open lives on.
+/// Closes a tunnel when its token expires. An agent is notified so that it can replace the tunnel; new requests then stop and running ones can
+/// finish. A forward client is told to open no more streams, and its open streams continue.
 /// </summary>
 internal static class TunnelExpiry
 {

@@ -5,9 +5,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Upstreams.Tunnels;
 
-/// <summary>
-/// An agent's tunnel that ends at this node, and what it registered; <paramref name="withdraw"/> takes that out of the route table, for good.
-/// </summary>
+/// <summary>An agent's tunnel on this node and its registrations. <paramref name="withdraw"/> removes them from the route table permanently.</summary>
 internal sealed class TunnelRecord(TunnelConnection connection, VerifiedToken token, long openedAt, Action withdraw, TokenShare? share = null)
 {
     /// <summary>Which tunnel of this node it is, in the order in which they began; 0 until it is one of <see cref="AgentTunnels"/>.</summary>
@@ -25,7 +23,7 @@ internal sealed class TunnelRecord(TunnelConnection connection, VerifiedToken to
     /// <summary>The timestamp (<see cref="TimeProvider.GetTimestamp"/>) of its handshake.</summary>
     public long OpenedAt { get; } = openedAt;
 
-    /// <summary>False once the agent has left it, or it is over: it lives for the streams that it has.</summary>
+    /// <summary>False once the tunnel has closed, or the agent has left it and only open streams remain.</summary>
     public bool IsInUse => Connection.IsOpen;
 
     /// <summary>The timestamp at which the agent was asked to move it to another node; null if it was not.</summary>

@@ -80,7 +80,7 @@ public sealed class RemovedKeysTests : IDisposable
         await LookAsync(gate);
 
         Assert.NotNull(gate.Find(token));
-        Assert.Single(_log.Messages, m => m.Level == LogLevel.Error && m.Message.Contains("stay in force", StringComparison.Ordinal));
+        Assert.Single(_log.Messages, m => m.Level == LogLevel.Error && m.Message.Contains("keeping the previous keys", StringComparison.Ordinal));
     }
 
     [Theory]

@@ -6,8 +6,8 @@ using Pico.Server.Node;
 namespace Pico.Server.Proxy.Connections.ProxyProtocol;
 
 /// <summary>
-/// Reads the PROXY protocol's header at the beginning of each connection (before TLS) and sets the connection's addresses to what it says; who sent it stays known
-/// (<see cref="ProxySender"/>). With trusted proxies configured, others' connections have no such header; without, every connection must have one.
+/// Reads the PROXY protocol header (before TLS) and sets the connection's addresses from it. <see cref="ProxySender"/> keeps the real peer. If
+/// trusted proxies are configured, only they send the header. Otherwise every connection must.
 /// </summary>
 internal sealed partial class ProxyProtocolMiddleware(
     ProxyOptions options, TrustedNetworks trusted, TimeProvider time, ILogger<ProxyProtocolMiddleware> logger)

@@ -14,7 +14,7 @@ internal static class ProxyTlvs
     private const byte TypeSsl = 0x20; // PP2_TYPE_SSL
     private const byte ClientSsl = 1;  // PP2_CLIENT_SSL: the client came over TLS. Without it the sender only says that it knows of TLS.
 
-    /// <summary>True if <paramref name="tlvs"/> say that the client came over TLS. What does not fit says nothing: the addresses before it are good.</summary>
+    /// <summary>True if <paramref name="tlvs"/> report that the client used TLS. Truncated TLVs are ignored; the addresses remain valid.</summary>
     public static bool SayTls(ReadOnlySpan<byte> tlvs)
     {
         while (tlvs.Length >= HeadLength)

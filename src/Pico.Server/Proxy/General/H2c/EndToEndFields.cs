@@ -3,7 +3,7 @@ using Microsoft.Net.Http.Headers;
 
 namespace Pico.Server.Proxy.General.H2c;
 
-/// <summary>What YARP's forwarder leaves out of requests and responses, although it is no matter of one hop: services of HTTP/1.1 and their clients get it, so those of HTTP/2 do.</summary>
+/// <summary>End-to-end headers that YARP's forwarder strips. Pico passes them on for HTTP/2 services, as it does for HTTP/1.1.</summary>
 internal static class EndToEndFields
 {
     private static readonly string[] Names =

@@ -8,7 +8,7 @@ internal sealed class H2cClient(HttpMessageInvoker invoker)
 {
     private int _users = 1; // the upstream, until it is withdrawn
 
-    /// <summary>What sends the requests; for those who have entered.</summary>
+    /// <summary>Sends the requests. Use it only after entering this client.</summary>
     public HttpMessageInvoker Invoker => invoker;
 
     /// <summary>Counts a request in; false if the client is closed. Paired with <see cref="Exit"/>.</summary>

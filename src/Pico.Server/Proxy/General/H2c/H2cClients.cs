@@ -18,8 +18,8 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
     public static readonly HttpRequestOptionsKey<ActivityContext> Trace = new("pico.trace");
 
     /// <summary>
-    /// In KiB. What is larger ends the connection with all its requests, so it is far above what may pass: that is <see cref="ProxyOptions.MaxResponseHeadSize"/>, and
-    /// <see cref="H2cTransformer"/> fails the one request whose answer has more.
+    /// In KiB. A larger head closes the connection with all its requests, so this is set high. <see cref="H2cTransformer"/> enforces
+    /// <see cref="ProxyOptions.MaxResponseHeadSize"/> and fails only the affected request.
     /// </summary>
     private const int MaxReadHead = 1024;
 

@@ -1,6 +1,6 @@
 namespace Pico.Server.Proxy.General.H2c;
 
-/// <summary>A stream that is only read, and only asynchronously. It goes with <paramref name="inner"/>: that of an HTTP/2 response that is left half read tells the service so when it is disposed of.</summary>
+/// <summary>An asynchronous read-only stream that owns <paramref name="inner"/>. Disposing of a half-read HTTP/2 response notifies the service.</summary>
 internal abstract class ReadOnlyStream(Stream inner) : Stream
 {
     public override bool CanRead => true;

@@ -7,7 +7,7 @@ namespace Pico.Server.Proxy.General.H2c;
 /// <summary>What a service did wrong, by what .NET's HTTP/2 client threw.</summary>
 internal static class ServiceFaults
 {
-    // Of RFC 9113 7. Those that say that the protocol was broken, as against what a service may do:
+    // The error codes of RFC 9113 7 that indicate a protocol violation.
     private const long ErrorProtocol = 1;
     private const long ErrorFlowControl = 3;
     private const long ErrorFrameSize = 6;

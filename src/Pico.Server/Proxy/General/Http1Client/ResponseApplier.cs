@@ -9,7 +9,7 @@ namespace Pico.Server.Proxy.General.Http1Client;
 /// <summary>Makes a service's response head the response of an <see cref="HttpContext"/>.</summary>
 internal static class ResponseApplier
 {
-    /// <summary>Sets status, reason and fields, leaving out what was for this hop only and what only Pico itself may say.</summary>
+    /// <summary>Sets status, reason and headers, except hop-by-hop headers and those reserved for Pico.</summary>
     public static void Apply(HttpContext context, in ResponseHead response, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields)
     {
         context.Response.StatusCode = response.Status;

@@ -75,7 +75,7 @@ public sealed class OwnershipOnPortsTests : IDisposable
 
         _claims.IsBroken = true;
         _claims.Claim("orders", "shop");
-        await log.WaitForAsync("may keep what it registered could not be judged", Patience);
+        await log.WaitForAsync("error while rechecking the registrations", Patience);
         _claims.IsBroken = false;
         _claims.Claim("orders", "shop");
 

@@ -75,7 +75,7 @@ public sealed class PortTlsTests : IDisposable
         Look();
         Look();
         Assert.Equal("CN=before", tls.Current.Certificate.TargetCertificate.Subject);
-        Assert.Single(Warnings(), w => w.Contains("port.tls.key-file", StringComparison.Ordinal) && w.Contains("what was before stays", StringComparison.Ordinal));
+        Assert.Single(Warnings(), w => w.Contains("port.tls.key-file", StringComparison.Ordinal) && w.Contains("keeping the previous ones", StringComparison.Ordinal));
 
         File.Delete(_folder.KeyFile);
         Look();
