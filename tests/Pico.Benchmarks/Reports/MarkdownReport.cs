@@ -1,5 +1,4 @@
 using System.Text;
-using Pico.Benchmarks.Targets;
 
 namespace Pico.Benchmarks.Reports;
 

@@ -19,7 +19,11 @@ public sealed class KubeConfigTests
     public async Task User_InTheSecondFileOfKubeconfig_IsShownToTheApiServer(string user, string expected)
     {
         var shown = new TaskCompletionSource<string>();
-        await using var api = await WebService.StartAsync(app => app.Run(context => Task.FromResult(shown.TrySetResult($"{context.Request.Headers.Authorization}"))));
+        await using var api = await WebService.StartAsync(app => app.Run(context =>
+        {
+            shown.TrySetResult($"{context.Request.Headers.Authorization}");
+            return Task.CompletedTask;
+        }));
         using var folder = new TempFolder();
         folder.Write("token", "of-the-file\n");
         var plugin = folder.Write("plugin", """

@@ -36,6 +36,8 @@ public sealed class ExhaustionTests(ITestOutputHelper output)
             await server.Process.WaitUntilAsync("it is full", () => server.Process.Log.Contains(isMemory ? "128 MiB of memory" : NoDescriptors, StringComparison.Ordinal));
             await using var late = await AgentProcess.StartAsync(server.Upstream, $"late/{nginx.Port}");
             Assert.Contains("\"late\"", (await Curl.RunAsync([$"{server.Admin}status"])).Text, StringComparison.Ordinal);
+            await crowd.AddAsync(server.Admin.Port, 200);
+            await using var later = await AgentProcess.StartAsync(server.Upstream, $"later/{nginx.Port}");
             await AskAsync(kept, times: 100);
         }
 
