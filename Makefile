@@ -39,11 +39,11 @@ test: build
 	@bash tests/tools --try
 	@status=0; bash tests/run $(CONFIGURATION) $(ARGS) || status=$$?; bash tests/tools --try; exit $$status
 
-## test-unit: the quick loop; the tests of Pico.Tests without a whole server or cluster
-QUICK := Configuration Kubernetes Promise Resilience Tunnel
+## test-unit: the quick loop; the faster namespaces of Pico.Tests, without fuzzing
+QUICK := Agent Configuration Kubernetes Promise Resilience Server.Limits Server.Observing Server.Upstreams Tunnel
 test-unit:
 	@dotnet build tests/Pico.Tests --configuration $(CONFIGURATION) $(DOTNET_FLAGS)
-	@PROJECTS=Pico.Tests bash tests/run $(CONFIGURATION) --filter-namespace Pico.Tests $(QUICK:%='Pico.Tests.%*') $(ARGS)
+	@PROJECTS=Pico.Tests bash tests/run $(CONFIGURATION) --filter-namespace Pico.Tests $(QUICK:%='Pico.Tests.%*') --filter-not-class '*FuzzTests' $(ARGS)
 
 ## test-cluster: on the Kubernetes that KUBECONFIG names (with `make images` there), else in K3s where Docker runs; needs helm and kubectl
 test-cluster: build

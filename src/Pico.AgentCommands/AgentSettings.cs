@@ -87,7 +87,7 @@ public sealed class AgentSettings
             "Maximum concurrent connection attempts to services, at most half to one service. Others wait.")
         .Add(
             "bind-addr", OptionTypes.OptionalAddress, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Address of the agent's own port: /health, /ready, /metrics, /status and /drain. Off if unset.")
+            "Address of the agent's own port: /health, /ready, /metrics, /status, /check and /drain. Off if unset.")
         .Add(
             "drain-key", OptionTypes.Matching("key", "letters and digits, 16 or more", t => t.Length >= 16 && t.All(char.IsAsciiLetterOrDigit)),
             o => o.DrainKey, (o, v) => o.DrainKey = v,

@@ -217,7 +217,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
         if (_isLeaving)
             LogDeregistered(endpoint.Spec, tunnel.Remote.Id);
         else if (before?.Reason != refusal)
-            LogRefused(endpoint.Spec, tunnel.Remote.Id, refusal);
+            LogRefused(endpoint.Spec, tunnel.Remote.Id, refusal.TrimEnd('.'));
         var bound = before is null ? FirstRetry : before.Bound * 2 < LastRetry ? before.Bound * 2 : LastRetry;
         _refused[id] = new Refused(endpoint, refusal, time.GetTimestamp(), bound, bound * (1 + (Random.Shared.NextDouble() / 2)));
     }

@@ -44,7 +44,7 @@ internal sealed class ControllerSettings
             "Namespaces to watch. If set, Roles in them are sufficient.", defaultText: "all")
         .Add(
             "release", Name, o => o.Release, (o, v) => o.Release = v,
-            "The name of this installation, unique in the cluster. What the controller makes has it in the label pico.dev/release, and what has another name there is left alone.",
+            "The name of this installation, unique in the cluster. The controller puts it in the label pico.dev/release of its objects, and leaves other releases' objects alone.",
             defaultText: "made of the namespace and the Lease's name")
         .Add(
             "gossip-key.secret-name", Name, o => o.GossipKeySecret, (o, v) => o.GossipKeySecret = v,
@@ -99,7 +99,7 @@ internal sealed class ControllerSettings
             o => o.ImagePullPolicy, (o, v) => o.ImagePullPolicy = v, "The agents' image pull policy.")
         .Add(
             "agent.image-pull-secrets", OptionTypes.List(Name), o => o.ImagePullSecrets, (o, v) => o.ImagePullSecrets = v,
-            "Secrets for pulling it, in the namespace of each agent. The injector adds them to the pod's own.")
+            "Secrets for pulling the agent's image, in the namespace of each agent. The injector adds them to the pod's own.")
         .Add(
             "agent.sidecar-mode", OptionTypes.Choice(("auto", SidecarMode.Auto), ("native", SidecarMode.Native), ("container", SidecarMode.Container)),
             o => o.SidecarMode, (o, v) => o.SidecarMode = v,

@@ -14,9 +14,9 @@ internal static class CleanupVerb
             Name = "cleanup",
             Summary = "Delete the objects that the Kubernetes controller created.",
             Details =
-                "Deletes the agent Deployments with their ServiceAccounts, the ConfigMaps of agents, the Lease and the webhook's certificate: everything that has the label "
-                + "app.kubernetes.io/managed-by=pico-controller and belongs to no other release. PicoEndpoints stay. "
-                + "Stop the controller first, or name its Deployment, or it makes them anew. helm uninstall does all of it.",
+                "Deletes the controller's Deployments, ServiceAccounts, ConfigMaps, Secrets and Lease. These have the label "
+                + "app.kubernetes.io/managed-by=pico-controller. Other releases' objects and all PicoEndpoints stay. "
+                + "Stop the controller first, or name its Deployment; otherwise it creates them again. helm uninstall runs this command.",
             Examples =
             [
                 ("Before Pico is uninstalled without Helm", "pico cleanup --namespace pico --controller-deployment pico-controller"),

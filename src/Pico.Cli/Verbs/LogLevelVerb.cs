@@ -20,7 +20,7 @@ internal static class LogLevelVerb
             [
                 ("What does the server log?", "pico log-level"),
                 ("Everything about requests, for ten minutes", "pico log-level debug Pico.Server.Proxy --for 10m"),
-                ("Restore the configured levels", "pico log-level default"),
+                ("Undo that", "pico log-level default Pico.Server.Proxy"),
             ],
             Docs = StatusVerb.Docs,
         },

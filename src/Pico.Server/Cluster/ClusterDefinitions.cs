@@ -14,7 +14,7 @@ internal static class ClusterDefinitions
         .Add(
             "cluster.join", OptionTypes.List(OptionTypes.MatchingInForce("host[:port]", "a name or an address, with a port or without", t => DialAddress.TryParse(t, out _))), o => o.Join, (o, v) => o.Join = v,
             "Addresses or DNS names of nodes to join; may include this node. All addresses are tried repeatedly. The port defaults to that "
-            + "of cluster.bind-addr. The first node needs none.")
+            + "of cluster.bind-addr. Set it on every node.")
         .Add(
             "cluster.join-timeout", OptionTypes.Duration(TimeSpan.Zero), o => o.JoinTimeout, (o, v) => o.JoinTimeout = v,
             "After this time without peers, the node becomes ready and keeps looking. It stays unready while it finds a node that it cannot join, as with a wrong key.")

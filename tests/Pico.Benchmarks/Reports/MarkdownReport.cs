@@ -11,13 +11,14 @@ internal static class MarkdownReport
         text.Append($"""
             # Benchmarks
 
-            Written by `{command}`; do not edit.
+            `{command}` writes this page down to "Memory without load".
 
             This page compares Pico's cost and latency with nginx's. [Goals](#goals) is the summary.
 
             One nginx is the service. Each target forwards to it over loopback, and `wrk` makes the load on the same cores.
             So requests per second measure the whole chain, and the CPU columns measure the target alone. The targets take turns.
             Each figure is the median of {plan.Repeat} runs of {plan.Seconds} s after a warm-up; ± is half their range. The p99 of `fairness` varies most between runs.
+            `small`, `64k` and `10m` fetch 128 B, 64 KiB and 10 MiB. `fairness` is `small` beside four downloads.
             MB and GB are 10⁶ and 10⁹ bytes of bodies. nginx's configuration is in `tests/Pico.Benchmarks/Nginx`.
 
 

@@ -97,7 +97,7 @@ internal sealed class RealRequest(StatusCheckSettings settings, TimeProvider tim
             "no_available_upstreams" => Finding.Broken("tunnel", what, said),
             "upstream_unreachable" or "upstream_timeout" or "loop_detected" => Finding.Broken(Service, what, said),
             "overloaded" or "rate_limited" => Finding.Broken("limits", what, said),
-            "not_found" or "invalid_query" => Finding.Broken("proxy port", what, "--proxy is another port of the server: give the one of proxy.bind-addr."),
+            "not_found" or "invalid_query" => Finding.Broken("proxy port", what, "--proxy is another port of the server: give the one of proxy.bind-addr. With TLS, give https://."),
             _ => Finding.Broken("proxy port", what, said),
         };
     }
