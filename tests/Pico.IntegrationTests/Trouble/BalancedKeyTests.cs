@@ -2,7 +2,7 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Trouble;
 
-[Trait(Long.Trait, Long.Runs)]
+[Collection(nameof(Alone))]
 public sealed class BalancedKeyTests(ITestOutputHelper output)
 {
     [Fact(Timeout = 400_000)]

@@ -3,7 +3,7 @@ using Pico.IntegrationTests.Fixtures;
 namespace Pico.IntegrationTests.Trouble;
 
 /// <summary>Nodes end and start behind HAProxy. With PICO_TEST_FULL_SIZE set there are more rounds and more requests.</summary>
-[Trait(Long.Trait, Long.Runs)]
+[Collection(nameof(Alone))]
 public sealed class BalancedRestartTests(ITestOutputHelper output)
 {
     private static readonly bool IsFullSize = Environment.GetEnvironmentVariable("PICO_TEST_FULL_SIZE") is { Length: > 0 };

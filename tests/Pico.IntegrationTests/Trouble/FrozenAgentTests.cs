@@ -3,7 +3,7 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Trouble;
 
-[Trait(Long.Trait, Long.Runs)]
+[Collection(nameof(Alone))]
 public sealed class FrozenAgentTests(ITestOutputHelper output)
 {
     private const int Sigcont = 18;
