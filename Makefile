@@ -40,7 +40,7 @@ test: build
 	@status=0; bash tests/run $(CONFIGURATION) $(ARGS) || status=$$?; bash tests/tools --try; exit $$status
 
 ## test-unit: the quick loop; the faster namespaces of Pico.Tests, without fuzzing
-QUICK := Agent Configuration Kubernetes Promise Resilience Server.Limits Server.Observing Server.Upstreams Tunnel
+QUICK := Agent Configuration Promise Resilience Server.Limits Server.Observing Server.Upstreams Tunnel
 test-unit:
 	@dotnet build tests/Pico.Tests --configuration $(CONFIGURATION) $(DOTNET_FLAGS)
 	@PROJECTS=Pico.Tests bash tests/run $(CONFIGURATION) --filter-namespace Pico.Tests $(QUICK:%='Pico.Tests.%*') --filter-not-class '*FuzzTests' $(ARGS)
