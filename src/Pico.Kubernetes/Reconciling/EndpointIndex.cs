@@ -5,12 +5,16 @@ namespace Pico.Kubernetes.Reconciling;
 
 /// <summary>
 /// Who claims which endpoint ID. Of several claims the oldest wins: by creation, then namespace, then name, so that every observer names the same one.
-/// From any thread.
+/// A remote endpoint comes before all others, or a tenant could take its ID by editing an older resource. From any thread.
 /// </summary>
-internal sealed class EndpointIndex
+/// <param name="home">The release's own namespace. A remote endpoint elsewhere claims nothing.</param>
+internal sealed class EndpointIndex(string home = "")
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<string, List<PicoEndpoint>> _claims = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>The only namespace in which remote endpoints count.</summary>
+    public string Home => home;
 
     /// <summary>Notes that a resource changed.</summary>
     public void Note(PicoEndpoint? before, PicoEndpoint? after)
@@ -24,7 +28,7 @@ internal sealed class EndpointIndex
                     _claims.Remove(old);
             }
 
-            if (after?.Spec.EndpointId is { } id)
+            if (after?.Spec.EndpointId is { } id && (!after.IsRemote || after.Key.Namespace == home))
             {
                 if (!_claims.TryGetValue(id, out var others))
                     _claims[id] = others = [];
@@ -76,15 +80,18 @@ internal sealed class EndpointIndex
         return isInDoubt ? new() { Access = AccessRule.Nobody } : PicoEndpointPolicy.ForServers(oldest);
     }
 
-    private static Comparer<(DateTime Created, string Namespace, string Name)> ByAge { get; } = Comparer<(DateTime Created, string Namespace, string Name)>.Create(
-        (a, b) => a.Created != b.Created ? a.Created.CompareTo(b.Created)
+    private static Comparer<Rank> ByAge { get; } = Comparer<Rank>.Create(
+        (a, b) => a.IsRemote != b.IsRemote ? b.IsRemote.CompareTo(a.IsRemote)
+            : a.Created != b.Created ? a.Created.CompareTo(b.Created)
             : string.CompareOrdinal(a.Namespace, b.Namespace) is not 0 and var order ? order
             : string.CompareOrdinal(a.Name, b.Name));
 
-    private static (DateTime Created, string Namespace, string Name) Age(PicoEndpoint endpoint) =>
-        (endpoint.Metadata.CreationTimestamp ?? DateTime.MaxValue, endpoint.Key.Namespace, endpoint.Key.Name);
+    private static Rank Age(PicoEndpoint endpoint) =>
+        new(endpoint.IsRemote, endpoint.Metadata.CreationTimestamp ?? DateTime.MaxValue, endpoint.Key.Namespace, endpoint.Key.Name);
 
     // What is not valid claims nothing; what is being deleted does no more.
     private static bool IsValidClaim(PicoEndpoint endpoint) =>
         endpoint.Metadata.DeletionTimestamp is null && PicoEndpointRules.Problems(endpoint.Spec).Count == 0;
+
+    private readonly record struct Rank(bool IsRemote, DateTime Created, string Namespace, string Name);
 }

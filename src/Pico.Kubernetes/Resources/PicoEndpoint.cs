@@ -6,7 +6,7 @@ namespace Pico.Kubernetes.Resources;
 
 /// <summary>
 /// What a namespace exposes under an endpoint ID: a port of the pods that <see cref="PicoEndpointSpec.Selector"/> selects, which have the agent beside
-/// them, or the Service that <see cref="PicoEndpointSpec.ServiceRef"/> names. The schema is charts/pico/files/picoendpoints.yaml.
+/// them, the Service that <see cref="PicoEndpointSpec.ServiceRef"/> names, or a remote service. The schema is charts/pico/files/picoendpoints.yaml.
 /// </summary>
 internal sealed class PicoEndpoint : IKubernetesObject<V1ObjectMeta>
 {
@@ -29,9 +29,17 @@ internal sealed class PicoEndpoint : IKubernetesObject<V1ObjectMeta>
     [JsonIgnore]
     public ObjectKey Key => new(Metadata.NamespaceProperty, Metadata.Name);
 
-    /// <summary>True if an agent Deployment of its own serves it, false if agents beside the pods do.</summary>
+    /// <summary>True if an agent Deployment of its own serves it.</summary>
     [JsonIgnore]
     public bool IsForService => Spec.ServiceRef is not null;
+
+    /// <summary>True if agents outside the cluster serve it.</summary>
+    [JsonIgnore]
+    public bool IsRemote => Spec.Remote is not null;
+
+    /// <summary>True if agents beside the pods serve it.</summary>
+    [JsonIgnore]
+    public bool IsForSidecars => !IsForService && !IsRemote;
 
     /// <summary>What the agents of a <c>serviceRef</c> connect to.</summary>
     public string ServiceAddress(int port) => $"{Spec.ServiceRef!.Name}.{Key.Namespace}.svc:{port}";

@@ -23,6 +23,8 @@ internal static class PicoEndpointPolicy
         if (spec.Server is not null)
             return EndpointPolicy.None;
         var (policy, usesTls) = (Of(spec), spec.Protocol == "HTTPS");
+        if (endpoint.IsRemote)
+            return policy;
         if (spec.ServiceRef is not { } service)
             return policy.At($"localhost:{spec.Port}", usesTls);
         if (int.TryParse(service.Port!.Value, CultureInfo.InvariantCulture, out var port))

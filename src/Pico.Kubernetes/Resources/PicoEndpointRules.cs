@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Pico.Options;
+using Pico.Options.Endpoints;
 
 namespace Pico.Kubernetes.Resources;
 
@@ -30,8 +31,12 @@ internal static partial class PicoEndpointRules
 
     private static void Target(PicoEndpointSpec spec, List<string> problems)
     {
-        if (spec.Selector is not null == spec.ServiceRef is not null)
-            problems.Add("give either spec.selector with spec.port, or spec.serviceRef");
+        if (spec.Service is not null && spec.Remote is null)
+            problems.Add("spec.service is for spec.remote: leave it out, or name an existing Service in spec.serviceRef");
+        if (spec.Remote is not null)
+            Remote(spec, problems);
+        else if (spec.Selector is not null == spec.ServiceRef is not null)
+            problems.Add("give either spec.selector with spec.port, or spec.serviceRef, or spec.remote");
         else if (spec.Selector is not null)
         {
             problems.AddRange(LabelSelectors.Problems(spec.Selector));
@@ -59,6 +64,23 @@ internal static partial class PicoEndpointRules
             if (spec.TokenSecretRef is { } secret && (secret.Name is null || !DnsName().IsMatch(secret.Name)))
                 problems.Add($"spec.tokenSecretRef.name is \"{secret.Name}\": give the name of a Secret");
         }
+    }
+
+    private static void Remote(PicoEndpointSpec spec, List<string> problems)
+    {
+        (string Name, object? Value)[] ofAgents =
+        [
+            ("selector", spec.Selector), ("port", spec.Port), ("serviceRef", spec.ServiceRef), ("server", spec.Server),
+            ("tokenSecretRef", spec.TokenSecretRef), ("replicas", spec.Replicas), ("tls", spec.Tls), ("healthCheck", spec.HealthCheck),
+        ];
+        foreach (var (name, _) in ofAgents.Where(f => f.Value is not null))
+            problems.Add($"spec.{name} is for agents in this cluster: leave it out with spec.remote");
+        if (spec.HostHeader == EndpointPolicy.Local || spec.Origin == EndpointPolicy.Local)
+            problems.Add("spec.hostHeader and spec.origin cannot be local with spec.remote, since only the agent knows its service's address: give the value, or set it on the agent");
+        if (spec.Service is { Port: not (>= 1 and <= 65535) } service)
+            problems.Add($"spec.service.port is {service.Port?.ToString() ?? "missing"}: give the port that clients connect to, 1 to 65535");
+        if (spec.Service?.From is { Count: 0 })
+            problems.Add("spec.service.from is empty: give peers as in a NetworkPolicy, or leave it out to admit everybody");
     }
 
     private static void Health(PicoEndpointSpec spec, List<string> problems)

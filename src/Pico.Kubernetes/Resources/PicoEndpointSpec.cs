@@ -27,6 +27,14 @@ internal sealed class PicoEndpointSpec
     [JsonPropertyName("serviceRef")]
     public ServiceReference? ServiceRef { get; set; }
 
+    /// <summary>If set, agents outside the cluster serve the endpoint. Only in the release's own namespace.</summary>
+    [JsonPropertyName("remote")]
+    public RemoteAgents? Remote { get; set; }
+
+    /// <summary>With <see cref="Remote"/>: the Service that leads to the endpoint.</summary>
+    [JsonPropertyName("service")]
+    public RemoteService? Service { get; set; }
+
     /// <summary>With HTTPS: how the service's certificate is checked.</summary>
     [JsonPropertyName("tls")]
     public EndpointTls? Tls { get; set; }
@@ -74,6 +82,21 @@ internal sealed class PicoEndpointSpec
     /// <summary>Who may come in, as it was written: a class would drop a mistyped key, and with it a restriction.</summary>
     [JsonPropertyName("access")]
     public JsonElement? Access { get; set; }
+}
+
+/// <summary>Marks an endpoint that agents outside the cluster serve. It has no fields.</summary>
+internal sealed class RemoteAgents;
+
+/// <summary>The Service that the controller creates for a remote endpoint, under the resource's name.</summary>
+internal sealed class RemoteService
+{
+    /// <summary>The port that clients connect to.</summary>
+    [JsonPropertyName("port")]
+    public int? Port { get; set; }
+
+    /// <summary>Who may connect. Default: everybody.</summary>
+    [JsonPropertyName("from")]
+    public IList<V1NetworkPolicyPeer>? From { get; set; }
 }
 
 /// <summary>How a client is kept at one agent, in the shape of the Gateway API.</summary>

@@ -10,7 +10,7 @@ internal sealed class PicoEndpointStatus
     [JsonPropertyName("observedGeneration")]
     public long? ObservedGeneration { get; set; }
 
-    /// <summary>Accepted, Programmed, Ready.</summary>
+    /// <summary>Accepted, Programmed, Ready; Connected for a remote endpoint.</summary>
     [JsonPropertyName("conditions")]
     public IList<V1Condition>? Conditions { get; set; }
 
@@ -25,4 +25,20 @@ internal sealed class PicoEndpointStatus
     /// <summary>Where clients reach the endpoint, if the controller was told how URLs are made.</summary>
     [JsonPropertyName("url")]
     public string? Url { get; set; }
+
+    /// <summary>Remote: the release that serves it. Other releases leave the resource alone.</summary>
+    [JsonPropertyName("release")]
+    public string? Release { get; set; }
+
+    /// <summary>Remote: the port that the servers open for it. It repeats the Service's <c>targetPort</c>.</summary>
+    [JsonPropertyName("targetPort")]
+    public int? TargetPort { get; set; }
+
+    /// <summary>Remote: the Service's name and port.</summary>
+    [JsonPropertyName("address")]
+    public string? Address { get; set; }
+
+    /// <summary>Remote: when the first of the connected agents' tokens expires.</summary>
+    [JsonPropertyName("tokenExpires")]
+    public DateTime? TokenExpires { get; set; }
 }

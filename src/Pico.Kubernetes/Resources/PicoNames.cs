@@ -33,6 +33,9 @@ internal static class PicoNames
     /// <summary>Label of Pico's own servers and controllers; its pods are never injected.</summary>
     public const string Component = Prefix + "component";
 
+    /// <summary>Label of server pods that open ports for remote endpoints. Their Services select it, so that older servers get no such traffic.</summary>
+    public const string ServicePorts = Prefix + "service-ports";
+
     /// <summary>The well-known label that names who manages an object.</summary>
     public const string ManagedBy = "app.kubernetes.io/managed-by";
 
