@@ -5,10 +5,22 @@ using Pico.Server.Auth.Ownership;
 namespace Pico.Cli.Kubernetes;
 
 /// <summary>PicoEndpoints as the server's knowledge of who has which endpoint ID.</summary>
-internal sealed class KubernetesClaims(EndpointClaims claims) : IEndpointClaims
+internal sealed class KubernetesClaims(EndpointClaims claims) : IEndpointClaims, IRemoteEndpoints
 {
     /// <inheritdoc/>
     public Task Known => claims.Known;
+
+    /// <inheritdoc/>
+    public IRemoteEndpoints Remotes => this;
+
+    /// <inheritdoc/>
+    public bool AreRead => claims.HasReadRemotes;
+
+    /// <inheritdoc/>
+    public bool AreDenied => claims.WasDeniedRemotes;
+
+    /// <inheritdoc/>
+    public IEnumerable<string> Ids => claims.Remotes.Keys;
 
     /// <inheritdoc/>
     public event Action<string>? Changed
@@ -19,6 +31,9 @@ internal sealed class KubernetesClaims(EndpointClaims claims) : IEndpointClaims
 
     /// <inheritdoc/>
     public string? OwnerOf(string endpointId) => claims.OwnerOf(endpointId);
+
+    /// <inheritdoc/>
+    public RemoteEndpoint? Find(string endpointId) => claims.Remotes.TryGetValue(endpointId, out var remote) ? new(remote.IsTcp, remote.Port) : null;
 
     /// <inheritdoc/>
     public EndpointPolicy PolicyOf(string endpointId) => claims.PolicyOf(endpointId);

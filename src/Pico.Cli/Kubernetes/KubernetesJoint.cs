@@ -5,7 +5,7 @@ using Pico.Server.Errors;
 
 namespace Pico.Cli.Kubernetes;
 
-/// <summary>Joins a server to the Kubernetes API, as far as its options ask for it: other nodes, the keys of ServiceAccount tokens, and who has which endpoint.</summary>
+/// <summary>Joins a server to the Kubernetes API, as far as its options ask for it: other nodes, the keys of ServiceAccount tokens, who has which endpoint, and the ports of remote ones.</summary>
 internal static partial class KubernetesJoint
 {
     /// <summary>
@@ -16,7 +16,8 @@ internal static partial class KubernetesJoint
     {
         var (server, kubernetes) = (settings.Server, settings.Kubernetes);
         var hasAccounts = server.Upstream.Issuers.Any(i => i.IsLocal);
-        if (!hasAccounts && !kubernetes.IsDiscovering)
+        var hasServices = server.Proxy.ServicePorts.Length > 0;
+        if (!hasAccounts && !hasServices && !kubernetes.IsDiscovering && !server.Admin.AsksControllerForToken)
             return null;
 
         KubeAccess access;
@@ -36,15 +37,17 @@ internal static partial class KubernetesJoint
 
         if (kubernetes.IsDiscovering)
             server.Cluster.Discovery = new KubernetesNodes(access, kubernetes, loggers, time);
-        if (hasAccounts)
+        server.Upstream.PlatformKeys = access.ReadIssuerKeysAsync;
+        if (hasAccounts || hasServices)
         {
-            server.Upstream.PlatformKeys = access.ReadIssuerKeysAsync;
-            server.Upstream.Claims = new KubernetesClaims(new EndpointClaims(access, kubernetes.ClaimNamespaces, loggers, time));
+            var home = kubernetes.Namespace.Length > 0 ? kubernetes.Namespace : access.Namespace;
+            var readsHome = hasServices || kubernetes.ClaimNamespaces.Count == 0 || kubernetes.ClaimNamespaces.Contains(home);
+            server.Upstream.Claims = new KubernetesClaims(new EndpointClaims(access, hasAccounts ? kubernetes.ClaimNamespaces : null, loggers, time, readsHome ? home : ""));
         }
 
         return access;
     }
 
-    [LoggerMessage(4101, LogLevel.Warning, "Cannot use the Kubernetes API; discovering nodes through cluster.join only: {Reason}")]
+    [LoggerMessage(4101, LogLevel.Warning, "Cannot use the Kubernetes API; discovering nodes through cluster.join only, and opening no ports for PicoEndpoints: {Reason}")]
     private static partial void LogNoApi(ILogger logger, string reason);
 }

@@ -16,7 +16,7 @@ internal sealed class KubernetesSettings
             "Like cluster.kubernetes.selector, using this Service's selector. Also needs the verb get on services.")
         .Add(
             "cluster.kubernetes.namespace", OptionTypes.AnyText, s => s.Namespace, (s, v) => s.Namespace = v,
-            "The namespace of the servers' pods.", defaultText: "that of this pod, or of the kubeconfig's context")
+            "The namespace of the servers' pods and of remote PicoEndpoints.", defaultText: "that of this pod, or of the kubeconfig's context")
         .Add(
             "cluster.kubernetes.pod-uid", OptionTypes.AnyText, s => s.PodUid, (s, v) => s.PodUid = v,
             "This pod's metadata.uid (downward API). Lets other nodes detect its deletion at once.")

@@ -13,6 +13,7 @@ internal enum StatusSection
     Endpoint,
     Upstreams,
     Tunnels,
+    Ports,
     Gossip,
 }
 
@@ -32,7 +33,7 @@ internal sealed class StatusSettings
 
     public static OptionType<StatusSection> Sections { get; } = OptionTypes.Choice<StatusSection>(
         ("nodes", StatusSection.Nodes), ("endpoints", StatusSection.Endpoints), ("endpoint", StatusSection.Endpoint), ("upstreams", StatusSection.Upstreams),
-        ("tunnels", StatusSection.Tunnels), ("gossip", StatusSection.Gossip), ("all", StatusSection.Overview));
+        ("tunnels", StatusSection.Tunnels), ("ports", StatusSection.Ports), ("gossip", StatusSection.Gossip), ("all", StatusSection.Overview));
 
     public static OptionSet<StatusSettings> Definitions { get; } = new OptionSet<StatusSettings>()
         .Include(AdminSettings.Definitions, s => s.Admin)

@@ -74,6 +74,19 @@ internal static class StatusColumns
         new("ENDPOINTS", t => t.EndpointCount <= t.Endpoints.Count ? string.Join(',', t.Endpoints) : $"{string.Join(',', t.Endpoints)} and {t.EndpointCount - t.Endpoints.Count} more") { Least = 12, Rank = 1 },
     ];
 
+    public static IReadOnlyList<Column<PortStatus>> Ports { get; } =
+    [
+        new("ENDPOINT", p => p.Endpoint) { Least = 20 },
+        new("PORT", p => p.Port == 0 ? "" : $"{p.Port}") { IsNumber = true },
+        new("STATE", p => p.State) { Colour = ColourOf },
+        new("PROTOCOL", p => p.Protocol) { Rank = 4 },
+        new("UPSTREAMS", p => ConsoleText.Number(p.Upstreams)) { IsNumber = true, Rank = 2 },
+        new("CLIENTS", p => ConsoleText.Number(p.Connections)) { IsNumber = true, Rank = 3 },
+        new("SOURCE", p => p.Source) { Rank = 5 },
+        new("ADDRESS", p => p.Address) { IsWide = true },
+        new("ERROR", p => p.Error ?? "") { Least = 12, Rank = 1 },
+    ];
+
     public static IReadOnlyList<Column<GossipMemberStatus>> Members(DateTimeOffset now) =>
     [
         new("MEMBER", m => m.NodeId) { Least = 20 },
@@ -87,8 +100,8 @@ internal static class StatusColumns
     /// <summary>The colour of a state, by its word.</summary>
     public static Color? ColourOf(string state) => state switch
     {
-        "healthy" or "ready" or "open" or "alive" or "up" => Color.Green,
-        "degraded" or "draining" or "starting" or "suspect" or "leaving" or "closed" => Color.Yellow,
+        "healthy" or "ready" or "open" or "alive" or "up" or "listening" => Color.Green,
+        "degraded" or "draining" or "starting" or "suspect" or "leaving" or "closed" or "refusing" => Color.Yellow,
         "failing" or "unavailable" or "failed" or "dead" or "ejected" or "down" => Color.Red,
         _ => null,
     };

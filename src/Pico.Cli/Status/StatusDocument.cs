@@ -12,7 +12,7 @@ internal static class StatusDocument
     /// <summary>The things of a page of <paramref name="section"/>, each detached; null if it is no list.</summary>
     public static IReadOnlyList<JsonNode>? ItemsOf(StatusSection section, JsonNode page) => section switch
     {
-        StatusSection.Nodes or StatusSection.Endpoints or StatusSection.Tunnels => [.. page["items"]!.AsArray().Select(i => i!.DeepClone())],
+        StatusSection.Nodes or StatusSection.Endpoints or StatusSection.Tunnels or StatusSection.Ports => [.. page["items"]!.AsArray().Select(i => i!.DeepClone())],
         StatusSection.Upstreams => [.. page["items"]!.AsArray().SelectMany(e => Upstreams(e!))],
         _ => null,
     };

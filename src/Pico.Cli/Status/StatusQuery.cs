@@ -22,6 +22,7 @@ internal sealed class StatusQuery(StatusSettings settings)
         StatusSection.Endpoints or StatusSection.Upstreams => "/status/endpoints",
         StatusSection.Endpoint => $"/status/endpoints/{Uri.EscapeDataString(settings.Id)}",
         StatusSection.Tunnels => "/status/tunnels",
+        StatusSection.Ports => "/status/ports",
         StatusSection.Gossip => "/status/gossip",
         _ => "/status",
     };

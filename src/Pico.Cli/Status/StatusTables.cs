@@ -31,6 +31,11 @@ internal sealed class StatusTables(Screen screen, bool isWide, TimeProvider time
             case StatusSection.Endpoint:
                 Endpoint(Read(answer, StatusJson.Default.EndpointStatus));
                 break;
+            case StatusSection.Ports:
+                var ports = Read(answer, StatusJson.Default.PortPage);
+                List(StatusColumns.Ports, ports.Items);
+                Facts(("ports file", ports.FileError ?? ""));
+                break;
             case StatusSection.Gossip:
                 Gossip(Read(answer, StatusJson.Default.GossipStatus));
                 break;
@@ -69,6 +74,7 @@ internal sealed class StatusTables(Screen screen, bool isWide, TimeProvider time
             ("node", $"{status.Node}, {ConsoleText.Time(status.At)}"),
             ("traffic", $"{ConsoleText.Figure(totals.RequestsPerSecond)} requests/s, {ConsoleText.Figure(totals.ErrorsPerSecond)} errors/s, {totals.RequestsInFlight} in flight, {totals.ClientConnections} client connections"),
             ("endpoints", $"{totals.Endpoints}, of which {totals.EndpointsFailing} failing, {totals.EndpointsDegraded} degraded"),
+            ("ports", totals.PortsFailed > 0 ? $"{totals.PortsFailed} cannot be opened: pico status ports" : ""),
             ("cluster", $"{totals.Nodes} {(totals.Nodes == 1 ? "node" : "nodes")}; tunnels at this one: {totals.Tunnels}"));
         screen.Out.WriteLine();
         Nodes(status.Nodes);

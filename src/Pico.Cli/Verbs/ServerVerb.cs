@@ -3,6 +3,7 @@ using Pico.AgentCommands.Logs;
 using Pico.Cli.Kubernetes;
 using Pico.Cli.Settings;
 using Pico.Configuration.Commands;
+using Pico.Configuration.Loading;
 using Pico.Server.Errors;
 using Pico.Server.Hosting;
 using Pico.Server.Observing.Tracing;
@@ -26,6 +27,7 @@ internal static class ServerVerb
             [
                 ("All ports on their defaults: proxy 8000, upstream 8001, gossip 8002, admin 8003", "pico server"),
                 ("Endpoints as subdomains: orders.example.com is the endpoint orders", "pico server --proxy.base-domain example.com"),
+                ("A port that leads to one endpoint: psql -p 15432", "pico server --proxy.ports acme-db=:15432"),
                 ("Behind a load balancer that forwards the client's address", "pico server --proxy.trusted-proxies 10.0.0.0/8"),
                 ("A second node, on another machine, joins the first", "pico server --cluster.join first.example.com"),
                 ("One of three nodes that find each other by a name", "pico server --cluster.join pico.internal --cluster.key-files gossip.key"),
@@ -56,6 +58,7 @@ internal static class ServerVerb
         var levels = new LogLevels(settings.Log.Level, TimeProvider.System);
         using var loggers = Logging.Start(settings.Log, levels, context);
         settings.Server.Admin.LogLevels = new ServerLogLevels(levels);
+        settings.Server.Proxy.ReadPortsFile = YamlMapping.ToJson;
         settings.Server.Tracing.Variables = TracingVariables();
         try
         {

@@ -32,7 +32,7 @@ internal static class StatusVerb
         },
         () => StatusSettings.Definitions,
         RunAsync)
-        .Argument("what", StatusSettings.Sections, s => s.Section, (s, v) => s.Section = v, "nodes, endpoints, endpoint ID, upstreams, tunnels, gossip, or all (the default): the overview.", required: false)
+        .Argument("what", StatusSettings.Sections, s => s.Section, (s, v) => s.Section = v, "nodes, endpoints, endpoint ID, upstreams, tunnels, ports, gossip, or all (the default): the overview.", required: false)
         .Argument("id", OptionTypes.AnyText, s => s.Id, (s, v) => s.Id = v, "The endpoint ID, for 'status endpoint'.", required: false)
         .With(StatusCheckVerb.Create())
         .Suggest("id", (s, begun, stop) => s.Section == StatusSection.Endpoint ? KnownNames.EndpointsAsync(s.Admin, begun, stop) : KnownNames.None)

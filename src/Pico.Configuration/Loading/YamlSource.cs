@@ -71,6 +71,15 @@ internal sealed class YamlSource
     private void ReadNode(Parser parser, string path, int depth)
     {
         _known.TryGetValue(path, out var option);
+        if (option is { IsMap: true } && parser.Accept<MappingStart>(out var map))
+        {
+            if (YamlObject.TryRead(parser, out var json))
+                _values[path] = new RawValue([json], Position(map));
+            else
+                Refuse(path, map, "give each key once, without anchors; allowed: " + option.Allowed);
+            return;
+        }
+
         if (parser.TryConsume<MappingStart>(out var mapping))
         {
             if (option is not null)

@@ -14,6 +14,8 @@ namespace Pico.Kubernetes.Discovery;
 /// </summary>
 public sealed partial class EndpointClaims
 {
+    private const string Everywhere = "*";
+
     // An API server that has just started returns 404 for custom resources until it has loaded their definitions.
     private const int RefusalsToBelieve = 4;
 
@@ -22,7 +24,10 @@ public sealed partial class EndpointClaims
 
     private readonly Lock _renewing = new();
     private readonly TimeProvider _time;
-    private readonly EndpointIndex _index = new();
+    private readonly EndpointIndex _index;
+    private readonly ConcurrentDictionary<string, (bool IsTcp, int Port)> _remotes = new(StringComparer.OrdinalIgnoreCase); // written under _renewing
+    private readonly Informer<PicoEndpoint, PicoEndpoint>? _ofHome;
+    private readonly TaskCompletionSource _homeForbidden = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConcurrentDictionary<string, EndpointPolicy> _policies = new(StringComparer.OrdinalIgnoreCase); // written under _renewing
     private readonly Informer<PicoEndpoint, PicoEndpoint>[] _informers;
     private readonly ILogger _logger;
@@ -31,24 +36,40 @@ public sealed partial class EndpointClaims
 
     /// <summary>Asks nothing yet.</summary>
     /// <param name="access">The API server; it stays the caller's.</param>
-    /// <param name="namespaces">The namespaces whose PicoEndpoints count; empty: all.</param>
+    /// <param name="namespaces">The namespaces whose PicoEndpoints count; empty: all; null: none.</param>
     /// <param name="loggers">Where troubles are told.</param>
     /// <param name="time">The clock.</param>
-    public EndpointClaims(KubeAccess access, IReadOnlyList<string> namespaces, ILoggerFactory loggers, TimeProvider time)
+    /// <param name="home">The namespace whose remote PicoEndpoints count, also if it is not among <paramref name="namespaces"/>; empty: none.</param>
+    public EndpointClaims(KubeAccess access, IReadOnlyList<string>? namespaces, ILoggerFactory loggers, TimeProvider time, string home = "")
     {
         ArgumentNullException.ThrowIfNull(access);
-        ArgumentNullException.ThrowIfNull(namespaces);
+        ArgumentNullException.ThrowIfNull(home);
+        _index = new EndpointIndex(home);
         _time = time;
         _logger = loggers.CreateLogger("Pico.Kubernetes");
         var store = new ObjectStore<PicoEndpoint>();
         store.Changed += (_, before, after) => Note(before, after);
-        IEnumerable<string?> everywhere = [null];
-        _informers = [.. (namespaces.Count > 0 ? namespaces.Distinct(StringComparer.Ordinal) : everywhere).Select(n => new Informer<PicoEndpoint, PicoEndpoint>(
-            access.Client, ResourceTypes.PicoEndpoints, new ListQuery(n), Trim, store, time, _logger, OnFailure))];
-        Known = Task.WhenAny(Task.WhenAll(_informers.Select(i => i.Synced)), _noResource.Task);
+        var claiming = (namespaces is [] ? [Everywhere] : namespaces ?? []).Distinct().ToDictionary(n => n, n => Watch(n, Trim));
+        var known = claiming.Values.Select(i => i.Synced);
+        _informers = [.. claiming.Values];
+        _ofHome = claiming.GetValueOrDefault(Everywhere) ?? claiming.GetValueOrDefault(home);
+        if (_ofHome is null && home.Length > 0)
+        {
+            _ofHome = Watch(home, static e => e.IsRemote ? Trim(e) : null);
+            _informers = [.. _informers, _ofHome];
+
+            // Without the permission the server opens no ports, and other endpoints need not suffer.
+            known = known.Append(Task.WhenAny(_ofHome.Synced, _homeForbidden.Task));
+        }
+
+        Known = Task.WhenAny(Task.WhenAll(known), _noResource.Task);
+
+        Informer<PicoEndpoint, PicoEndpoint> Watch(string name, Func<PicoEndpoint, PicoEndpoint?> project) => new(
+            access.Client, ResourceTypes.PicoEndpoints, new ListQuery(name == Everywhere ? null : name), project, store, time, _logger,
+            failure => OnFailure(failure, isOfHome: name == Everywhere || name == home));
     }
 
-    /// <summary>An endpoint ID may have another owner or another policy than before. What hears it only notes it.</summary>
+    /// <summary>An endpoint ID may have another owner, policy or port than before. Handlers must not wait.</summary>
     public event Action<string>? Changed;
 
     /// <summary>
@@ -56,6 +77,15 @@ public sealed partial class EndpointClaims
     /// before that. Later 404 responses do not change the known claims.
     /// </summary>
     public Task Known { get; }
+
+    /// <summary>The remote endpoints by their IDs, in either case. The port is 0 while the controller has assigned none.</summary>
+    public IReadOnlyDictionary<string, (bool IsTcp, int Port)> Remotes => _remotes;
+
+    /// <summary>True once <see cref="Remotes"/> has had the first full list, and <see cref="Changed"/> has reported it.</summary>
+    public bool HasReadRemotes => _ofHome is { Synced.IsCompleted: true };
+
+    /// <summary>True if the API server has refused that list, or does not know the resource.</summary>
+    public bool WasDeniedRemotes => _homeForbidden.Task.IsCompleted || _noResource.Task.IsCompleted;
 
     /// <summary>The namespace that has the ID, in either case; null if nobody claims it.</summary>
     public string? OwnerOf(string endpointId) => _index.Owner(endpointId)?.Key.Namespace;
@@ -69,17 +99,29 @@ public sealed partial class EndpointClaims
     private void Note(PicoEndpoint? before, PicoEndpoint? after)
     {
         _index.Note(before, after);
+
+        // The controller writes a status whenever an agent comes or goes.
+        if (before?.Metadata.Generation is not null && after is not null && Essence(before) == Essence(after))
+            return;
         if (before?.Spec.EndpointId is { } former)
             Renew(former);
         if (after?.Spec.EndpointId is { } present && !string.Equals(present, before?.Spec.EndpointId, StringComparison.OrdinalIgnoreCase))
             Renew(present);
     }
 
+    private static (string Uid, long? Generation, DateTime? Deleted, int? Port) Essence(PicoEndpoint endpoint) =>
+        (endpoint.Metadata.Uid, endpoint.Metadata.Generation, endpoint.Metadata.DeletionTimestamp, endpoint.Status?.TargetPort);
+
     private void Renew(string endpointId)
     {
         var policy = _index.Policy(endpointId);
         lock (_renewing)
         {
+            if (_index.Owner(endpointId) is { IsRemote: true } owner)
+                _remotes[endpointId] = (owner.Spec.Protocol == "TCP", owner.Status?.TargetPort ?? 0);
+            else
+                _remotes.TryRemove(endpointId, out _);
+
             if (policy != EndpointPolicy.None)
                 _policies[endpointId] = policy;
             else if (OwnerOf(endpointId) is null && PolicyOf(endpointId).Access is { Restricts: true } access)
@@ -104,8 +146,10 @@ public sealed partial class EndpointClaims
         Changed?.Invoke(endpointId);
     }
 
-    private void OnFailure(Exception failure)
+    private void OnFailure(Exception failure, bool isOfHome)
     {
+        if (isOfHome && failure is KubeApiException { IsForbidden: true })
+            _homeForbidden.TrySetResult();
         if (failure is not KubeApiException { IsNotFound: true })
             Volatile.Write(ref _refusals, 0);
         else if (!Array.Exists(_informers, static i => i.Synced.IsCompleted) && Interlocked.Increment(ref _refusals) >= RefusalsToBelieve * _informers.Length && _noResource.TrySetResult())
@@ -116,7 +160,7 @@ public sealed partial class EndpointClaims
     {
         endpoint.Metadata.ManagedFields = null;
         endpoint.Metadata.Annotations = null;
-        endpoint.Status = null;
+        endpoint.Status = endpoint.Status?.TargetPort is { } port ? new() { TargetPort = port } : null;
         return endpoint;
     }
 

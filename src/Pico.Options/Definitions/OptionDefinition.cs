@@ -71,6 +71,9 @@ public sealed class OptionDefinition
     /// <summary>True if the flag can stand alone.</summary>
     public bool IsSwitch { get; }
 
+    /// <summary>True if the file may have the whole value as a mapping.</summary>
+    internal bool IsMap { get; init; }
+
     /// <summary>Reads an item of the list that the file has as a mapping; null if items are text only.</summary>
     internal MappingReader? ReadMapping { get; init; }
 
@@ -81,7 +84,7 @@ public sealed class OptionDefinition
     internal bool IsGroupOf(string key) => Name.EndsWith('.') && (key.StartsWith(Name, StringComparison.Ordinal) || key.StartsWith(Variable, StringComparison.Ordinal));
 
     /// <summary>The same option with another default.</summary>
-    internal OptionDefinition WithDefault(string defaultText) => new(Name, TypeName, Allowed, defaultText, Description, IsSecret, IsList, IsSwitch) { HasObjects = HasObjects, Choices = Choices, ReadMapping = ReadMapping };
+    internal OptionDefinition WithDefault(string defaultText) => new(Name, TypeName, Allowed, defaultText, Description, IsSecret, IsList, IsSwitch) { HasObjects = HasObjects, IsMap = IsMap, Choices = Choices, ReadMapping = ReadMapping };
 
     /// <summary>The error message for an invalid value.</summary>
     internal string Refuse(RefusedValue refused) => refused.Reason ?? $"'{Show(refused.Item)}' is not allowed; allowed: {Allowed}";

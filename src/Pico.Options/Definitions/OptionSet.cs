@@ -35,7 +35,7 @@ public sealed class OptionSet<T>
         ArgumentNullException.ThrowIfNull(type);
         ArgumentNullException.ThrowIfNull(get);
         defaultText ??= type.Format(get(_defaults));
-        var definition = new OptionDefinition(name, type.Name, type.Allowed, defaultText, description, secret, type.IsList, type.IsSwitch) { HasObjects = type.HasObjects, Choices = type.Choices, ReadMapping = type.ReadMapping };
+        var definition = new OptionDefinition(name, type.Name, type.Allowed, defaultText, description, secret, type.IsList, type.IsSwitch) { HasObjects = type.HasObjects, IsMap = type.IsMap, Choices = type.Choices, ReadMapping = type.ReadMapping };
         return Add(new BoundOption<T, TValue>(definition, type, get, set));
     }
 

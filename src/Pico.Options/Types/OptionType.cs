@@ -18,6 +18,9 @@ public abstract class OptionType<TValue>
     /// <summary>True if items of the list are objects: JSON, or mappings in the file.</summary>
     public virtual bool HasObjects => false;
 
+    /// <summary>True if the file may have the whole value as a mapping, which the parser gets as a JSON object.</summary>
+    public bool IsMap { get; init; }
+
     /// <summary>Reads an item of the list that the file has as a mapping; null if items are text only.</summary>
     public MappingReader? ReadMapping { get; init; }
 

@@ -73,6 +73,11 @@ public static class OptionTypes
         string name, string allowed, Func<IEnumerable<string>, ICollection<string>, IReadOnlyList<TItem>> parse, Func<TItem, string> format, MappingReader? readMapping = null) =>
         new ParsedListType<TItem>(name, allowed, parse, format) { ReadMapping = readMapping };
 
+    /// <summary>Several values with names. The file may have them as a mapping, which <paramref name="parse"/> gets as a JSON object.</summary>
+    public static OptionType<IReadOnlyList<TItem>> Map<TItem>(
+        string name, string allowed, Func<IEnumerable<string>, ICollection<string>, IReadOnlyList<TItem>> parse, Func<TItem, string> format) =>
+        new ParsedListType<TItem>(name, allowed, parse, format) { IsMap = true };
+
     /// <summary>
     /// Several objects: each is read from JSON, which a YAML file may write as a mapping (its scalars are strings then), by a reader that adds a message for each thing that is wrong and gives null then.
     /// </summary>

@@ -12,6 +12,11 @@ internal static class AdminDefinitions
         .Add(
             "admin.bind-addr", OptionTypes.Address, o => o.BindAddress, (o, v) => o.BindAddress = v,
             "Address for /health, /ready, /metrics, /status and /drain. For operators only.")
+        .Add(
+            "admin.controller-account",
+            OptionTypes.Matching("account", "NAMESPACE/NAME such as pico/pico-controller, or '' for none", text => text.Split('/') is [""] or [{ Length: > 0 }, { Length: > 0 }]),
+            o => o.ControllerAccount, (o, v) => o.ControllerAccount = v,
+            "This ServiceAccount may GET /status/ports with a token of the audience pico-admin, in place of an operator's token or certificate.")
         .Include(TlsDefinitions.Of("admin.tls", " /health and /ready need no certificate."), o => o.Tls)
         .Include(TokenAuthDefinitions.Of("admin.auth", "operators"), o => o.Auth);
 }

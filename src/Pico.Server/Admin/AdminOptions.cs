@@ -15,6 +15,12 @@ public sealed class AdminOptions
     /// <summary>The tokens that operators (probes need none) need, <c>admin.auth.*</c>. Default: none.</summary>
     public TokenAuthOptions Auth { get; } = new();
 
+    /// <summary><c>admin.controller-account</c>: <c>namespace/name</c>, or empty.</summary>
+    public string ControllerAccount { get; set; } = "";
+
+    /// <summary>True if the controller needs its token, since the port is not open to everybody.</summary>
+    public bool AsksControllerForToken => ControllerAccount.Length > 0 && (Auth.IsEnabled || Tls.EffectiveClientAuth == TlsClientAuth.Require);
+
     /// <summary>Lets operators change log levels at run time; null disables that. The caller keeps ownership.</summary>
     public ILogLevels? LogLevels { get; set; }
 }

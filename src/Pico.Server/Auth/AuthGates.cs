@@ -15,6 +15,11 @@ internal sealed class AuthGates(AuthSettings settings, TimeProvider time, ILogge
     /// <summary>For operators.</summary>
     public TokenGate Admin { get; } = new(settings.Admin, "admin.auth", time, logger);
 
+    /// <summary>For the controller at the admin port. Its audience differs from that of agents, so neither token opens the other port.</summary>
+    public TokenGate Controller { get; } = new(
+        new(), "admin.controller-account", time, logger,
+        settings.AdmitsController ? [new() { Name = "cluster", HasPlatformKeys = true, IsLocal = true, Tokens = { Audience = "pico-admin" } }] : null, settings.PlatformKeys);
+
     /// <summary>The endpoints that the operator has opened to clients without tokens; null if there are none.</summary>
     public EndpointPatterns? OpenEndpoints { get; } = settings.OpenEndpoints.Count > 0 && EndpointPatterns.TryParse(settings.OpenEndpoints, out var open, out _) ? open : null;
 
@@ -29,7 +34,7 @@ internal sealed class AuthGates(AuthSettings settings, TimeProvider time, ILogge
     {
         try
         {
-            foreach (var gate in new[] { Proxy, Upstream, Admin })
+            foreach (var gate in new[] { Proxy, Upstream, Admin, Controller })
                 await gate.StartAsync(cancellationToken);
         }
         catch (FormatException e)
@@ -47,5 +52,6 @@ internal sealed class AuthGates(AuthSettings settings, TimeProvider time, ILogge
         await Proxy.DisposeAsync();
         await Upstream.DisposeAsync();
         await Admin.DisposeAsync();
+        await Controller.DisposeAsync();
     }
 }

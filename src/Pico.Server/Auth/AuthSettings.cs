@@ -11,4 +11,8 @@ namespace Pico.Server.Auth;
 /// <param name="OpenEndpoints">The endpoints whose clients need no token.</param>
 internal sealed record AuthSettings(
     TokenAuthOptions Proxy, TokenAuthOptions Upstream, IReadOnlyList<IssuerOptions> Issuers, Func<CancellationToken, Task<string>>? PlatformKeys, TokenAuthOptions Admin,
-    IReadOnlyList<string> OpenEndpoints);
+    IReadOnlyList<string> OpenEndpoints)
+{
+    /// <summary>True if the admin port verifies the controller's ServiceAccount token.</summary>
+    public bool AdmitsController { get; init; }
+}

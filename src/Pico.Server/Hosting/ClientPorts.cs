@@ -1,3 +1,4 @@
+using Pico.Server.Hosting.Ports;
 using Pico.Server.Proxy;
 using Pico.Server.Tcp.Forward;
 using Pico.Server.Upstreams;
@@ -5,7 +6,7 @@ using Pico.Server.Upstreams;
 namespace Pico.Server.Hosting;
 
 /// <summary>The ports that clients connect to, for draining: they close before all else.</summary>
-internal sealed class ClientPorts(ListeningPorts ports, RawConnections raw, ClientConnections connections, ForwardAcceptor forwards, LoneDrain lone)
+internal sealed class ClientPorts(ListeningPorts ports, EndpointPorts endpoints, RawConnections raw, ClientConnections connections, ForwardAcceptor forwards, LoneDrain lone)
 {
     /// <summary>How many connections of clients are open.</summary>
     public int Connections => connections.Count;
@@ -14,10 +15,13 @@ internal sealed class ClientPorts(ListeningPorts ports, RawConnections raw, Clie
     public LoneDrain Lone => lone;
 
     /// <summary>Stops to listen for clients.</summary>
-    public Task CloseAsync(CancellationToken cancellationToken) => ports.CloseForClientsAsync(cancellationToken);
+    public Task CloseAsync(CancellationToken cancellationToken) => Task.WhenAll(ports.CloseForClientsAsync(cancellationToken), endpoints.CloseAsync(cancellationToken));
 
     /// <inheritdoc cref="RawConnections.CloseOneByOneAsync"/>
-    public Task CloseRawAsync(TimeSpan left, CancellationToken patience) => raw.CloseOneByOneAsync(left, patience);
+    public Task CloseRawAsync(TimeSpan left, Task finishing) => raw.CloseOneByOneAsync(left, finishing);
+
+    /// <inheritdoc cref="RawConnections.WhenNoneAsync"/>
+    public Task WhenNoRawAsync(CancellationToken patience) => raw.WhenNoneAsync(patience);
 
     /// <summary>Asks every connection to end, also forward clients' tunnels; completes when none is open.</summary>
     public Task FinishAsync(CancellationToken patience) => Task.WhenAll(forwards.DrainAsync(patience), connections.DrainAsync().WaitAsync(patience));

@@ -40,10 +40,10 @@ internal sealed partial class Drain(
                 await clientPorts.Lone.ServeOnAsync(options.GracePeriod - LoneDrain.Moment - time.GetElapsedTime(began), patience);
             await clientPorts.CloseAsync(patience); // 3
             agents.GoAway(); // 4
-            var raw = isAlone ? Task.CompletedTask : clientPorts.CloseRawAsync(options.GracePeriod - time.GetElapsedTime(began), patience);
-            var finishing = clientPorts.FinishAsync(patience);
-            await Task.WhenAll(finishing, isAlone ? clientPorts.Lone.CutLongAsync(finishing) : cluster.WhenReplacedAsync(patience)); // 5
-            await Task.WhenAll(agents.CloseAsync(patience), raw); // 6
+            var finishing = FinishAsync(isAlone, patience); // 5, 6
+            if (!isAlone)
+                await clientPorts.CloseRawAsync(options.GracePeriod - time.GetElapsedTime(began), finishing);
+            await finishing;
             await cluster.LeaveAsync(patience); // 7
             return true;
         }
@@ -52,6 +52,15 @@ internal sealed partial class Drain(
             await LeaveInHasteAsync();
             return false;
         }
+    }
+
+    private async Task FinishAsync(bool isAlone, CancellationToken patience)
+    {
+        var clients = clientPorts.FinishAsync(patience);
+        await Task.WhenAll(clients, isAlone ? clientPorts.Lone.CutLongAsync(clients) : cluster.WhenReplacedAsync(patience)); // 5
+        await agents.CloseAsync(patience); // 6
+        if (!isAlone)
+            await clientPorts.WhenNoRawAsync(patience);
     }
 
     // Whoever connects or asks has not noticed yet, or never will.

@@ -28,11 +28,7 @@ internal sealed class ListeningPorts(
     /// <inheritdoc/>
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
-        // Whatever a connection does is done where its socket reports: nothing here blocks, and each hop to another thread costs more than most of it.
-        var options = new SocketConnectionFactoryOptions { UnsafePreferInlineScheduling = true };
-        SetMemory(options, new TransportMemory());
-        var listener = new PortListener(
-            Listen(endpoint), listeners.PortOf(endpoint), new(options, loggers.CreateLogger<SocketConnectionContextFactory>()), admission, time);
+        var listener = new PortListener(Listen(endpoint), listeners.PortOf(endpoint), CreateTransport(loggers), admission, time);
         _listeners.Add(listener);
         return ValueTask.FromResult<IConnectionListener>(listener);
     }
@@ -40,14 +36,28 @@ internal sealed class ListeningPorts(
     /// <summary>Stops to listen for clients; connections that the kernel has accepted live on. Kestrel's accept loop ends by itself.</summary>
     public Task CloseForClientsAsync(CancellationToken patience) => Task.WhenAll(_listeners.Where(l => l.Port.IsForClients).Select(l => l.CloseAsync(patience)));
 
-    // Accepted sockets inherit the options of their listener.
+    /// <summary>Makes the factory that turns accepted sockets into Kestrel's connections.</summary>
+    public static SocketConnectionContextFactory CreateTransport(ILoggerFactory loggers)
+    {
+        // Whatever a connection does is done where its socket reports: nothing here blocks, and each hop to another thread costs more than most of it.
+        var options = new SocketConnectionFactoryOptions { UnsafePreferInlineScheduling = true };
+        SetMemory(options, new TransportMemory());
+        return new(options, loggers.CreateLogger<SocketConnectionContextFactory>());
+    }
+
+    /// <summary>Makes a bound socket listen. Accepted sockets inherit its options.</summary>
+    public static void Listen(Socket socket)
+    {
+        TcpKeepAlive.Enable(socket);
+        socket.Listen(Backlog);
+    }
+
     private static Socket Listen(EndPoint endpoint)
     {
         try
         {
             var socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
-            TcpKeepAlive.Enable(socket);
-            socket.Listen(Backlog);
+            Listen(socket);
             return socket;
         }
         catch (SocketException exception) when (exception.SocketErrorCode == SocketError.AddressAlreadyInUse)

@@ -9,6 +9,7 @@ using Pico.Server.Admin.Api;
 using Pico.Server.Auth;
 using Pico.Server.Cluster;
 using Pico.Server.Errors;
+using Pico.Server.Hosting.Ports;
 using Pico.Server.Node;
 using Pico.Server.Tls;
 using Pico.Server.Upstreams.Tunnels;
@@ -104,8 +105,11 @@ public sealed partial class PicoServer : IAsyncDisposable
             await _app.Services.GetRequiredService<TlsRehearsal>().RunAsync();
             var lifecycle = _app.Services.GetRequiredService<NodeLifecycle>();
             lifecycle.HasKeys = _app.Services.GetRequiredService<AuthGates>().HaveKeys;
+            var ports = _app.Services.GetRequiredService<PortSources>();
+            lifecycle.HasPorts = ports.AreKnown;
             lifecycle.BeginListening();
             await _app.Services.GetRequiredService<ICluster>().StartAsync(cancellationToken);
+            ports.Start();
         }
         catch (Exception exception) when (exception is not (OperationCanceledException or ServerStartException))
         {

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Errors;
+using Pico.Server.Hosting.Ports;
 using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Proxy;
@@ -37,7 +38,7 @@ internal sealed partial class PortAdmission(ProxyOptions options, NodeLifecycle 
     }
 
     /// <summary>False if the caller has to close <paramref name="socket"/>. An HTTP client without TLS has been told why.</summary>
-    public bool Admits(Socket socket, ServerPort port)
+    public bool Admits(Socket socket, ServerPort port, EndpointPort? owner)
     {
         var priority = port.IsForClients ? SocketPriority.Low : port == ServerPort.Admin ? PriorityOfAdmin(socket) : SocketPriority.Normal;
         var lack = !FileDescriptors.MayKeep(socket, priority) ? _noDescriptors : port.IsForClients && _memory.IsReached() ? _noMemory : null;
@@ -45,7 +46,7 @@ internal sealed partial class PortAdmission(ProxyOptions options, NodeLifecycle 
             return true;
 
         limits.Hit(LimitOf(port), lack);
-        if (port == ServerPort.Proxy && !options.Tls.IsEnabled)
+        if (owner?.IsPlainHttp ?? (port == ServerPort.Proxy && !options.Tls.IsEnabled))
             SayOverloaded(socket);
         return false;
     }

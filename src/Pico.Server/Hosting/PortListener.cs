@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Pico.Server.Hosting.Ports;
 using Pico.Server.Node;
 
 namespace Pico.Server.Hosting;
@@ -30,6 +31,9 @@ internal sealed class PortListener(Socket listener, ServerPort port, SocketConne
 
     /// <summary>Which port it is.</summary>
     public ServerPort Port => port;
+
+    /// <summary>The port of one endpoint that it listens for; null for the node's other ports.</summary>
+    public EndpointPort? Owner { get; init; }
 
     /// <inheritdoc/>
     public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
@@ -71,9 +75,15 @@ internal sealed class PortListener(Socket listener, ServerPort port, SocketConne
     /// <inheritdoc/>
     public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
     {
+        Unbind();
+        return ValueTask.CompletedTask;
+    }
+
+    /// <summary>Closes the socket at once. The kernel resets the connections in its queue.</summary>
+    public void Unbind()
+    {
         _unbound.TrySetResult();
         listener.Dispose();
-        return ValueTask.CompletedTask;
     }
 
     /// <inheritdoc/>
@@ -89,7 +99,7 @@ internal sealed class PortListener(Socket listener, ServerPort port, SocketConne
         try
         {
             socket = await listener.AcceptAsync(cancellationToken);
-            if (!admission.Admits(socket, port))
+            if (!admission.Admits(socket, port, Owner))
                 return null;
 
             socket.NoDelay = true;

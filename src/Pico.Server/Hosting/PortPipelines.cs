@@ -16,11 +16,17 @@ internal static class PortPipelines
     public static void ListenOn(this KestrelServerOptions kestrel, ServerPort port, Action<ListenOptions>? configure = null) =>
         kestrel.ApplicationServices.GetRequiredService<Listeners>().Listen(kestrel, port, listening =>
         {
-            listening.Protocols = HttpProtocols.Http1;
-            listening.MarkAs(port);
-            listening.UsePlainAddresses();
+            listening.BeginAs(port);
             configure?.Invoke(listening);
         });
+
+    /// <summary>The first steps of every port.</summary>
+    public static void BeginAs(this ListenOptions listening, ServerPort port)
+    {
+        listening.Protocols = HttpProtocols.Http1;
+        listening.MarkAs(port);
+        listening.UsePlainAddresses();
+    }
 
     /// <summary>What answers the requests that came in by <paramref name="port"/>.</summary>
     public static void On(this IApplicationBuilder app, ServerPort port, Action<IApplicationBuilder> configure) =>
@@ -40,8 +46,8 @@ internal static class PortPipelines
         return next(connection);
     });
 
-    /// <summary>Counts the port's connections as those of clients. <paramref name="inClear"/>: it speaks HTTP without TLS.</summary>
-    public static void UseClientConnections(this ListenOptions listening, bool inClear)
+    /// <summary>Counts the port's connections as those of clients. <paramref name="inClear"/>: the connection speaks HTTP without TLS.</summary>
+    public static void UseClientConnections(this ListenOptions listening, Predicate<ConnectionContext> inClear)
     {
         var connections = listening.ApplicationServices.GetRequiredService<ClientConnections>();
         listening.Use(next => connection =>
@@ -49,7 +55,7 @@ internal static class PortPipelines
             var listener = connection.Features.Get<PortListener>();
             try
             {
-                return connections.OnConnectionAsync(connection, inClear, next);
+                return connections.OnConnectionAsync(connection, inClear(connection), next);
             }
             finally
             {
@@ -66,11 +72,11 @@ internal static class PortPipelines
     }
 
     /// <summary>Knows whose connection it is, and bounds how many one client has. Behind the PROXY protocol.</summary>
-    public static void UseClientAdmission(this ListenOptions listening, bool inClear)
+    public static void UseClientAdmission(this ListenOptions listening, Predicate<ConnectionContext> inClear)
     {
         var connections = listening.ApplicationServices.GetRequiredService<ClientConnections>();
         var admission = listening.ApplicationServices.GetRequiredService<ClientAdmission>();
-        ConnectionDelegate refuse = inClear ? connection => connections.RefuseAsync(connection, ProxyError.RateLimited) : _ => Task.CompletedTask;
+        ConnectionDelegate refuse = connection => inClear(connection) ? connections.RefuseAsync(connection, ProxyError.RateLimited) : Task.CompletedTask;
         listening.Use(next => connection => admission.OnConnectionAsync(connection, next, refuse));
     }
 }

@@ -11,6 +11,7 @@ using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Metrics;
 using Pico.Server.Auth;
 using Pico.Server.Cluster;
+using Pico.Server.Hosting.Ports;
 using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Observing;
@@ -45,25 +46,29 @@ internal static class ServerComposition
             .AddCluster(options.Cluster, options.JoinScope)
             .AddTcp()
             .AddProxy()
+            .AddEndpointPorts()
             .AddAdmin();
 
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel((_, kestrel) =>
         {
             KestrelSettings.Apply(kestrel, options.Proxy);
             kestrel.ListenForHandover();
+            PortTls? tls = null;
             kestrel.ListenOn(ServerPort.Proxy, listening =>
             {
                 var inClear = options.Proxy.Tls.CertificateFile.Length == 0;
-                listening.UseClientConnections(inClear);
+                listening.UseClientConnections(_ => inClear);
                 listening.UseProxyProtocol();
-                listening.UseClientAdmission(inClear);
-                listening.UseHttpOverTls(ServerPort.Proxy, options.Proxy.Tls);
+                listening.UseClientAdmission(_ => inClear);
+                tls = listening.UseHttpOverTls(ServerPort.Proxy, options.Proxy.Tls);
                 listening.UseSniffer();
             });
+            if (options.Proxy.HasPorts)
+                kestrel.ListenForEndpointPorts(tls);
             kestrel.ListenOn(ServerPort.TlsPassthrough, listening =>
             {
-                listening.UseClientConnections(inClear: false);
-                listening.UseClientAdmission(inClear: false);
+                listening.UseClientConnections(inClear: _ => false);
+                listening.UseClientAdmission(inClear: _ => false);
                 listening.UseTlsPassthrough();
             });
             kestrel.ListenOn(ServerPort.Upstream, listening =>
@@ -84,19 +89,20 @@ internal static class ServerComposition
             proxy.UseForward();
             proxy.UseGeneralPath();
         });
+        app.On(ServerPort.Endpoint, port => port.UseGeneralPath());
         app.On(ServerPort.Upstream, upstream => upstream.UseTunnels());
         app.On(ServerPort.Admin, admin => admin.UseAdmin());
         app.Services.StartHousekeeping();
         return app;
     }
 
-    private static void UseHttpOverTls(this ListenOptions listening, ServerPort port, TlsOptions options)
+    private static PortTls? UseHttpOverTls(this ListenOptions listening, ServerPort port, TlsOptions options)
     {
         if (!options.IsEnabled)
-            return;
+            return null;
         var plain = listening.ApplicationServices.GetRequiredService<PlainHttpAtTls>();
         listening.Use(next => connection => plain.OnConnectionAsync(connection, port, next));
-        listening.UseTls(port, options);
+        return listening.UseTls(port, options);
     }
 
     private static IServiceCollection AddHosting(this IServiceCollection services, ServerOptions options, Listeners listeners) => services

@@ -4,6 +4,7 @@ using Pico.Options.Definitions;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Cluster;
+using Pico.Server.Proxy.Ports;
 using Pico.Server.Tls;
 
 namespace Pico.Server.Hosting;
@@ -22,6 +23,7 @@ public static class ServerOptionsValidator
         var (proxy, upstream) = (options.Proxy, options.Upstream);
 
         CheckAddresses(options, errors);
+        errors.AddRange(PortRules.Check(proxy.Ports, "proxy.ports", proxy));
         TlsRules.Check(proxy.Tls, "proxy.tls", errors);
         TlsRules.Check(upstream.Tls, "upstream.tls", errors);
         TlsRules.Check(options.Admin.Tls, "admin.tls", errors);
@@ -36,7 +38,7 @@ public static class ServerOptionsValidator
         TokenAuthRules.Check(upstream.Auth, "upstream.auth", errors);
         IssuerRules.Check(upstream.Issuers, "upstream.auth.issuers", errors);
         TokenAuthRules.Check(options.Admin.Auth, "admin.auth", errors);
-        if (proxy.ProxyProtocolFromHttpProxy && (!proxy.ProxyProtocol || proxy.TrustedProxies.Count == 0))
+        if (proxy.ProxyProtocolFromHttpProxy && (!(proxy.ProxyProtocol || proxy.PortsFile.Length > 0 || proxy.Ports.Any(p => p.ProxyProtocol)) || proxy.TrustedProxies.Count == 0))
             errors.Add(new("proxy.proxy-protocol-from-http-proxy", "true", "true beside proxy.proxy-protocol and proxy.trusted-proxies, which say who that proxy is"));
         ClusterRules.Check(options.Cluster, errors);
 
@@ -65,6 +67,12 @@ public static class ServerOptionsValidator
                 errors.Add(new(key, value, BindAddress.Rule));
             else if (address.EndPoint.Port != 0 && !taken.TryAdd(address.EndPoint, key))
                 errors.Add(new(key, value, $"an address of its own: {taken[address.EndPoint]} has this one"));
+        }
+
+        foreach (var port in options.Proxy.Ports)
+        {
+            if (BindAddress.TryParse(port.Listen, out var address) && taken.TryGetValue(address.EndPoint, out var key))
+                errors.Add(new("proxy.ports", PortSpecs.Format(port), $"an address of its own: {key} has this one"));
         }
     }
 }

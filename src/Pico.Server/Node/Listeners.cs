@@ -86,6 +86,7 @@ internal sealed class Listeners(IReadOnlyDictionary<ServerPort, string> configur
         SocketError.AddressAlreadyInUse => "another process listens there.",
         SocketError.AddressNotAvailable => "this machine does not have the address.",
         SocketError.AccessDenied => "this user may not (ports below 1024 need a capability).",
+        SocketError.TooManyOpenSockets => "the process is near its limit of file descriptors (ulimit -n, LimitNOFILE).",
         _ => error.Message,
     };
 }

@@ -27,8 +27,11 @@ internal sealed class NodeLifecycle : IDisposable
     /// <summary>False while every token would be refused on some port, for the keys that verify them have not been read yet.</summary>
     public Func<bool> HasKeys { get; set; } = static () => true;
 
+    /// <summary>False while the node does not know yet which ports it has to open for endpoints.</summary>
+    public Func<bool> HasPorts { get; set; } = static () => true;
+
     /// <summary>True while the node is listening, can tell whom it serves, is through with joining its cluster, and takes new work.</summary>
-    public bool IsReady => _listening && _joined && !IsDraining && HasKeys();
+    public bool IsReady => _listening && _joined && !IsDraining && HasKeys() && HasPorts();
 
     /// <summary>True once the node is stopping: responses end their connections, nothing new is admitted.</summary>
     public bool IsDraining => _draining;
@@ -40,7 +43,13 @@ internal sealed class NodeLifecycle : IDisposable
     public CancellationToken Stopped { get; }
 
     /// <summary>Why the node is not ready, in words.</summary>
-    public string Reason => IsDraining ? "The node is draining." : !_listening ? "The node is starting." : !_joined ? JoinProblem ?? "The node is joining the cluster." : HasKeys() ? "" : "The node has read no keys yet that verify tokens: the log says why.";
+    public string Reason =>
+        IsDraining ? "The node is draining."
+        : !_listening ? "The node is starting."
+        : !_joined ? JoinProblem ?? "The node is joining the cluster."
+        : !HasKeys() ? "The node has read no keys yet that verify tokens: the log says why."
+        : !HasPorts() ? "The node has not opened the ports of endpoints yet. With proxy.service-ports it must read the PicoEndpoints first: the log says why it cannot."
+        : "";
 
     /// <summary>Completes when an operator has asked for the node's end.</summary>
     public Task DrainRequested => _drainRequested.Task;

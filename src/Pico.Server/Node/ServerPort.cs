@@ -15,6 +15,9 @@ internal sealed record ServerPort(string Name, string OptionKey)
     /// <summary>Clients over TLS that is passed through.</summary>
     public static readonly ServerPort TlsPassthrough = new("tls-passthrough", "proxy.tls-passthrough-bind-addr");
 
+    /// <summary>Clients of any port that leads to one endpoint.</summary>
+    public static readonly ServerPort Endpoint = new("endpoint", "proxy.ports");
+
     /// <summary>True if clients of endpoints connect to it.</summary>
-    public bool IsForClients => this == Proxy || this == TlsPassthrough;
+    public bool IsForClients => this == Proxy || this == TlsPassthrough || this == Endpoint;
 }

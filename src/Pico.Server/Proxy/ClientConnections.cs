@@ -10,7 +10,7 @@ using Pico.Server.Proxy.Errors;
 namespace Pico.Server.Proxy;
 
 /// <summary>
-/// The open connections of clients (proxy port and TLS passthrough): bounds their number, and ends them in order when the node drains.
+/// The open connections of clients on all their ports: bounds their number, and ends them in order when the node drains.
 /// </summary>
 internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limits, NodeLifecycle lifecycle, TimeProvider time)
 {

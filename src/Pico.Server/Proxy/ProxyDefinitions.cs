@@ -1,8 +1,10 @@
+using Pico.Options;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
 using Pico.Server.Auth;
 using Pico.Server.Limits;
 using Pico.Server.Observing.AccessLogs;
+using Pico.Server.Proxy.Ports;
 using Pico.Server.Tls;
 using Pico.Tunnel.Protocol;
 
@@ -18,6 +20,16 @@ internal static class ProxyDefinitions
         .Add(
             "proxy.bind-addr", OptionTypes.Address, o => o.BindAddress, (o, v) => o.BindAddress = v,
             "Where clients connect: HTTP/1.1, HTTP/2, WebSocket, gRPC, and pico forward.")
+        .Add(
+            "proxy.ports", OptionTypes.Map<PortOptions>("endpoint=address,…", PortSpecs.Rule, PortSpecs.Parse, PortSpecs.Format), o => o.Ports, (o, v) => o.Ports = v,
+            "Ports that each lead to one TCP or HTTP endpoint. Settings: tls, proxy-protocol, tokens, open, protocol.")
+        .Add(
+            "proxy.ports-file", OptionTypes.ExistingFile, o => o.PortsFile, (o, v) => o.PortsFile = v,
+            "YAML file with a mapping like proxy.ports. Changes apply within 2 s.")
+        .Add(
+            "proxy.service-ports", OptionTypes.Matching("range", "a range of ports such as 20000-29999, or '' for none", text => text.Length == 0 || PortRange.TryParse(text, out _)),
+            o => o.ServicePorts, (o, v) => o.ServicePorts = v,
+            "Ports that remote PicoEndpoints of the servers' namespace may open. Needs the verbs list and watch on picoendpoints there.")
         .Add(
             "proxy.tls-passthrough-bind-addr", OptionTypes.OptionalAddress, o => o.TlsPassthroughBindAddress, (o, v) => o.TlsPassthroughBindAddress = v,
             "Address that routes TLS connections to TCP endpoints by SNI, without decrypting them. Off if unset.")

@@ -1,6 +1,7 @@
 using Pico.Server.Auth;
 using Pico.Server.Limits;
 using Pico.Server.Observing.AccessLogs;
+using Pico.Server.Proxy.Ports;
 using Pico.Server.Tls;
 using Pico.Server.Upstreams;
 
@@ -16,6 +17,18 @@ public sealed class ProxyOptions
 
     /// <summary><c>proxy.bind-addr</c>.</summary>
     public string BindAddress { get; set; } = ":8000";
+
+    /// <summary><c>proxy.ports</c>.</summary>
+    public IReadOnlyList<PortOptions> Ports { get; set; } = [];
+
+    /// <summary><c>proxy.ports-file</c>.</summary>
+    public string PortsFile { get; set; } = "";
+
+    /// <summary>Turns the text of <see cref="PortsFile"/> into JSON, and adds what is wrong to the list. By default the file is JSON.</summary>
+    public Func<string, ICollection<string>, string> ReadPortsFile { get; set; } = static (text, _) => text;
+
+    /// <summary><c>proxy.service-ports</c>. Empty: PicoEndpoints open no ports.</summary>
+    public string ServicePorts { get; set; } = "";
 
     /// <summary><c>proxy.base-domain</c>.</summary>
     public string BaseDomain { get; set; } = "";
@@ -79,6 +92,9 @@ public sealed class ProxyOptions
 
     /// <summary>How much clients may use.</summary>
     public ProxyLimits Limits { get; } = new();
+
+    /// <summary>True if the node can have ports that lead to one endpoint.</summary>
+    internal bool HasPorts => Ports.Count > 0 || PortsFile.Length > 0 || ServicePorts.Length > 0;
 
     /// <summary>What of these holds for each endpoint.</summary>
     internal EndpointDefaults Defaults => new(ConnectTimeout, RestartWait, ResponseHeadTimeout, IdleTimeout, StreamIdleTimeout, Limits.RequestsPerEndpoint);

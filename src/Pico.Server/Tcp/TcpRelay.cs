@@ -18,7 +18,8 @@ internal readonly record struct RelayedStream(ConnectResult Connected, RequestPe
 /// <param name="Address">The address that access rules judge; null if it is not known.</param>
 /// <param name="Connection">Who is limited.</param>
 /// <param name="HasToken">It has a verified token that permits the endpoint.</param>
-internal readonly record struct TcpCaller(IPEndPoint? Peer, IPAddress? Address, ConnectionClient? Connection, bool HasToken = false);
+/// <param name="HasWaited">It has waited for an agent already, and does not wait again.</param>
+internal readonly record struct TcpCaller(IPEndPoint? Peer, IPAddress? Address, ConnectionClient? Connection, bool HasToken = false, bool HasWaited = false);
 
 /// <summary>
 /// Carries a client's byte connection to a TCP endpoint: finds the endpoint, gets a stream to one of its services
@@ -81,9 +82,9 @@ internal sealed partial class TcpRelay(
     {
         if (!EndpointId.IsValid(endpointId))
             return Refused("", ProxyError.InvalidEndpoint, $"'{endpointId}' is no endpoint ID: {EndpointId.Rule}.");
-        if (!routes.TryRoute(endpointId, out var endpoint))
+        if (!routes.TryRoute(endpointId, out var endpoint) || (caller.HasWaited && endpoint.Upstreams.IsEmpty))
             return Refused("", ProxyError.NoAvailableUpstreams, $"Nobody listens on the endpoint '{endpointId}'.");
-        var (client, address, connection, hasToken) = caller;
+        var (client, address, connection, hasToken, _) = caller;
         var policy = endpoint.Policy;
         if (policy.Access.NeedsToken && !hasToken)
             return Refused(endpoint.EndpointId, ProxyError.Unauthorized, $"unauthorized: the endpoint '{endpoint.EndpointId}' asks for a token that permits it.");

@@ -14,6 +14,7 @@ internal static class TcpServices
 {
     public static IServiceCollection AddTcp(this IServiceCollection services) => services
         .AddSingleton<TcpRelay>()
+        .AddSingleton<PortRelay>()
         .AddSingleton<ForwardAcceptor>()
         .AddSingleton<TlsPassthrough>();
 

@@ -13,12 +13,12 @@ internal static class TlsPort
 {
     /// <summary>
     /// Speaks TLS if there is a certificate, on the proxy port with HTTP/2 by ALPN. On the admin port a client certificate that is required is asked for by
-    /// path, so that probes, which have none, get through.
+    /// path, so that probes, which have none, get through. Returns the port's TLS, if it has any.
     /// </summary>
-    public static void UseTls(this ListenOptions listening, ServerPort port, TlsOptions options)
+    public static PortTls? UseTls(this ListenOptions listening, ServerPort port, TlsOptions options)
     {
         if (!options.IsEnabled)
-            return;
+            return null;
 
         if (port == ServerPort.Proxy)
             listening.Protocols = HttpProtocols.Http1AndHttp2;
@@ -31,5 +31,6 @@ internal static class TlsPort
         services.GetRequiredService<NodeLifecycle>().Stopped.Register(tls.Dispose);
         services.GetRequiredService<TlsRehearsal>().Add(tls.Current.Certificate, protocols);
         listening.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => ValueTask.FromResult(tls.OfHandshake(protocols)) });
+        return tls;
     }
 }

@@ -30,20 +30,22 @@ internal sealed class RawConnections(TimeProvider time)
 
     /// <summary>
     /// Gives each open connection a turn in each half of <paramref name="left"/>. In the first half it closes those that are unused. In the second it closes those
-    /// in use between an answer and the next request, and those that have waited long for an answer. Completes when they have all ended.
+    /// in use between an answer and the next request, and those that have waited long for an answer. A connection that begins later,
+    /// as for a node that has not heard of the drain, is left alone while it is young. Runs until <paramref name="finishing"/> completes.
     /// </summary>
-    public async Task CloseOneByOneAsync(TimeSpan left, CancellationToken patience)
+    public async Task CloseOneByOneAsync(TimeSpan left, Task finishing)
     {
         var began = time.GetTimestamp();
         var all = _open.Keys;
-        var waiting = all.Select((connection, i) => (Connection: connection, Turn: left / 2 * (i + 1) / (all.Count + 1))).ToList();
-        while (waiting.Count > 0)
+        foreach (var (i, connection) in all.Index())
+            connection.Turn = left / 2 * (i + 1) / (all.Count + 1);
+        while (!finishing.IsCompleted)
         {
-            await Task.Delay(LookInterval, time, patience);
+            await finishing.WaitAsync(LookInterval, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var elapsed = time.GetElapsedTime(began);
-            waiting.RemoveAll(w => !_open.ContainsKey(w.Connection));
-            foreach (var (connection, turn) in waiting)
+            foreach (var (connection, _) in _open)
             {
+                var turn = connection.Turn ??= elapsed + LongPause;
                 var idle = connection.Look(elapsed);
                 var (isAnswered, isLong) = (idle > TimeSpan.Zero && !connection.AwaitsAnswer, idle >= LongPause);
                 if (elapsed >= turn + (left / 2) ? isAnswered || isLong : elapsed >= turn && isAnswered && isLong)
@@ -52,10 +54,20 @@ internal sealed class RawConnections(TimeProvider time)
         }
     }
 
+    /// <summary>Completes when none is open. A relayed one can outlast its agent's tunnel while it passes on the last bytes.</summary>
+    public async Task WhenNoneAsync(CancellationToken patience)
+    {
+        while (!_open.IsEmpty)
+            await Task.Delay(LookInterval, time, patience);
+    }
+
     private sealed class Connection(SpliceEnd client, SpliceEnd service, SpliceBytes bytes)
     {
         private long _seen = -1;
         private TimeSpan _busyAt;
+
+        /// <summary>From when on the drain may close it; null until the drain has seen it.</summary>
+        public TimeSpan? Turn { get; set; }
 
         public bool AwaitsAnswer => bytes.AwaitsAnswer;
 

@@ -42,6 +42,14 @@ internal static class AdminPaths
             return;
         }
 
+        // The controller polls this list, and it has no pages: it is streamed, and not indented.
+        if (answer.Body is PortPage ports)
+        {
+            context.Response.Headers.CacheControl = "no-store";
+            await context.Response.WriteAsJsonAsync(ports, StatusJson.Compact.PortPage, cancellationToken: context.RequestAborted);
+            return;
+        }
+
         await WriteAsync(context, answer.Body is { } body ? JsonSerializer.SerializeToUtf8Bytes(body, body.GetType(), StatusJson.Default) : Indent(answer.Raw));
     }
 

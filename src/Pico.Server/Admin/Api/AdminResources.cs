@@ -25,6 +25,8 @@ internal sealed class AdminResources(
                 StatusCodes.Status404NotFound, "unknown_endpoint", $"Nobody listens on an endpoint '{Short(id)}', as far as the node {nodes.NodeId} knows.")),
         new("/status/tunnels", "The agents' tunnels that end at the node, the oldest first.", typeof(StatusPage<TunnelStatus>), TunnelList.Parameters,
             (_, query) => AdminAnswer.Of(tunnels.List(query))),
+        new(PortReporter.Path, "The node's ports that lead to one endpoint, and the agents that serve them.", typeof(PortPage), [],
+            (_, _) => AdminAnswer.Of(status.ReportPorts())),
         new("/status/gossip", "The gossip as the node knows it.", typeof(GossipStatus), [],
             (_, _) => gossip.Report() is { } report ? AdminAnswer.Of(report) : AdminAnswer.OfProblem(
                 StatusCodes.Status404NotFound, "no_cluster", "The node takes part in no cluster: it was not told to join others (cluster.join), and none has joined it.")),

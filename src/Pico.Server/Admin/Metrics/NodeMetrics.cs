@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Pico.Server.Admin.Events;
+using Pico.Server.Admin.Status;
 using Pico.Server.Node;
 using Pico.Server.Proxy;
 
@@ -11,7 +12,7 @@ internal sealed class NodeMetrics
     private readonly NodeIdentity _node;
     private readonly EventLog _events;
 
-    public NodeMetrics(IMeterFactory meters, NodeIdentity node, NodeLifecycle lifecycle, ClientConnections connections, EventLog events)
+    public NodeMetrics(IMeterFactory meters, NodeIdentity node, NodeLifecycle lifecycle, ClientConnections connections, PortReporter ports, EventLog events)
     {
         (_node, _events) = (node, events);
         var meter = ServerMeter.Of(meters);
@@ -19,6 +20,7 @@ internal sealed class NodeMetrics
         meter.CreateObservableGauge("pico.node.ready", () => lifecycle.IsReady ? 1 : 0, null, "1 if the node listens, has joined, has the required token keys and is not draining.");
         meter.CreateObservableGauge("pico.node.draining", () => lifecycle.IsDraining ? 1 : 0, null, "1 if the node is draining.");
         meter.CreateObservableGauge("pico.connections", () => connections.Count, "{connection}", "Open client connections.");
+        meter.CreateObservableGauge("pico.ports.failed", ports.CountFailed, "{port}", "Ports of endpoints that the node cannot open.");
         meter.CreateObservableCounter("pico.events", MeasureEvents, "{event}", "Events, including those omitted from /events.");
     }
 

@@ -48,6 +48,9 @@ public sealed record StatusTotals
     /// <summary>Those of them that are degraded.</summary>
     public required int EndpointsDegraded { get; init; }
 
+    /// <summary>Ports of endpoints that this node cannot open; <c>/status/ports</c> says why.</summary>
+    public int PortsFailed { get; init; }
+
     /// <summary>Tunnels of agents that end at this node.</summary>
     public required int Tunnels { get; init; }
 

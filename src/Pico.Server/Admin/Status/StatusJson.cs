@@ -10,6 +10,7 @@ namespace Pico.Server.Admin.Status;
 [JsonSerializable(typeof(StatusPage<NodeStatus>))]
 [JsonSerializable(typeof(StatusPage<EndpointStatus>))]
 [JsonSerializable(typeof(StatusPage<TunnelStatus>))]
+[JsonSerializable(typeof(PortPage))]
 [JsonSerializable(typeof(EventPage))]
 public sealed partial class StatusJson : JsonSerializerContext
 {

@@ -4,8 +4,12 @@ using Pico.Server.Proxy;
 namespace Pico.Server.Admin.Status;
 
 /// <summary>Gathers <see cref="ServerStatus"/>.</summary>
-internal sealed class StatusReporter(NodeReporter nodes, EndpointList endpoints, TunnelList tunnels, GossipReporter gossip, ClientConnections connections, TimeProvider time)
+internal sealed class StatusReporter(
+    NodeReporter nodes, EndpointList endpoints, TunnelList tunnels, GossipReporter gossip, PortReporter ports, ClientConnections connections, TimeProvider time)
 {
+    /// <inheritdoc cref="PortReporter.Report"/>
+    public PortPage ReportPorts() => ports.Report();
+
     /// <summary>The status at this moment, with the endpoints that <paramref name="query"/> asks for.</summary>
     public ServerStatus Report(AdminQuery query)
     {
@@ -29,6 +33,7 @@ internal sealed class StatusReporter(NodeReporter nodes, EndpointList endpoints,
                 Endpoints = endpointPage.Total,
                 EndpointsFailing = failing,
                 EndpointsDegraded = degraded,
+                PortsFailed = ports.CountFailed(),
                 Tunnels = tunnelPage.Total,
                 ClientConnections = connections.Count,
                 RequestsInFlight = all[0].RequestsInFlight ?? 0,

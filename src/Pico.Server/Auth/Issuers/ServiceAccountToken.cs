@@ -25,6 +25,7 @@ internal static class ServiceAccountToken
             Identity = $"sa:{issuer.Name} {TokenVerifier.Cut(@namespace)}/{TokenVerifier.Cut(account)} {TokenVerifier.Cut(Text(pod, "uid") ?? "")}",
             Expires = TokenVerifier.Expires(token),
             Namespace = issuer.IsLocal ? @namespace : "",
+            Account = $"{@namespace}/{account}",
             Endpoints = issuer.IsLocal ? EndpointPatterns.All : EndpointsOf(issuer, @namespace),
         });
     }

@@ -3,7 +3,8 @@ namespace Pico.Server.Auth.Ownership;
 /// <summary>
 /// Decides who may register an endpoint ID. (1) A claimed ID is reserved for its namespace, and for other issuers' tokens that name it in full. (2)
 /// An unclaimed ID is open to all of the cluster's ServiceAccounts, or with <see cref="UnclaimedPolicy.Prefix"/> to the namespace that prefixes it.
-/// (3) Until the claims are known, a token must name the ID in full. Without a source of claims, tokens alone decide.
+/// (3) Until the claims are known, a token must name the ID in full. (4) So it must for a remote endpoint, which no ServiceAccount of
+/// this cluster gets. Without a source of claims, tokens alone decide.
 /// </summary>
 internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedPolicy unclaimed)
 {
@@ -18,6 +19,13 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
             return null;
         if (!claims.Known.IsCompletedSuccessfully)
             return $"{Code}: which namespace has endpoint {endpointId} is not known yet: this server could not read PicoEndpoints so far"; // 3
+        if (claims.Remotes?.Find(endpointId) is not null) // 4
+        {
+            return token.Namespace.Length > 0
+                ? $"{Code}: endpoint {endpointId} is remote: no ServiceAccount may register it, only a token that names it in full"
+                : $"{Code}: endpoint {endpointId} is remote: a token must name it in full, and this one permits {token.Endpoints}";
+        }
+
         if (claims.OwnerOf(endpointId) is { } owner)
             return token.Namespace == owner ? null : $"{Code}: endpoint {endpointId} belongs to namespace {owner}{Hint(token)}"; // 1
         return unclaimed == UnclaimedPolicy.Open || token.Namespace.Length == 0 || BeginsWith(endpointId, token.Namespace) // 2

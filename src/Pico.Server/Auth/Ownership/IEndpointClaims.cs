@@ -8,7 +8,10 @@ public interface IEndpointClaims
     /// <summary>Completes when every claim is known for the first time; what is known stays known. Before that, nobody's claim is.</summary>
     Task Known { get; }
 
-    /// <summary>An endpoint ID may have another owner or another policy than before. What hears it returns at once.</summary>
+    /// <summary>The claims of remote endpoints; null if there can be none.</summary>
+    IRemoteEndpoints? Remotes => null;
+
+    /// <summary>An endpoint ID may have another owner, policy or port than before. What hears it returns at once.</summary>
     event Action<string>? Changed;
 
     /// <summary>The namespace that has the ID, in either case; null if nobody claims it.</summary>

@@ -4,6 +4,7 @@ using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
+using Pico.Server.Proxy.Ports;
 using Pico.Server.Proxy.Wire;
 
 namespace Pico.Server.Proxy.Access;
@@ -25,8 +26,8 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits)
     /// <summary>True if the port asks for tokens, but not for all endpoints.</summary>
     public bool HasOpenEndpoints => gates.OpenEndpoints is not null;
 
-    /// <summary>True if the port or the endpoint's <paramref name="rule"/> asks for a token.</summary>
-    public bool NeedsToken(ReadOnlySpan<char> endpointId, AccessRule rule) => rule.NeedsToken || gates.AsksClientsOf(endpointId);
+    /// <summary>True if the port or the endpoint's <paramref name="rule"/> asks for a token. <paramref name="port"/> is null for the proxy port.</summary>
+    public bool NeedsToken(ReadOnlySpan<char> endpointId, AccessRule rule, PortOptions? port = null) => rule.NeedsToken || (port?.Tokens ?? gates.AsksClientsOf(endpointId));
 
     /// <summary>True if a password counts as a token. It does for an endpoint that is away (null): a browser would take the 401 for a wrong password.</summary>
     public static bool TakesBasic(EndpointPolicy? policy) => policy?.Access.TakesBasic ?? true;

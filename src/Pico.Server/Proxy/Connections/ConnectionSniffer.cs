@@ -8,6 +8,7 @@ using Pico.Server.Node;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
 using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.Forwarded;
+using Pico.Server.Proxy.Ports;
 using Pico.Server.Upstreams;
 
 namespace Pico.Server.Proxy.Connections;
@@ -81,7 +82,7 @@ internal sealed partial class ConnectionSniffer(
         if (end == PeekEnd.TimedOut)
             LogTimeout(connection.ConnectionId, connection.RemoteEndPoint);
         if (hasProxyHeader && Address(connection) is { } sender)
-            dropped.NoteProxyProtocol(sender, options.ProxyProtocol);
+            dropped.NoteProxyProtocol(sender, connection.Features.Get<PortOptions>()?.ProxyProtocol ?? options.ProxyProtocol);
         return kind;
     }
 

@@ -2,12 +2,15 @@ using System.Net;
 
 namespace Pico.Server.Proxy.Connections;
 
-/// <summary>The address of the in-memory listener that connections are handed over to (<see cref="HandoverListener"/>).</summary>
-internal sealed class HandoverEndPoint : EndPoint
+/// <summary>The address of an in-memory listener that connections are handed over to (<see cref="HandoverListener"/>).</summary>
+internal sealed class HandoverEndPoint(string name) : EndPoint
 {
-    /// <summary>The only one.</summary>
-    public static HandoverEndPoint Instance { get; } = new();
+    /// <summary>For HTTP/2.</summary>
+    public static HandoverEndPoint Http2 { get; } = new("in-memory-http2");
+
+    /// <summary>For the ports that lead to one endpoint.</summary>
+    public static HandoverEndPoint Ports { get; } = new("in-memory-ports");
 
     /// <inheritdoc/>
-    public override string ToString() => "in-memory-http2";
+    public override string ToString() => name;
 }

@@ -6,20 +6,20 @@ namespace Pico.Server.Proxy.Connections;
 
 /// <summary>
 /// A Kestrel transport whose connections come from another listener of the same server. Kestrel speaks HTTP/2 by prior knowledge only on
-/// ports that speak nothing else, so the proxy port peeks and hands HTTP/2 over to this listener.
+/// ports that speak nothing else, so the proxy port peeks and hands HTTP/2 over to such a listener. Ports that open while the server runs use another.
 /// </summary>
 internal sealed class HandoverListener : IConnectionListenerFactory, IConnectionListenerFactorySelector, IConnectionListener
 {
     /// <summary>How many connections may wait to be accepted; the acceptor only starts them, so hardly any ever do.</summary>
     private const int Backlog = 512;
 
-    private readonly Channel<HandedOverConnection> _waiting = Channel.CreateBounded<HandedOverConnection>(Backlog);
+    private readonly Channel<ConnectionContext> _waiting = Channel.CreateBounded<ConnectionContext>(Backlog);
 
     /// <inheritdoc/>
-    public EndPoint EndPoint => HandoverEndPoint.Instance;
+    public EndPoint EndPoint { get; init; } = HandoverEndPoint.Http2;
 
     /// <inheritdoc/>
-    public bool CanBind(EndPoint endpoint) => endpoint is HandoverEndPoint;
+    public bool CanBind(EndPoint endpoint) => endpoint == EndPoint;
 
     /// <inheritdoc/>
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) => new(this);
@@ -28,17 +28,23 @@ internal sealed class HandoverListener : IConnectionListenerFactory, IConnection
     public async Task RunAsync(ConnectionContext connection)
     {
         var handedOver = new HandedOverConnection(connection);
+        if (await TryPassAsync(handedOver, connection.ConnectionClosed))
+            await handedOver.Over;
+    }
+
+    /// <summary>Gives <paramref name="connection"/> to Kestrel, which disposes of it. Aborts it and returns false if the listener takes no more.</summary>
+    public async ValueTask<bool> TryPassAsync(ConnectionContext connection, CancellationToken cancellationToken)
+    {
         try
         {
-            await _waiting.Writer.WriteAsync(handedOver, connection.ConnectionClosed);
+            await _waiting.Writer.WriteAsync(connection, cancellationToken);
+            return true;
         }
         catch (Exception e) when (e is ChannelClosedException or OperationCanceledException)
         {
             connection.Abort(new ConnectionAbortedException("The server takes no new connections."));
-            return;
+            return false;
         }
-
-        await handedOver.Over;
     }
 
     /// <inheritdoc/>

@@ -54,7 +54,7 @@ internal sealed partial class PlainHttpAtTls(ProxyOptions options, TimeProvider 
             LogPlain(connection.RemoteEndPoint, port.Name);
         var output = connection.Transport.Output;
         // Probes take a redirect for health, and agents follow none.
-        if (port == ServerPort.Proxy && RedirectOf(head) is { } location)
+        if (port.IsForClients && RedirectOf(head) is { } location)
             Encoding.Latin1.GetBytes($"HTTP/1.1 307 Temporary Redirect\r\nLocation: {location}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", output);
         else
             ProblemResponse.WriteHttp11(output, ProxyError.BadRequest, head.StartsWith("HEAD "u8), close: true, time.GetUtcNow(), problem: ProblemCase.WithoutTls);

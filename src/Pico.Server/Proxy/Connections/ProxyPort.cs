@@ -43,7 +43,7 @@ internal static class ProxyPort
         kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1;
         kestrel.ResponseHeaderEncodingSelector = static _ => Encoding.Latin1;
 
-        kestrel.Listen(HandoverEndPoint.Instance, listening =>
+        kestrel.Listen(HandoverEndPoint.Http2, listening =>
         {
             listening.Protocols = HttpProtocols.Http2;
             var faults = listening.ApplicationServices.GetRequiredService<Http2FaultLog>();

@@ -9,6 +9,7 @@ using Pico.Server.Limits;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.Forwarded;
+using Pico.Server.Proxy.Ports;
 using Pico.Server.Proxy.Routing;
 using Pico.Server.Upstreams;
 
@@ -27,12 +28,13 @@ internal readonly record struct ContextAdmission(ProxyError Error, EndpointUpstr
         if (RequestDoubts.Has(context.Request))
             return new(ProxyError.BadRequest);
 
-        var error = endpoints.Find(context.Request.Headers, out var name, out var endpoint);
+        var port = context.Features.Get<PortOptions>();
+        var error = endpoints.Find(context.Request.Headers, port, out var name, out var endpoint);
         var rule = endpoint?.Policy.Access ?? AccessRule.OfPort;
         TokenResult token;
         try
         {
-            var needsToken = access.NeedsToken(name.Span, rule) && !(rule.PassesPreflights && IsPreflight(context));
+            var needsToken = access.NeedsToken(name.Span, rule, port) && !(rule.PassesPreflights && IsPreflight(context));
             token = await access.AdmitAsync(context, needsToken, ClientAccess.TakesBasic(endpoint?.Policy));
         }
         catch (OperationCanceledException)

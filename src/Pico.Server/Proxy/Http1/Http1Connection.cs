@@ -8,6 +8,7 @@ using Pico.Server.Observing;
 using Pico.Server.Observing.Tracing;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Forwarded;
+using Pico.Server.Proxy.Ports;
 using Pico.Server.Proxy.Wire;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
@@ -63,7 +64,7 @@ internal sealed partial class Http1Connection
         _output = connection.Transport.Output;
         _watch = new RequestWatch(path.Observer);
         var fields = new HeaderList();
-        var client = new IntakeClient((connection.RemoteEndPoint as IPEndPoint)?.Address, _client?.Proxies, hop);
+        var client = new IntakeClient((connection.RemoteEndPoint as IPEndPoint)?.Address, _client?.Proxies, hop) { Port = connection.Features.Get<PortOptions>() };
         _intake = new RequestIntake(path.Access, path.Endpoints, new ForwardedTrail(hop), fields, path.Options.MaxRequestHeadSize, _watch, client);
         _relay = new ResponseRelay(_output, fields, path.Options.MaxResponseHeadSize, _watch);
         _pump = new RequestBodyPump(_input, _intake, this);

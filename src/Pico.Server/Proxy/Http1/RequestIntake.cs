@@ -227,13 +227,13 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
     private IntakeStep Judge(ReadOnlySpan<byte> head, in RequestTarget target)
     {
         // The general path answers requests that end here, and decides as below whether it may.
-        if (target.Path.StartsWith("/pico/v1/"u8) || IsOverHere(head))
+        if ((target.Path.StartsWith("/pico/v1/"u8) && client.Port is null) || IsOverHere(head))
             return IntakeStep.HandOver;
 
         var error = FindEndpoint(head, target.IsAbsolute ? target.Authority : Request.Host(head), out var name, out var endpoint);
         Policy = endpoint?.Policy ?? EndpointPolicy.None;
         var rule = Policy.Access;
-        if (access.NeedsToken(name.Span, rule) && !(rule.PassesPreflights && Request.IsPreflight(head)))
+        if (access.NeedsToken(name.Span, rule, client.Port) && !(rule.PassesPreflights && Request.IsPreflight(head)))
         {
             if (!TryAdmit(head, ClientAccess.TakesBasic(endpoint?.Policy)))
                 return IntakeStep.Verify;
@@ -296,11 +296,12 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
     {
         name = default;
         endpoint = null;
+        var isNamed = client.Port is { } port && name.TrySet(port.EndpointId);
         var mayLoop = false;
         foreach (ref readonly var field in Request.Fields)
         {
             mayLoop |= LoopCount.Reads(field.Known);
-            if (field.Known != KnownHeader.PicoEndpoint)
+            if (field.Known != KnownHeader.PicoEndpoint || isNamed)
                 continue;
             var error = EndpointResolver.TakeHeader(field.Value(head), ref name);
             if (error == ProxyError.None)

@@ -3,6 +3,7 @@ using Pico.Server.Node;
 using Pico.Server.Observing;
 using Pico.Server.Observing.AccessLogs;
 using Pico.Server.Proxy.Forwarded;
+using Pico.Server.Proxy.Ports;
 using Pico.Server.Proxy.Wire;
 
 namespace Pico.Server.Proxy.Http1;
@@ -11,7 +12,11 @@ namespace Pico.Server.Proxy.Http1;
 /// <param name="Peer">The other end of the connection.</param>
 /// <param name="Proxies">The trusted proxies, if the peer is one. Each request's headers then identify its client.</param>
 /// <param name="Hop">What the connection adds to the trail of proxies.</param>
-internal sealed record IntakeClient(IPAddress? Peer, TrustedNetworks? Proxies, ForwardedHop Hop);
+internal sealed record IntakeClient(IPAddress? Peer, TrustedNetworks? Proxies, ForwardedHop Hop)
+{
+    /// <summary>The port that names the client's endpoint; null on the proxy port.</summary>
+    public PortOptions? Port { get; init; }
+}
 
 /// <summary>Shows a request's head, and its response's, to who watches it, while their bytes are there.</summary>
 internal static class RequestObservation

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Errors;
+using Pico.Server.Proxy.Ports;
 using Pico.Server.Upstreams;
 
 namespace Pico.Server.Proxy.Routing;
@@ -16,11 +17,11 @@ internal sealed class EndpointFinder(EndpointResolver resolver, RouteTable route
         return Find(error, ref name, out endpoint);
     }
 
-    /// <summary>Finds it for a request whose headers are strings.</summary>
-    public ProxyError Find(IHeaderDictionary headers, out EndpointName name, out EndpointUpstreams? endpoint)
+    /// <summary>Finds it for a request whose headers are strings. A <paramref name="port"/> names it whatever they say.</summary>
+    public ProxyError Find(IHeaderDictionary headers, PortOptions? port, out EndpointName name, out EndpointUpstreams? endpoint)
     {
         name = default;
-        var error = resolver.Resolve(headers[EndpointResolver.HeaderName], headers.Host, ref name);
+        var error = port is not null && name.TrySet(port.EndpointId) ? ProxyError.None : resolver.Resolve(headers[EndpointResolver.HeaderName], headers.Host, ref name);
         return Find(error, ref name, out endpoint);
     }
 

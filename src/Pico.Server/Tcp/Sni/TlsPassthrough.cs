@@ -55,7 +55,7 @@ internal sealed partial class TlsPassthrough(TcpRelay relay, NodeLifecycle lifec
             return;
         }
 
-        var client = new PassthroughClient(connection, socket, time);
+        var client = new SocketClient(connection, socket, time);
         await relay.RunAsync(client, relayed, lifecycle.Stopped); // 4
         await client.WhenResetAsync();
     }

@@ -72,6 +72,8 @@ internal sealed partial class RegistrationKeeper(
                 ids.Add(id);
             foreach (var id in ids)
                 routes.Reconsider(id);
+            if (!ids.Any(id => routes.TryGet(id, out var endpoint) && endpoint.IsHere))
+                continue;
             foreach (var tunnel in tunnels.All)
                 TryJudge(tunnel, ids);
         }

@@ -1,6 +1,9 @@
+using Microsoft.Extensions.Time.Testing;
+using Pico.Server.Upstreams;
 using Pico.Tests.Server.Cluster;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Splicing;
 
 namespace Pico.Tests.Server.Tcp;
 
@@ -34,5 +37,28 @@ public sealed class RawDrainTests
         answer.SetResult();
         Assert.Equal(1, (await asking.Input.ReadAsync(cancellation)).Buffer.Length);
         await stopping;
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Drain_ConnectionBeginsLateAndStaysIdle_ClosesItToo()
+    {
+        var cancellation = TestContext.Current.CancellationToken;
+        await using var server = await TestServer.StartAsync();
+        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        Assert.Null(await agent.RegisterAsync("db"));
+        await using var client = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
+        var open = new StreamOpen { EndpointId = "db", Protocol = EndpointProtocol.Tcp };
+        await using var one = await client.Tunnel.OpenAsync(open, cancellation);
+        await using var other = await client.Tunnel.OpenAsync(open, cancellation);
+        var time = new FakeTimeProvider();
+        var (raw, finished) = (new RawConnections(time), new TaskCompletionSource());
+        var closing = raw.CloseOneByOneAsync(TimeSpan.FromMinutes(1), finished.Task);
+
+        var late = raw.SpliceAsync(new TunnelStreamEnd(one), new TunnelStreamEnd(other), TimeSpan.Zero, new(), cancellation);
+
+        await Eventually.DoneAsync(late, time, TimeSpan.FromSeconds(1));
+        Assert.NotEqual(StreamError.None, await late);
+        finished.SetResult();
+        await closing;
     }
 }

@@ -6,16 +6,19 @@ using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Server.Tcp.Sni;
+namespace Pico.Server.Tcp;
 
 /// <summary>
 /// A client's TCP connection as an end of a splice. It is read through the transport's pipe, which has the bytes that were peeked at, and
 /// written straight to the socket: the transport's own output knows no half-close.
 /// </summary>
-internal sealed class PassthroughClient(ConnectionContext connection, Socket socket, TimeProvider time) : SpliceEnd
+internal sealed class SocketClient(ConnectionContext connection, Socket socket, TimeProvider time) : SpliceEnd
 {
     private readonly Lock _lock = new();
     private Task? _reset;
+
+    /// <summary>True once the transport has closed the socket.</summary>
+    public bool IsClosed => socket.SafeHandle.IsClosed;
 
     /// <summary>Waits for the reset, if there is to be one and the client has not taken yet what came before.</summary>
     public Task WhenResetAsync()

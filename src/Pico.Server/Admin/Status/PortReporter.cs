@@ -1,0 +1,61 @@
+using Pico.Server.Node;
+using Pico.Server.Proxy.Ports;
+using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Tunnels;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Server.Admin.Status;
+
+/// <summary>Reports the ports that lead to one endpoint, and who serves them.</summary>
+internal sealed class PortReporter(IPortList ports, RouteTable routes, AgentTunnels tunnels, NodeIdentity node, TimeProvider time)
+{
+    /// <summary>The path of the report.</summary>
+    public const string Path = "/status/ports";
+
+    /// <summary>How many ports cannot be opened.</summary>
+    public int CountFailed() => ports.Look().Count(static port => port.State == PortState.Failed);
+
+    /// <summary>All ports, ordered by endpoint.</summary>
+    public PortPage Report()
+    {
+        var records = tunnels.All.DistinctBy(static tunnel => tunnel.Connection).ToDictionary(static tunnel => tunnel.Connection);
+        return new(
+            node.Id, ports.ServicePorts, ports.FileError,
+            [.. ports.Look().Select(port => Describe(port, records)).OrderBy(static port => port.Endpoint, StringComparer.Ordinal).ThenBy(static port => port.Port)]);
+    }
+
+    private PortStatus Describe(PortView port, Dictionary<TunnelConnection, TunnelRecord> records)
+    {
+        var (agents, count) = (new List<PortAgent>(), 0);
+        var upstreams = routes.TryGet(port.Options.EndpointId, out var endpoint) ? endpoint.Upstreams : [];
+        foreach (var upstream in upstreams)
+        {
+            count += upstream.Weight;
+            if (agents.Count < EndpointReporter.UpstreamsInList && upstream is LocalUpstream local && records.TryGetValue(local.Tunnel, out var tunnel))
+                agents.Add(new(local.AgentId, local.AgentName, time.GetUtcNow() - time.GetElapsedTime(tunnel.OpenedAt), tunnel.Token.Expires));
+        }
+
+        return new PortStatus
+        {
+            Endpoint = port.Options.EndpointId,
+            Port = port.Number,
+            Address = port.Options.Listen,
+            Source = port.Source,
+            State = MetricLabel.Of(port.State),
+            Error = port.Error ?? (endpoint is null || port.State == PortState.None ? null : Mismatch(port.Options, endpoint)),
+            Protocol = endpoint is null ? PortSpecs.NameOf(port.Options.Protocol) : ProtocolNames.Of(endpoint.Protocol),
+            Connections = port.Connections,
+            Upstreams = count,
+            Agents = agents,
+        };
+    }
+
+    private static string? Mismatch(PortOptions port, EndpointUpstreams endpoint)
+    {
+        var isTcp = endpoint.Protocol == EndpointProtocol.Tcp;
+        if (port.Protocol == (isTcp ? PortProtocol.Http : PortProtocol.Tcp))
+            return $"the port is for {PortSpecs.NameOf(port.Protocol)}, but the agents have registered {ProtocolNames.Of(endpoint.Protocol)}. Give both the same protocol.";
+        return isTcp && endpoint.Policy.Access.NeedsToken ? "the endpoint's access rule asks for a token, which a TCP client cannot send. Change the rule, or use pico forward." : null;
+    }
+}

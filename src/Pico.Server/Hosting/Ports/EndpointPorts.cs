@@ -1,0 +1,255 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+using Microsoft.Extensions.Logging;
+using Pico.Options;
+using Pico.Server.Admin.Status;
+using Pico.Server.Node;
+using Pico.Server.Proxy;
+using Pico.Server.Proxy.Ports;
+using Pico.Server.Upstreams;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Server.Hosting.Ports;
+
+/// <summary>
+/// The ports that lead to one endpoint, and the state of each:
+/// <code>
+///   refusing ──an agent registers at any node──▶ listening ──no agent for a moment──▶ refusing
+///   failed ──every second──▶ either of them
+/// </code>
+/// An HTTP port always listens, since it can say what is wrong. A change touches only the ports concerned. Thread-safe.
+/// </summary>
+internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable routes, NodeLifecycle lifecycle, ProxyOptions options, TimeProvider time, ILogger<EndpointPorts> logger)
+    : IDisposable
+{
+    /// <summary>The source of the ports that Services lead to.</summary>
+    public const string OfResource = "PicoEndpoint";
+
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>How long the connections of a removed port may finish their work.</summary>
+    private static readonly TimeSpan LastWork = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long a port listens without an agent, which may be moving between nodes. By default 3 s: with the gossip's delay, all nodes refuse within 5 s.</summary>
+    private readonly TimeSpan _moment = options.RestartWait * 0.6;
+
+    private readonly PortRange? _range = PortRange.TryParse(options.ServicePorts, out var range) ? range : null;
+    private readonly Lock _lock = new();
+    private readonly Dictionary<string, List<EndpointPort>> _byEndpoint = new(StringComparer.OrdinalIgnoreCase); // under _lock
+    private readonly Dictionary<int, List<EndpointPort>> _byNumber = []; // under _lock; without those of port 0
+    private bool _isStarting = true; // under _lock
+    private bool _isClosed; // under _lock
+
+    private IEnumerable<EndpointPort> All => _byEndpoint.Values.SelectMany(static ports => ports);
+
+    /// <summary>Follows the routes. Until <see cref="EndStartAsync"/> completes every port listens, since the node may not know its agents yet.</summary>
+    public void Start()
+    {
+        routes.Appeared += OnRoute;
+        routes.Disappeared += OnRoute;
+        lifecycle.Stopped.Register(Dispose);
+    }
+
+    /// <summary>Waits until the node has learned its routes. From then on ports without an agent refuse.</summary>
+    public async Task EndStartAsync()
+    {
+        await lifecycle.TakesClients;
+        lock (_lock)
+        {
+            _isStarting = false;
+            foreach (var port in All)
+                Update(port);
+        }
+    }
+
+    /// <summary>Opens a port. If it cannot be opened, it logs a warning and is tried again.</summary>
+    public EndpointPort Add(PortOptions wanted, string source)
+    {
+        var port = new EndpointPort(wanted, source, sockets);
+        lock (_lock)
+        {
+            Enter(_byEndpoint, wanted.EndpointId, port);
+            foreach (var concerned in port.Number == 0 ? [port] : Enter(_byNumber, port.Number, port))
+                Update(concerned);
+        }
+
+        return port;
+    }
+
+    /// <summary>Closes a port at once, and its connections after their work.</summary>
+    public void Remove(EndpointPort port)
+    {
+        lock (_lock)
+        {
+            if (_isClosed)
+                return;
+            if (port.State is PortState.Listening or PortState.Refusing)
+                LogClosed(port.Number, port.Options.EndpointId);
+            Close(port, Task.Delay(LastWork, time, lifecycle.Stopped));
+            Leave(_byEndpoint, port.Options.EndpointId, port);
+            foreach (var rival in Leave(_byNumber, port.Number, port))
+                Update(rival);
+        }
+    }
+
+    /// <summary>All ports at this moment.</summary>
+    public IReadOnlyList<PortView> Look()
+    {
+        lock (_lock)
+            return [.. All.Select(static port => port.Look())];
+    }
+
+    /// <summary>True if a new connection of <paramref name="port"/> speaks HTTP. Unless that is certain, waits a moment for an agent.</summary>
+    public async ValueTask<bool> SpeaksHttpAsync(EndpointPort port)
+    {
+        var began = time.GetTimestamp();
+        EndpointUpstreams? endpoint;
+        while (!routes.TryGet(port.Options.EndpointId, out endpoint) && port.Protocol != PortProtocol.Http && port.State != PortState.Refusing && time.GetElapsedTime(began) < _moment)
+            await Task.Delay(LookInterval, time);
+        return (endpoint is not null && port.Options.Protocol == PortProtocol.Auto ? ProtocolOf(endpoint) : port.Protocol) == PortProtocol.Http;
+    }
+
+    /// <summary>Stops listening, for a drain. No port opens or changes afterwards.</summary>
+    public Task CloseAsync(CancellationToken patience)
+    {
+        lock (_lock)
+        {
+            _isClosed = true;
+            return Task.WhenAll(All.Select(port => port.DrainAsync(patience)));
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            _isClosed = true;
+            foreach (var port in All)
+                Close(port, Task.CompletedTask);
+        }
+    }
+
+    private static void Close(EndpointPort port, Task patience)
+    {
+        port.NextLook?.Dispose();
+        port.Close();
+        _ = port.EndConnectionsAsync(patience);
+    }
+
+    private void OnRoute(EndpointUpstreams endpoint)
+    {
+        lock (_lock)
+            _byEndpoint.GetValueOrDefault(endpoint.EndpointId)?.ForEach(Update);
+    }
+
+    private void OnTimer(object? port)
+    {
+        lock (_lock)
+            Update((EndpointPort)port!);
+    }
+
+    // With the lock held. It reads the present state of everything, so the order of events does not matter.
+    private void Update(EndpointPort port)
+    {
+        if (_isClosed || port.Address is null || port.State == PortState.Closed)
+            return;
+
+        var (before, known) = (port.State, port.Error);
+        var listens = ShouldListen(port, out var left);
+        if ((Obstacle(port) ?? TryOpen(port, listens)) is { } error)
+        {
+            port.Close(error);
+            left = RetryInterval;
+            if (error != known)
+                LogFailed(port.Options.Listen, port.Options.EndpointId, port.Source, error);
+        }
+        else if (before is PortState.None or PortState.Failed)
+        {
+            LogOpened(port.Number, port.Options.EndpointId, port.Source);
+        }
+
+        port.NextLook?.Dispose();
+        port.NextLook = left > TimeSpan.Zero ? time.CreateTimer(OnTimer, port, left + LookInterval, Timeout.InfiniteTimeSpan) : null;
+    }
+
+    // left is positive if the answer holds only for that time.
+    private bool ShouldListen(EndpointPort port, out TimeSpan left)
+    {
+        left = TimeSpan.Zero;
+        if (routes.TryGet(port.Options.EndpointId, out var endpoint) && port.Options.Protocol == PortProtocol.Auto)
+            port.Protocol = ProtocolOf(endpoint);
+        if (endpoint is not null || port.Protocol == PortProtocol.Http || _isStarting)
+        {
+            port.AbsentSince = null;
+            return true;
+        }
+
+        if (port.State == PortState.Listening)
+            left = _moment - time.GetElapsedTime(port.AbsentSince ??= time.GetTimestamp());
+        return left > TimeSpan.Zero;
+    }
+
+    // The kernel lets sockets share an address as long as they do not listen, so it cannot be the judge.
+    private string? Obstacle(EndpointPort port)
+    {
+        var isOfResource = port.Source == OfResource;
+        if (isOfResource && _range?.Contains(port.Number) != true)
+            return $"it is outside proxy.service-ports ('{options.ServicePorts}').";
+
+        // Nodes could disagree on which of two resources came first, and lead clients to the wrong customer. So neither gets the port.
+        var rival = _byNumber.GetValueOrDefault(port.Number)?.TakeWhile(other => isOfResource || other != port).FirstOrDefault(other => other != port && Overlap(port, other));
+        return rival is null ? null : $"the endpoint {rival.Options.EndpointId} ({rival.Source}) has the same port.";
+    }
+
+    private static string? TryOpen(EndpointPort port, bool listens)
+    {
+        try
+        {
+            port.Open(listens);
+            return null;
+        }
+        catch (SocketException exception)
+        {
+            return Listeners.Words(exception);
+        }
+    }
+
+    private static bool Overlap(EndpointPort one, EndpointPort other)
+    {
+        var (a, b) = (one.Address!.EndPoint.Address, other.Address!.EndPoint.Address);
+        return Covers(a, b) || Covers(b, a);
+
+        static bool Covers(IPAddress wide, IPAddress narrow) =>
+            wide.Equals(narrow) || wide.Equals(IPAddress.IPv6Any) || (wide.Equals(IPAddress.Any) && narrow.AddressFamily == AddressFamily.InterNetwork);
+    }
+
+    private static PortProtocol ProtocolOf(EndpointUpstreams endpoint) => endpoint.Protocol == EndpointProtocol.Tcp ? PortProtocol.Tcp : PortProtocol.Http;
+
+    private static List<EndpointPort> Enter<TKey>(Dictionary<TKey, List<EndpointPort>> index, TKey key, EndpointPort port)
+        where TKey : notnull
+    {
+        var ports = CollectionsMarshal.GetValueRefOrAddDefault(index, key, out _) ??= [];
+        ports.Add(port);
+        return ports;
+    }
+
+    private static List<EndpointPort> Leave<TKey>(Dictionary<TKey, List<EndpointPort>> index, TKey key, EndpointPort port)
+        where TKey : notnull
+    {
+        if (index.TryGetValue(key, out var ports) && ports.Remove(port) && ports.Count == 0)
+            index.Remove(key);
+        return ports ?? [];
+    }
+
+    [LoggerMessage(2031, LogLevel.Information, "Port {Port} leads to the endpoint {Endpoint} ({Source}).")]
+    private partial void LogOpened(int port, string endpoint, string source);
+
+    [LoggerMessage(2032, LogLevel.Information, "Closed port {Port} of the endpoint {Endpoint}.")]
+    private partial void LogClosed(int port, string endpoint);
+
+    [LoggerMessage(2033, LogLevel.Warning, "Cannot open '{Address}' for the endpoint {Endpoint} ({Source}): {Reason} The node tries again every second.")]
+    private partial void LogFailed(string address, string endpoint, string source, string reason);
+}

@@ -1,0 +1,88 @@
+using Microsoft.Extensions.Logging;
+using Pico.Options.Files;
+using Pico.Server.Errors;
+using Pico.Server.Node;
+using Pico.Server.Proxy;
+using Pico.Server.Proxy.Ports;
+
+namespace Pico.Server.Hosting.Ports;
+
+/// <summary>Keeps the ports of <c>proxy.ports-file</c> open. A file with a mistake changes nothing. Entries that stay the same keep their connections.</summary>
+internal sealed partial class PortsFile(EndpointPorts ports, ProxyOptions options, NodeLifecycle lifecycle, TimeProvider time, ILogger<PortsFile> logger)
+{
+    private const string Key = "proxy.ports-file";
+
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(750);
+
+    private readonly KeyFile _file = new(options.PortsFile);
+    private readonly Dictionary<PortOptions, EndpointPort> _open = [];
+    private byte[] _seen = [];
+    private bool _isNew;
+    private volatile string? _error;
+
+    /// <summary>Why the file's content is not in force; null if it is.</summary>
+    public string? Error => _error;
+
+    /// <summary>Opens the ports and follows the file, if there is one. Throws <see cref="ServerStartException"/> if it is wrong.</summary>
+    public void Start()
+    {
+        if (options.PortsFile.Length == 0)
+            return;
+        if ((TryRead(out _seen) ?? TryApply(_seen)) is { } error)
+            throw new ServerStartException($"{Key} ({options.PortsFile}): {error}");
+        _ = FollowAsync();
+    }
+
+    private async Task FollowAsync()
+    {
+        using var timer = new PeriodicTimer(LookInterval, time);
+        using var stop = lifecycle.Stopped.Register(timer.Dispose);
+        while (await timer.WaitForNextTickAsync())
+        {
+            // A change counts when two looks agree: half of a file that is being written would close ports.
+            var error = TryRead(out var content);
+            var isSame = error is null && content.AsSpan().SequenceEqual(_seen);
+            error ??= isSame && _isNew ? TryApply(content) : _error;
+            (_seen, _isNew) = (content, !isSame);
+            if (error is not null && error != _error)
+                LogNotApplied(options.PortsFile, error);
+            _error = error;
+        }
+    }
+
+    private string? TryRead(out byte[] content)
+    {
+        try
+        {
+            content = _file.Read();
+            return null;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            content = _seen;
+            return exception.Message;
+        }
+    }
+
+    private string? TryApply(byte[] content)
+    {
+        var errors = new List<string>();
+        var wanted = PortSpecs.Parse([options.ReadPortsFile(InputFile.Decode(content), errors)], errors);
+        errors.AddRange(PortRules.Check(wanted, Key, options).Select(e => $"'{e.Value}' is not allowed; allowed: {e.Allowed}"));
+        if (errors.Count > 0)
+            return string.Join(". ", errors.Take(10));
+
+        foreach (var gone in _open.Keys.Except(wanted).ToArray())
+        {
+            ports.Remove(_open[gone]);
+            _open.Remove(gone);
+        }
+
+        foreach (var port in wanted.Where(p => !_open.ContainsKey(p)))
+            _open.Add(port, ports.Add(port, Key));
+        return null;
+    }
+
+    [LoggerMessage(2034, LogLevel.Warning, "proxy.ports-file ({File}) cannot be used; keeping the previous ports: {Reason}")]
+    private partial void LogNotApplied(string file, string reason);
+}

@@ -1,0 +1,41 @@
+using System.Net;
+using Pico.Options;
+using Pico.Options.Definitions;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Server.Proxy.Ports;
+
+/// <summary>Checks the ports of <c>proxy.ports</c> or <c>proxy.ports-file</c>, without opening a socket.</summary>
+internal static class PortRules
+{
+    /// <summary>What is wrong with <paramref name="ports"/>, which the option <paramref name="key"/> has given.</summary>
+    public static IEnumerable<OptionError> Check(IEnumerable<PortOptions> ports, string key, ProxyOptions proxy)
+    {
+        var taken = new Dictionary<IPEndPoint, string>();
+        foreach (var port in ports)
+        {
+            if ((OfAddress(port, proxy, taken) ?? OfSettings(port, proxy)) is { } allowed)
+                yield return new(key, PortSpecs.Format(port), allowed);
+        }
+    }
+
+    private static string? OfAddress(PortOptions port, ProxyOptions proxy, Dictionary<IPEndPoint, string> taken)
+    {
+        if (!BindAddress.TryParse(port.Listen, out var address))
+            return BindAddress.Rule;
+        if (PortRange.TryParse(proxy.ServicePorts, out var range) && range.Contains(address.EndPoint.Port))
+            return $"a port outside proxy.service-ports ({proxy.ServicePorts}), which are for PicoEndpoints";
+        return address.EndPoint.Port == 0 || taken.TryAdd(address.EndPoint, port.EndpointId) ? null : $"an address of its own: {taken[address.EndPoint]} has this one";
+    }
+
+    private static string? OfSettings(PortOptions port, ProxyOptions proxy) => port switch
+    {
+        _ when !EndpointId.IsValid(port.EndpointId) => $"an endpoint ID: {EndpointId.Rule}",
+        { Tls: true } when !proxy.Tls.IsEnabled => "tls only with proxy.tls.certificate-file, whose certificate the port uses",
+        { Tokens: true, Open: true } => "either tokens or open",
+        { Tokens: true, Protocol: PortProtocol.Tcp } => "tokens only for HTTP, since a TCP client cannot send one",
+        { Tokens: true } when !proxy.Auth.IsEnabled => "tokens only with proxy.auth, whose keys verify them",
+        { Tokens: false, Open: false } when proxy.Auth.IsEnabled => "a port with the setting tokens (HTTP only) or open (clients need no token), since proxy.auth is set",
+        _ => null,
+    };
+}

@@ -1,0 +1,60 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Net.Sockets;
+using System.Runtime.CompilerServices;
+
+namespace Pico.Server.Tcp;
+
+/// <summary>
+/// Reads a socket for a splice, which consumes all that it gets. Small messages take one receive into a small buffer. Only bulk data rents a large one,
+/// after a zero-byte read, so an idle connection holds little.
+/// </summary>
+internal sealed class SocketReader(Socket socket) : PipeReader
+{
+    private const int Small = 2 * 1024;
+    private const int Large = 64 * 1024;
+
+    private readonly byte[] _small = new byte[Small];
+    private byte[]? _large;
+    private bool _isBulk;
+
+    /// <inheritdoc/>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        if (_isBulk)
+        {
+            await socket.ReceiveAsync(Memory<byte>.Empty, SocketFlags.None, cancellationToken);
+            _large = ArrayPool<byte>.Shared.Rent(Large);
+        }
+
+        var buffer = _large ?? _small;
+        var count = await socket.ReceiveAsync(buffer.AsMemory(), SocketFlags.None, cancellationToken);
+        _isBulk = count >= Small;
+        return new(new(buffer, 0, count), isCanceled: false, isCompleted: count == 0);
+    }
+
+    /// <inheritdoc/>
+    public override void AdvanceTo(SequencePosition consumed) => Complete();
+
+    /// <inheritdoc/>
+    public override void Complete(Exception? exception = null)
+    {
+        if (_large is not null)
+            ArrayPool<byte>.Shared.Return(_large);
+        _large = null;
+    }
+
+    /// <inheritdoc/>
+    public override bool TryRead(out ReadResult result)
+    {
+        result = default;
+        return false;
+    }
+
+    /// <inheritdoc/>
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) => throw new NotSupportedException("All that was read must be consumed.");
+
+    /// <inheritdoc/>
+    public override void CancelPendingRead() => throw new NotSupportedException("Close the socket to end a read.");
+}

@@ -1,0 +1,91 @@
+using Pico.Configuration.Loading;
+using Pico.Server.Errors;
+using static Pico.Tests.Server.Hosting.Ports.PortClients;
+
+namespace Pico.Tests.Server.Hosting.Ports;
+
+public sealed class PortsFileTests : IDisposable
+{
+    private readonly TestFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact(Timeout = 120_000)]
+    public async Task Port_PassesToAnotherEndpoint_EndsItsConnectionsAndNoOthers()
+    {
+        using var reserved = Reserve(out var port);
+        await using var server = await StartAsync($"kept: 127.0.0.1:0\nold: 127.0.0.1:{port}");
+        await using var a = await server.ServeTcpAsync("kept");
+        await using var b = await server.ServeTcpAsync("old");
+        await using var c = await server.ServeTcpAsync("new");
+        await using var kept = await ConnectAsync((await server.PortAsync("kept")).Port);
+        await using var before = await ConnectAsync((await server.PortAsync("old")).Port);
+        await kept.ExpectAsync("kept");
+        await before.ExpectAsync("old");
+
+        Write($"new: {{listen: '127.0.0.1:{port}'}}\nkept: 127.0.0.1:0");
+
+        await server.PortAsync("new");
+        await using var after = await ConnectAsync(port);
+        await after.ExpectAsync("new");
+        await Assert.ThrowsAnyAsync<IOException>(() => before.ExpectAsync("n"));
+        await kept.EchoAsync();
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task File_WrongThenEmpty_KeepsThePortsThenClosesThem()
+    {
+        using var reserved = Reserve(out var port);
+        await using var server = await StartAsync($"web: {{listen: '127.0.0.1:{port}', protocol: http}}");
+
+        Write("web: nowhere");
+        var page = await server.PortsAsync(p => p.FileError is not null);
+        Assert.StartsWith("'web=nowhere' is not allowed", page.FileError, StringComparison.Ordinal);
+        Assert.Equal("listening", Assert.Single(page.Items).State);
+
+        Write("# none");
+        await server.PortsAsync(p => p is { FileError: null, Items: [] });
+        await WhenRefusedAsync(port);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Port_ThatIsTaken_StandsInTheStatus_AndOpensWhenItIsFree()
+    {
+        using var reserved = Reserve(out var port);
+        await using var holder = await TestServer.StartAsync(o => o.Proxy.BindAddress = $"127.0.0.1:{port}");
+        await using var server = await StartAsync($"web: {{listen: '127.0.0.1:{port}', protocol: http}}");
+
+        Assert.Equal("another process listens there.", (await server.PortAsync("web", "failed")).Error);
+        await server.StatusAsync(s => s is { Totals.PortsFailed: 1, Nodes: [{ State: "ready" }] });
+        await holder.Server.StopAsync(Stop);
+
+        Assert.Null((await server.PortAsync("web")).Error);
+    }
+
+    [Theory]
+    [InlineData("- db", "one mapping")]
+    [InlineData("db: ':1'\ndb: ':2'", "each key once")]
+    [InlineData("db: ':1'\n---\nweb: ':2'", "one mapping")]
+    [InlineData("db: {listen: ':1'", "line ")]
+    [InlineData("db: {listen: ':1', tsl: true}", "cannot have tsl=true")]
+    [InlineData("db: 5432", "[host]:port")]
+    public async Task File_WrongAtTheStart_StopsTheServerWithTheReason(string text, string reason)
+    {
+        var options = TestServer.Options();
+        (options.Proxy.PortsFile, options.Proxy.ReadPortsFile) = (Write(text), YamlMapping.ToJson);
+        await using var server = new Pico.Server.Hosting.PicoServer(options);
+
+        var failure = await Assert.ThrowsAsync<ServerStartException>(() => server.StartAsync(Stop));
+
+        Assert.StartsWith("proxy.ports-file", failure.Message, StringComparison.Ordinal);
+        Assert.Contains(reason, failure.Message, StringComparison.Ordinal);
+    }
+
+    private string Write(string text)
+    {
+        File.Move(_folder.Write("next", text), _folder.File("ports.yaml"), overwrite: true);
+        return _folder.File("ports.yaml");
+    }
+
+    private Task<TestServer> StartAsync(string text) => TestServer.StartAsync(o => (o.Proxy.PortsFile, o.Proxy.ReadPortsFile) = (Write(text), YamlMapping.ToJson));
+}

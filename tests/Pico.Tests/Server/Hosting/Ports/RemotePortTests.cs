@@ -1,0 +1,179 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Cli.Kubernetes;
+using Pico.Cli.Settings;
+using Pico.Tests.Kubernetes;
+using Pico.Tests.Server.Auth;
+using Pico.Tests.Server.Auth.Issuers;
+using static Pico.Tests.Server.Hosting.Ports.PortClients;
+
+namespace Pico.Tests.Server.Hosting.Ports;
+
+/// <summary>Remote PicoEndpoints at a server that is joined to the Kubernetes API as <c>pico server</c> joins it.</summary>
+public sealed class RemotePortTests : IAsyncDisposable
+{
+    private const string Range = "1024-65535";
+
+    private readonly FakeApiServer _api = new();
+    private readonly TestFolder _folder = new();
+    private readonly Accounts _accounts = new("key-1");
+    private FakeApiPort? _port;
+    private IDisposable? _access;
+    private volatile HttpStatusCode _answer = HttpStatusCode.OK;
+
+    private static DateTimeOffset Now => TimeProvider.System.GetUtcNow();
+
+    public async ValueTask DisposeAsync()
+    {
+        _access?.Dispose();
+        if (_port is not null)
+            await _port.DisposeAsync();
+        _api.Dispose();
+        _folder.Dispose();
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(true, "")]
+    [InlineData(true, "shop")]
+    [InlineData(false, "")]
+    public async Task Resource_GetsAPortAndIsDeleted_ThePortFollows(bool hasAccounts, string claimNamespaces)
+    {
+        using var reserved = Reserve(out var number);
+        Put("pico", "db");
+        Put("shop", "elsewhere", number);
+        await using var server = await StartAsync(hasAccounts, claimNamespaces);
+        await using var agent = await server.ServeTcpAsync("db", Token("db"));
+        var port = Assert.Single((await server.PortsAsync(p => p.ServicePorts == Range)).Items);
+        Assert.Equal(("db", "none", 1), (port.Endpoint, port.State, port.Upstreams));
+        Assert.NotNull(Assert.Single(port.Agents).TokenExpiresAt);
+
+        Put("pico", "db", number);
+        await server.PortAsync("db");
+        await using var client = await ConnectAsync(number);
+        await client.ExpectAsync("db");
+
+        _api.Remove(PathOf("pico", "db"));
+        await WhenRefusedAsync(number);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Resources_WithOnePortOrOutsideTheRange_GetNone()
+    {
+        using var reserved = Reserve(out var number);
+        Put("pico", "a", number);
+        Put("pico", "b", number);
+        Put("pico", "low", 1023);
+        await using var server = await StartAsync();
+
+        Assert.Equal("the endpoint b (PicoEndpoint) has the same port.", (await server.PortAsync("a", "failed")).Error);
+        await server.PortAsync("b", "failed");
+        Assert.Contains("outside proxy.service-ports", (await server.PortAsync("low", "failed")).Error, StringComparison.Ordinal);
+
+        _api.Remove(PathOf("pico", "a"));
+        await server.PortAsync("b", "refusing");
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task RemoteId_IsOnlyForTokensThatNameIt_AlsoIfOthersHadIt()
+    {
+        Put("shop", "elsewhere");
+        await using var server = await StartAsync();
+        await server.PortsAsync(p => p.ServicePorts == Range);
+        await using var account = await server.ServeTcpAsync("acme-db", _accounts.Token(Now, "pico"));
+        await using var prefix = await server.ServeTcpAsync("acme-db", Token("acme-*"));
+        await using var named = await server.ServeTcpAsync("acme-db", Token("acme-db"));
+        await using var other = await server.ServeTcpAsync("other", Token("other"));
+
+        Put("pico", "acme-db");
+
+        foreach (var (agent, reason) in new[] { (account, "is remote: no ServiceAccount may register it"), (prefix, "is remote: a token must name it in full, and this one permits acme-*") })
+        {
+            Assert.Contains(reason, (await agent.Handler.RegistrationEnded.Task).Reason, StringComparison.Ordinal);
+            Assert.Contains(reason, await agent.RegisterAsync("acme-db"), StringComparison.Ordinal);
+        }
+
+        Assert.Contains("does not permit 'acme-db', but other", await other.RegisterAsync("acme-db"), StringComparison.Ordinal);
+        Assert.Equal(1, (await server.PortAsync("acme-db", "none")).Upstreams);
+        Assert.Null(await account.RegisterAsync("elsewhere"));
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Server_BeforeItsFirstList_IsNotReady()
+    {
+        using var reserved = Reserve(out var number);
+        Put("pico", "db", number);
+        _answer = HttpStatusCode.InternalServerError;
+        await using var server = await StartAsync(hasAccounts: false);
+        using var early = await server.AdminAsync("/ready");
+        Assert.Contains("must read the PicoEndpoints", await early.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
+        Assert.Null((await server.PortsAsync()).ServicePorts);
+
+        _answer = HttpStatusCode.OK;
+
+        await server.StatusAsync(s => s.Nodes[0].State == "ready");
+        Assert.Equal(number, Assert.Single((await server.PortsAsync()).Items).Port);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Server_WithoutThePermission_ServesOtherEndpointsAndOffersNoPorts()
+    {
+        _answer = HttpStatusCode.Forbidden;
+        await using var server = await StartAsync(hasAccounts: false);
+        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: Token("*"));
+
+        await server.StatusAsync(s => s.Nodes[0].State == "ready");
+        await Eventually.TrueAsync(async () => await agent.RegisterAsync("db") is null);
+        Assert.Null((await server.PortsAsync()).ServicePorts);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task ControllersToken_ReadsThePorts_AndNothingElse()
+    {
+        await using var server = await StartAsync(adminSecret: TokenMint.Secret);
+        using var http = new HttpClient();
+        var controller = _accounts.Token(Now, "pico", "pico-admin");
+
+        Assert.Equal(200, await AskAsync("GET", "/status/ports", controller));
+        Assert.Equal(200, await AskAsync("GET", "/status/ports", Token("*")));
+        Assert.Equal(401, await AskAsync("GET", "/status/tunnels", controller));
+        Assert.Equal(401, await AskAsync("POST", "/drain", controller));
+        Assert.Equal(401, await AskAsync("GET", "/status/ports", null));
+        Assert.Equal(401, await AskAsync("GET", "/status/ports", _accounts.Token(Now, "pico")));
+        Assert.Equal(403, await AskAsync("GET", "/status/ports", _accounts.Token(Now, "shop", "pico-admin")));
+
+        async Task<int> AskAsync(string method, string path, string? token)
+        {
+            using var request = new HttpRequestMessage(new(method), $"http://{server.Server.AdminAddress}{path}") { Headers = { Authorization = new("Bearer", token) } };
+            using var response = await http.SendAsync(request, Stop);
+            return (int)response.StatusCode;
+        }
+    }
+
+    private static string Token(string endpoint) => TokenMint.Create("HS256", Now, new { endpoints = new[] { endpoint } });
+
+    private static string PathOf(string @namespace, string id) => $"/apis/pico.dev/v1alpha1/namespaces/{@namespace}/picoendpoints/{id}";
+
+    private void Put(string @namespace, string id, int? port = null) => _api.Put(
+        PathOf(@namespace, id),
+        $$"""{"metadata": {}, "spec": {"endpointId": "{{id}}", "protocol": "TCP", "remote": {}, "service": {"port": 5432} }, "status": {"targetPort": {{port?.ToString() ?? "null"}} } }""");
+
+    private async Task<TestServer> StartAsync(bool hasAccounts = true, string claimNamespaces = "", string adminSecret = "")
+    {
+        _api.Intercept = request => request.RequestUri!.AbsolutePath == "/openid/v1/jwks" ? FakeApiServer.Json(JsonNode.Parse(_accounts.Jwks)!.AsObject())
+            : _answer is not HttpStatusCode.OK and var refusal ? FakeApiServer.Fail(refusal, "not now") : null;
+        _port = await FakeApiPort.StartAsync(_api);
+        return await TestServer.StartAsync(o =>
+        {
+            (o.Proxy.ServicePorts, o.Proxy.Auth.Secret, o.Upstream.Auth.Secret) = (Range, TokenMint.Secret, TokenMint.Secret);
+            (o.Admin.ControllerAccount, o.Admin.Auth.Secret) = ("pico/app", adminSecret);
+            o.Upstream.Issuers = hasAccounts ? [new() { Name = "cluster", HasPlatformKeys = true, IsLocal = true }] : [];
+            var settings = new ServerSettings
+            {
+                Server = { Proxy = o.Proxy, Upstream = o.Upstream, Admin = o.Admin },
+                Kubernetes = { ConfigFile = _folder.Write("config", _port.KubeConfig), Namespace = "pico", ClaimNamespaces = claimNamespaces.Split(' ', StringSplitOptions.RemoveEmptyEntries) },
+            };
+            _access = KubernetesJoint.Join(settings, NullLoggerFactory.Instance, TimeProvider.System);
+        });
+    }
+}
