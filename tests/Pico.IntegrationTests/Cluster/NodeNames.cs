@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Cluster;
@@ -12,6 +13,13 @@ internal sealed class NodeNames : IDisposable
 
     private const string Wrapper = "libnss_wrapper.so";
 
+    // nss_wrapper reads its hosts file at the first lookup, without a lock. Two first lookups at once fail, or crash the process.
+    // This library makes it read the file while the process has one thread.
+    private const string ReadsHosts = """
+        #include <netdb.h>
+        __attribute__((constructor)) static void read_hosts(void) { gethostent(); }
+        """;
+
     private readonly TempFolder _folder = new();
 
     public NodeNames(IEnumerable<string> addresses, string name = All)
@@ -19,7 +27,10 @@ internal sealed class NodeNames : IDisposable
         if (!Directory.EnumerateFiles("/usr/lib", Wrapper, new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1, IgnoreInaccessible = true }).Any())
             throw Tool.Missing(Wrapper, "libnss-wrapper");
         var hosts = _folder.Write("hosts", string.Concat(addresses.Select(a => $"{a} {name}\n")));
-        Environment = new Dictionary<string, string> { ["LD_PRELOAD"] = Wrapper, ["NSS_WRAPPER_HOSTS"] = hosts };
+        var library = _folder.File("reads-hosts.so");
+        using var compiler = Process.Start(Tool.Clang.Require(), ["-shared", "-fPIC", "-o", library, _folder.Write("reads-hosts.c", ReadsHosts)]);
+        Assert.True(compiler.WaitForExit(TimeSpan.FromMinutes(1)) && compiler.ExitCode == 0, "clang could not build reads-hosts.so.");
+        Environment = new Dictionary<string, string> { ["LD_PRELOAD"] = $"{Wrapper} {library}", ["NSS_WRAPPER_HOSTS"] = hosts };
     }
 
     /// <summary>Variables for processes that are to know the name.</summary>

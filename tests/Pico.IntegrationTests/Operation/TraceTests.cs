@@ -119,14 +119,13 @@ public sealed class TraceTests
             await server.Process.WaitUntilAsync("the span is counted as lost", async _ => await LostAsync(server) > lost);
         }
 
-        await using (await (protocol == "grpc" ? OtlpReceiver.StartAsync(grpcPort: port) : OtlpReceiver.StartAsync(httpPort: port)))
+        // The receiver stays to the end: a span that finds it gone would be told as a second outage.
+        await using var receiver = await (protocol == "grpc" ? OtlpReceiver.StartAsync(grpcPort: port) : OtlpReceiver.StartAsync(httpPort: port));
+        await server.Process.WaitUntilAsync("spans arrive again", async _ =>
         {
-            await server.Process.WaitUntilAsync("spans arrive again", async _ =>
-            {
-                await SendAsync(server);
-                return server.Process.Log.Contains("again; ", StringComparison.Ordinal);
-            });
-        }
+            await SendAsync(server);
+            return server.Process.Log.Contains("again; ", StringComparison.Ordinal);
+        });
 
         var line = Assert.Single(server.Process.Log.Split('\n'), l => l.Contains("Spans cannot be sent", StringComparison.Ordinal));
         Assert.Contains($"http://127.0.0.1:{port}/", line, StringComparison.Ordinal);
