@@ -13,13 +13,34 @@ public sealed class CloneTests
     {
         var released = await File.ReadAllLinesAsync(Path.Combine(ReleaseFolder.Source, "SHA256SUMS"));
         var architectures = released.Any(line => line.Contains("arm64", StringComparison.Ordinal)) ? "x64 arm64" : "x64";
-        using var clone = new TempFolder();
-        await RunAsync(clone, $"git clone --quiet 'file://{Repository.Root}' .");
+        using var clone = await CloneAsync();
 
         await AssertDemoAsync(clone, $"make run ARGS='{AnyPorts}'");
         await RunAsync(clone, $"unshare --map-current-user --net make release VERSION={ReleaseFolder.Version} ARCHITECTURES='{architectures}'");
 
         var again = await File.ReadAllLinesAsync(clone.File($"artifacts/release/{ReleaseFolder.Version}/SHA256SUMS"));
         Assert.True(released.SequenceEqual(again), "These differ:\n" + string.Join('\n', again.Except(released)));
+    }
+
+    /// <summary>The variable <c>BUILDER</c> names another builder than Docker. Each builder can write an image's files into a folder.</summary>
+    [Fact]
+    public async Task Clone_BuildsImages_WhoseProgramsRun()
+    {
+        using var clone = await CloneAsync();
+        using var files = new TempFolder();
+        var builder = Environment.GetEnvironmentVariable("BUILDER") ?? "docker build";
+
+        // The shell of make's recipe expands $image to a new folder for each build.
+        await RunAsync(clone, $"make images BUILDER='image=$$(mktemp -d -p {files.Path}); {builder} --output type=local,dest=$$image'");
+
+        await AssertDemoAsync(files, $"./*/app/pico demo {AnyPorts}");
+        Assert.Equal(await RunAsync(files, "./*/app/pico --version"), await RunAsync(files, "./*/usr/bin/pico-agent --version"));
+    }
+
+    private static async Task<TempFolder> CloneAsync()
+    {
+        var clone = new TempFolder();
+        await RunAsync(clone, $"git clone --quiet 'file://{Repository.Root}' .");
+        return clone;
     }
 }
