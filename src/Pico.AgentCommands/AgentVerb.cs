@@ -37,7 +37,7 @@ public static class AgentVerb
 
     private static async Task<int> RunAsync(AgentSettings settings, VerbContext context)
     {
-        WarmUp.GrowDescriptorTable();
+        WarmUp.Agent();
         using var loggers = Logging.Start(settings.Log, context);
         PicoAgent agent;
         try

@@ -1,7 +1,10 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using Pico.Configuration.Commands;
 using Pico.Tunnel.Buffers;
+using Pico.Tunnel.Connections;
+using Pico.Tunnel.Transports;
 
 namespace Pico.AgentCommands;
 
@@ -12,26 +15,31 @@ public static class WarmUp
     private const int Descriptors = 4096;
     private const int DuplicateAtOrAbove = 1030; // F_DUPFD_CLOEXEC
 
-    /// <summary>Prepares a server: the descriptor table, the pool's threads, and buffers for the first connections.</summary>
-    public static Task ServerAsync() => Task.WhenAll(
-        Task.Run(GrowDescriptorTable), Task.Run(() => Fill(BlockPool.Small, Connections)), Task.Run(() => Fill(BlockPool.Medium, Connections)));
+    /// <summary>Prepares a server: the socket threads, the descriptor table, the pool's threads, and buffers for the first connections.</summary>
+    public static Task ServerAsync()
+    {
+        EventRound.Start(PicoProgram.DefaultSocketThreads);
+        return Task.WhenAll(Task.Run(GrowDescriptorTable), Task.Run(() => Fill(BlockPool.Small, Connections)), Task.Run(() => Fill(BlockPool.Medium, Connections)));
+    }
+
+    /// <summary>Prepares an agent: the socket threads and the descriptor table.</summary>
+    public static void Agent()
+    {
+        EventRound.Start(PicoProgram.DefaultSocketThreads);
+        GrowDescriptorTable();
+    }
 
     /// <summary>
     /// Linux doubles a process's descriptor table at 64, 128, 256 descriptors and so on. Each time the calling thread waits for an RCU grace period, which takes
     /// milliseconds. Under load that is the thread which serves all sockets. One high descriptor grows the table in one step.
     /// </summary>
-    public static void GrowDescriptorTable()
+    private static void GrowDescriptorTable()
     {
         if (!OperatingSystem.IsLinux())
             return;
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        for (var size = Descriptors; size > Connections; size /= 2)
-        {
-            // Fails above the process's limit.
-            using var copy = new SafeFileHandle(Control((int)socket.Handle, DuplicateAtOrAbove, size - 1), ownsHandle: true);
-            if (!copy.IsInvalid)
-                return;
-        }
+        var highest = Math.Min(Descriptors, FileDescriptors.Limit) - 1;
+        using var copy = new SafeFileHandle(Control((int)socket.Handle, DuplicateAtOrAbove, highest), ownsHandle: true);
     }
 
     private static void Fill(BlockPool pool, int count)

@@ -15,7 +15,6 @@ public sealed partial class TunnelConnection
     private const int MaxReceivedInARow = 16;
 
     // Owned by the reader.
-    private int _receivedInARow;
     private readonly List<TunnelStream> _touched = [];
     [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "Its consumer owns the stream.")]
     private TunnelStream? _dataStream;
@@ -31,13 +30,26 @@ public sealed partial class TunnelConnection
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
+            // This loop awaits the transport itself, since each asynchronous method in between would cost every message.
+            HandleReceived(); // what came with HELLO
+            int count, inARow = 0;
             do
             {
-                HandleReceived();
-                if (Sender.IsFlooded)
-                    throw new TunnelException(TunnelError.Flood, "the peer causes more answers than it reads");
+                while (_receiver.TryUnwrap())
+                    HandleReceived();
+                if (++inARow > MaxReceivedInARow)
+                {
+                    // Other sockets share this thread.
+                    inARow = 0;
+                    await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+                }
+
+                var reading = _receiver.BeginRead();
+                if (!reading.IsCompleted)
+                    inARow = 0;
+                count = await reading;
             }
-            while (await ReceiveAsync());
+            while (_receiver.EndRead(count));
             BeginEnd(_peerReason ?? new TunnelEnd(TunnelError.TransportLost, "the peer closed the connection"), sayWhy: true);
         }
         catch (ProtocolViolationException e)
@@ -59,6 +71,7 @@ public sealed partial class TunnelConnection
         }
         finally
         {
+            _transport.EndReceiving();
             _receiver.Release();
         }
     }
@@ -79,6 +92,9 @@ public sealed partial class TunnelConnection
         {
             Burst.End();
         }
+
+        if (Sender.IsFlooded)
+            throw new TunnelException(TunnelError.Flood, "the peer causes more answers than it reads");
     }
 
     /// <summary>Closes the tunnel with a reason and discards further input. A peer that is blocked on sending might never read the reason.</summary>
@@ -86,28 +102,6 @@ public sealed partial class TunnelConnection
     {
         BeginEnd(end, sayWhy: true);
         return _receiver.DrainAsync();
-    }
-
-    /// <summary>Receives more bytes. Yields after several synchronous reads, because with inline socket completions other sockets share this thread.</summary>
-    private ValueTask<bool> ReceiveAsync()
-    {
-        var receiving = _receiver.ReceiveAsync();
-        if (!receiving.IsCompleted)
-        {
-            _receivedInARow = 0;
-            return receiving;
-        }
-
-        if (++_receivedInARow < MaxReceivedInARow)
-            return receiving;
-        _receivedInARow = 0;
-        return YieldAsync(receiving);
-    }
-
-    private static async ValueTask<bool> YieldAsync(ValueTask<bool> received)
-    {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        return await received;
     }
 
     /// <summary>Dispatches all complete frames, and partial DATA payloads.</summary>

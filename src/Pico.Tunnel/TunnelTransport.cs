@@ -18,6 +18,12 @@ public abstract class TunnelTransport : IAsyncDisposable
     /// </summary>
     public abstract ValueTask<int> ReceiveAsync(Memory<byte> buffer);
 
+    /// <summary>The receiver has seen the connection's end or failure, and receives no more.</summary>
+    public virtual void EndReceiving()
+    {
+        // Only a transport that waits for the peer's close needs to know.
+    }
+
     /// <summary>
     /// Finds the tunnel's bytes in what was received: <paramref name="skip"/> bytes of framing, then <paramref name="payload"/> bytes. Called by the
     /// receiver, in order, with all that is there from where the last call ended; it may change the payload in place. False when more must be

@@ -132,8 +132,8 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
                     var block = buffers.Rent(size);
                     try
                     {
-                        asked = block.Memory.Length;
-                        received = await service.TryReceiveAsync(block.Memory);
+                        asked = Math.Min(block.Memory.Length, ReceiveSize.Max);
+                        received = await service.TryReceiveAsync(block.Memory[..asked]);
                         if (received < 0)
                             break;
                         if (!await PassOnAsync(stream, block.Memory[..received], service, delivered)) // (3)

@@ -2,9 +2,12 @@ using Pico.Tunnel.Buffers;
 
 namespace Pico.Agent.Forwarding;
 
-/// <summary>How large a block one connection reads into: a step larger when a read filled it, up to 128 KiB, a step smaller when one would have done with a quarter of that.</summary>
+/// <summary>How large a block one connection reads into: a step larger when a read filled it, up to 120 KiB, a step smaller when one would have done with a quarter of that.</summary>
 internal struct ReceiveSize
 {
+    /// <summary>The largest read. It fits into one batch of a tunnel together with its headers; a whole block would need a second, small send.</summary>
+    public const int Max = 120 * 1024;
+
     private BlockPool? _pool;
 
     /// <summary>Where such blocks come from.</summary>

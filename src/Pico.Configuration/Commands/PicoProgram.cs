@@ -18,6 +18,9 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
     private const string InlineCompletions = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
     private const string SocketThreads = "DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT";
 
+    /// <summary>How many threads serve the sockets, unless the environment says otherwise.</summary>
+    public static int DefaultSocketThreads => (Environment.ProcessorCount + 1) / 2;
+
     /// <summary>The verb that may be left out; null if there is none.</summary>
     public string? MainVerb { get; init; }
 
@@ -31,7 +34,7 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
         // request. Nothing in these programs blocks a thread. A thread for each two cores sees the events, and not, as would be by default then, for each: fewer
         // threads find more events each time they wake.
         SetDefault(InlineCompletions, "1");
-        SetDefault(SocketThreads, ((Environment.ProcessorCount + 1) / 2).ToString(CultureInfo.InvariantCulture));
+        SetDefault(SocketThreads, DefaultSocketThreads.ToString(CultureInfo.InvariantCulture));
         return RunAsync(args, ProcessEnvironment(), Console.Out, Console.Error, TimeProvider.System);
     }
 

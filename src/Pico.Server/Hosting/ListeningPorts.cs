@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Node;
+using Pico.Server.Upstreams;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Hosting;
@@ -15,7 +16,7 @@ namespace Pico.Server.Hosting;
 /// still answers.
 /// </summary>
 internal sealed class ListeningPorts(
-    Listeners listeners, PortAdmission admission, TimeProvider time, ILoggerFactory loggers) : IConnectionListenerFactory, IConnectionListenerFactorySelector
+    Listeners listeners, PortAdmission admission, UpstreamOptions upstream, TimeProvider time, ILoggerFactory loggers) : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     /// <summary>Clients wait in this queue while the node learns its routes. It is what Linux allows by default.</summary>
     private const int Backlog = 4096;
@@ -28,7 +29,10 @@ internal sealed class ListeningPorts(
     /// <inheritdoc/>
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
-        var listener = new PortListener(Listen(endpoint), listeners.PortOf(endpoint), CreateTransport(loggers), admission, time);
+        var listener = new PortListener(Listen(endpoint), listeners.PortOf(endpoint), CreateTransport(loggers), admission, time)
+        {
+            IsDirect = listeners.PortOf(endpoint) == ServerPort.Upstream && !upstream.Tls.IsEnabled,
+        };
         _listeners.Add(listener);
         return ValueTask.FromResult<IConnectionListener>(listener);
     }

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Pico.Server.Hosting.Ports;
 using Pico.Server.Node;
+using Pico.Server.Upstreams.Tunnels.Http;
 
 namespace Pico.Server.Hosting;
 
@@ -34,6 +35,9 @@ internal sealed class PortListener(Socket listener, ServerPort port, SocketConne
 
     /// <summary>The port of one endpoint that it listens for; null for the node's other ports.</summary>
     public EndpointPort? Owner { get; init; }
+
+    /// <summary>True if it makes a <see cref="DirectConnection"/> of each socket.</summary>
+    public bool IsDirect { get; init; }
 
     /// <inheritdoc/>
     public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
@@ -103,7 +107,7 @@ internal sealed class PortListener(Socket listener, ServerPort port, SocketConne
                 return null;
 
             socket.NoDelay = true;
-            var connection = connections.Create(socket);
+            var connection = IsDirect ? new DirectConnection(socket) : connections.Create(socket);
             socket = null;
             connection.Features.Set(this);
             Interlocked.Increment(ref _uncounted);

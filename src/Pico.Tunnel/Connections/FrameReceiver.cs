@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Pico.Tunnel.Buffers;
 
 namespace Pico.Tunnel.Connections;
@@ -20,6 +19,7 @@ internal sealed class FrameReceiver(TunnelTransport transport, bool keepsBlock)
     private int _end;
     private int _raw;
     private int _rawEnd;
+    private bool _onlyWaits; // the last read had no buffer
 
     /// <summary>What was received and not yet consumed.</summary>
     public ReadOnlySpan<byte> Unread => _block is null ? [] : _block.Bytes.AsSpan(_start, _end - _start);
@@ -28,7 +28,41 @@ internal sealed class FrameReceiver(TunnelTransport transport, bool keepsBlock)
     public void Consume(int count) => _start += count;
 
     /// <summary>Receives more behind <see cref="Unread"/>; false when the peer closed. There is room as long as no unread frame exceeds the block's half.</summary>
-    public ValueTask<bool> ReceiveAsync() => TryUnwrap() ? ValueTask.FromResult(true) : ReceiveMoreAsync();
+    public async ValueTask<bool> ReceiveAsync()
+    {
+        while (!TryUnwrap())
+        {
+            if (!EndRead(await BeginRead()))
+                return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>Starts one read of the transport, when <see cref="TryUnwrap"/> has found nothing. Its result goes to <see cref="EndRead"/>.</summary>
+    public ValueTask<int> BeginRead()
+    {
+        _onlyWaits = !keepsBlock && !_onlyWaits && _start == _end && _raw == _rawEnd;
+        if (_onlyWaits)
+        {
+            Release();
+            return transport.ReceiveAsync(Memory<byte>.Empty);
+        }
+
+        _block ??= BlockPool.Large.Rent();
+        Compact();
+        return transport.ReceiveAsync(_block.Memory[_rawEnd..]);
+    }
+
+    /// <summary>Takes the result of a read; false when the peer closed.</summary>
+    public bool EndRead(int count)
+    {
+        _rawEnd += count;
+        if (count > 0 || _onlyWaits)
+            return true;
+        transport.EndReceiving();
+        return false;
+    }
 
     /// <summary>Throws away what comes, until the peer closes or the transport fails.</summary>
     public async Task DrainAsync()
@@ -45,7 +79,7 @@ internal sealed class FrameReceiver(TunnelTransport transport, bool keepsBlock)
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException or InvalidOperationException or TunnelException)
         {
-            // Nothing comes any more.
+            transport.EndReceiving();
         }
     }
 
@@ -57,30 +91,8 @@ internal sealed class FrameReceiver(TunnelTransport transport, bool keepsBlock)
         _start = _end = _raw = _rawEnd = 0;
     }
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<bool> ReceiveMoreAsync()
-    {
-        do
-        {
-            if (_start == _end && _raw == _rawEnd && !keepsBlock)
-            {
-                Release();
-                await transport.ReceiveAsync(Memory<byte>.Empty);
-            }
-
-            _block ??= BlockPool.Large.Rent();
-            Compact();
-            var count = await transport.ReceiveAsync(_block.Memory[_rawEnd..]);
-            if (count == 0)
-                return false;
-            _rawEnd += count;
-        }
-        while (!TryUnwrap());
-        return true;
-    }
-
     /// <summary>Finds the next payload in what was received, and joins it to what is unread.</summary>
-    private bool TryUnwrap()
+    public bool TryUnwrap()
     {
         while (_raw < _rawEnd && transport.TryUnwrap(_block!.Bytes.AsSpan(_raw, _rawEnd - _raw), out var skip, out var payload))
         {

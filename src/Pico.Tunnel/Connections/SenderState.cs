@@ -18,7 +18,7 @@ internal enum SenderState : byte
     /// <summary>The loop waits for its signal.</summary>
     Asleep,
 
-    /// <summary>The loop waits for the end of a <see cref="Burst"/>.</summary>
+    /// <summary>The loop waits for the end of a <see cref="Burst"/> or an <see cref="EventRound"/>.</summary>
     Joined,
 
     /// <summary>A writer lends the loop its thread for one batch.</summary>

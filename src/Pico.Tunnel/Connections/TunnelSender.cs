@@ -7,8 +7,8 @@ namespace Pico.Tunnel.Connections;
 
 /// <summary>
 /// A tunnel's single, batching writer. Writers copy frames into the next batch while the current one is sent, so small frames share a message.
-/// Streams that do not fit queue up and take turns, one frame each. A pool thread normally sends the batches. A small isolated write
-/// (<see cref="WriteSpacing"/>), or one by a tunnel's reader (<see cref="Burst"/>), is sent by the writing thread, for one batch only. This class
+/// Streams that do not fit queue up and take turns, one frame each. A pool thread sends large batches. The writing thread sends a small one: at once
+/// if the write is isolated (<see cref="WriteSpacing"/>), else at the end of its <see cref="Burst"/> or <see cref="EventRound"/>. This class
 /// owns the gate that guards all stream state.
 /// </summary>
 internal sealed class TunnelSender(TunnelTransport transport, TimeProvider time)
@@ -74,6 +74,8 @@ internal sealed class TunnelSender(TunnelTransport transport, TimeProvider time)
                     if (_state == SenderState.Closing)
                         return;
                     _state = SenderState.Asleep;
+                    if (isBorrowed)
+                        _spacing.NoteSent(time.GetTimestamp());
                     isBorrowed = false;
                 }
                 else if (isBorrowed)
@@ -203,7 +205,7 @@ internal sealed class TunnelSender(TunnelTransport transport, TimeProvider time)
     /// <summary>Without the gate: sends what <see cref="WriteHere"/> appended, on this thread as far as the transport does not wait.</summary>
     public void SendHere() => _signal.Set(here: true);
 
-    /// <summary>Without the gate, at the end of a <see cref="Burst"/>: sends what was appended, on this thread as far as the transport does not wait.</summary>
+    /// <summary>Without the gate, at the end of a <see cref="Burst"/> or an <see cref="EventRound"/>: sends what was appended, on this thread as far as the transport does not wait.</summary>
     public void SendJoined()
     {
         lock (Gate)
@@ -317,7 +319,7 @@ internal sealed class TunnelSender(TunnelTransport transport, TimeProvider time)
         var isLittle = _length <= MaxHere;
         if (_length == Headroom || (_state == SenderState.Joined ? isLittle : _state != SenderState.Asleep))
             return;
-        _state = isLittle && Burst.TryJoin(this) ? SenderState.Joined : SenderState.Sending;
+        _state = isLittle && (Burst.TryJoin(this) || EventRound.TryJoin(this)) ? SenderState.Joined : SenderState.Sending;
         if (_state == SenderState.Sending)
             _signal.Set(here: false);
     }

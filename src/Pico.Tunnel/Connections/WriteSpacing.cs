@@ -28,4 +28,10 @@ internal sealed class WriteSpacing(long frequency)
         (_lastWriter, _last) = (id, now);
         return _alone == MinAlone;
     }
+
+    /// <summary>
+    /// Notes that a writer has finished sending its own batch. The next gap counts from here. Otherwise slow sends would make the writes of a busy thread
+    /// look far apart, and they would never share a batch again.
+    /// </summary>
+    public void NoteSent(long now) => _last = now;
 }

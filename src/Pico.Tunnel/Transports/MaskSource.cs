@@ -1,30 +1,36 @@
 using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 
 namespace Pico.Tunnel.Transports;
 
 /// <summary>
-/// The masks of one WebSocket client: unpredictable, as RFC 6455 section 5.3 asks, from the operating system's generator. By way of
-/// <see cref="Guid.NewGuid"/>, because the framework's other way to it loads OpenSSL: 3.7 MB of memory in an idle agent, and 2 % of a busy one's CPU (measured).
+/// The masks of one WebSocket client: unpredictable, as RFC 6455 section 5.3 asks. On Linux they come straight from the kernel, because the framework's
+/// generator starts OpenSSL, which costs an idle agent megabytes.
 /// </summary>
 internal struct MaskSource
 {
-    private uint _next;
-    private bool _hasNext;
+    /// <summary>The most that <c>getrandom</c> always returns whole.</summary>
+    private const int Size = 256;
+
+    private byte[]? _random;
+    private int _left;
 
     /// <summary>A mask that was not used before.</summary>
     public uint Next()
     {
-        if (_hasNext)
+        _random ??= new byte[Size];
+        if (_left == 0)
         {
-            _hasNext = false;
-            return _next;
+            if (!OperatingSystem.IsLinux() || GetRandom(_random, Size, flags: 0) != Size)
+                RandomNumberGenerator.Fill(_random);
+            _left = Size;
         }
 
-        // All bits of a random GUID are random but six of bytes 6 to 8.
-        var guid = Guid.NewGuid();
-        var bytes = MemoryMarshal.AsBytes(new ReadOnlySpan<Guid>(in guid));
-        _next = MemoryMarshal.Read<uint>(bytes[12..]);
-        _hasNext = true;
-        return MemoryMarshal.Read<uint>(bytes);
+        _left -= sizeof(uint);
+        return MemoryMarshal.Read<uint>(_random.AsSpan(_left));
     }
+
+    [DllImport("libc", EntryPoint = "getrandom")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern nint GetRandom([Out] byte[] buffer, nuint length, uint flags);
 }

@@ -89,9 +89,18 @@ internal readonly record struct WebSocketFrame(WebSocketOpcode Opcode, bool IsFi
     {
         var vectors = MemoryMarshal.Cast<byte, Vector<byte>>(data);
         var wide = Vector.AsVectorByte(new Vector<uint>(mask));
-        for (var i = 0; i < vectors.Length; i++)
-            vectors[i] ^= wide;
         var rest = data[(vectors.Length * Vector<byte>.Count)..];
+        // Four at a time: a native program has only the narrow vectors that every processor has.
+        for (; vectors.Length >= 4; vectors = vectors[4..])
+        {
+            vectors[0] ^= wide;
+            vectors[1] ^= wide;
+            vectors[2] ^= wide;
+            vectors[3] ^= wide;
+        }
+
+        foreach (ref var vector in vectors)
+            vector ^= wide;
         Span<byte> bytes = stackalloc byte[sizeof(uint)];
         MemoryMarshal.Write(bytes, mask);
         for (var i = 0; i < rest.Length; i++)

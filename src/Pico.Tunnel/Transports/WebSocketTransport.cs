@@ -36,24 +36,13 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
     public override string RemoteAddress { get; } = remoteAddress;
 
     /// <inheritdoc/>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public override async ValueTask<int> ReceiveAsync(Memory<byte> buffer)
+    public override ValueTask<int> ReceiveAsync(Memory<byte> buffer) => _closed ? ValueTask.FromResult(0) : stream.ReadAsync(buffer);
+
+    /// <inheritdoc/>
+    public override void EndReceiving()
     {
-        if (_closed)
-            return 0;
-        try
-        {
-            var count = await stream.ReadAsync(buffer);
-            if (count > 0 || buffer.IsEmpty)
-                return count;
-            EndReceiving();
-            return 0;
-        }
-        catch
-        {
-            EndReceiving();
-            throw;
-        }
+        _closed = true;
+        _peerEnded.TrySetResult();
     }
 
     /// <inheritdoc/>
@@ -207,12 +196,6 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
         }
 
         Volatile.Write(ref _answering, 0);
-    }
-
-    private void EndReceiving()
-    {
-        _closed = true;
-        _peerEnded.TrySetResult();
     }
 
     private static TunnelException Violation(string message) => new(TunnelError.ProtocolError, message);

@@ -22,6 +22,8 @@ internal sealed class ObservedTransport(TunnelTransport inner) : TunnelTransport
 
     public override ValueTask CloseAsync(TimeSpan deadline) => inner.CloseAsync(deadline);
 
+    public override void EndReceiving() => inner.EndReceiving();
+
     public override void Abort() => inner.Abort();
 
     public override ValueTask DisposeAsync() => inner.DisposeAsync();

@@ -46,6 +46,14 @@ public sealed class WriteSpacingTests
             Assert.False(Note(id: 1 + (i % 4), after: 10));
     }
 
+    [Fact]
+    public void Writes_ThatOnlyASlowSendKeepsApart_AreACluster()
+    {
+        AreOneByOne();
+        _spacing.NoteSent(_now += Far);
+        Assert.False(Note(id: 2, after: 1));
+    }
+
     private void AreOneByOne()
     {
         for (var i = 0; i < WriteSpacing.MinAlone; i++)

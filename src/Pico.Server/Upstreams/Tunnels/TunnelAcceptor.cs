@@ -23,10 +23,14 @@ namespace Pico.Server.Upstreams.Tunnels;
 internal sealed partial class TunnelAcceptor(
     Func<AgentTunnelHandler> newHandler, AgentTunnels tunnels, TunnelAdmission admission, AuthGates auth, NodeLifecycle lifecycle, TimeProvider time, ILoggerFactory loggers)
 {
+    /// <summary>So many tunnels wait with a receive buffer, which saves each message a read. The others hold none while they are idle.</summary>
+    private const int MaxWithBuffer = 16;
+
     // How many registrations there may be is the handler's to say.
     private static readonly TunnelOptions Options = TunnelOptions.Default with { MaxRegistrations = int.MaxValue, SilentAfter = Upstream.SilentAfter };
 
     private readonly ILogger _logger = loggers.CreateLogger<TunnelAcceptor>();
+    private int _served;
 
     /// <summary>Answers the request that a tunnel begins with.</summary>
     public async Task AcceptAsync(HttpContext context)
@@ -41,13 +45,15 @@ internal sealed partial class TunnelAcceptor(
     public async Task ServeAsync(TunnelOffer offer, ConnectionContext connection)
     {
         var token = offer.Token;
-        var transport = new WebSocketTransport(new PipeStream(connection.Transport), isClient: false, offer.RemoteAddress, connection.Abort);
+        var stream = connection.Features.Get<DirectConnection>()?.TryBypassPipes() ?? new PipeStream(connection.Transport);
+        var transport = new WebSocketTransport(stream, isClient: false, offer.RemoteAddress, connection.Abort);
         var handler = newHandler();
         var isAdmitted = false;
+        var options = Interlocked.Increment(ref _served) <= MaxWithBuffer ? Options with { KeepsReceiveBuffer = true } : Options;
         try
         {
             var tunnel = await TunnelConnection.AcceptAsync( // 4
-                transport, admission.Node.Hello(), Judge, handler, Options, time, _logger, connection.ConnectionClosed);
+                transport, admission.Node.Hello(), Judge, handler, options, time, _logger, connection.ConnectionClosed);
             connection.Features.Get<AgentHandshake>()?.Complete();
             await ServeAsync(tunnel, token, handler); // 5
         }
@@ -57,6 +63,7 @@ internal sealed partial class TunnelAcceptor(
         }
         finally
         {
+            Interlocked.Decrement(ref _served);
             if (isAdmitted)
                 admission.Leave(token);
         }
