@@ -13,8 +13,6 @@ internal static class ColdStart
     public const string Name = "cold";
 
     private const int Connections = 64;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(4);
 
     /// <summary>Starts nginx and Pico in turn, <paramref name="repeat"/> times each, and reports the medians.</summary>
     public static async Task<ScaleResult> RunAsync(TargetContext context, int repeat, CancellationToken cancellation)
@@ -82,24 +80,8 @@ internal static class ColdStart
         async Task<double> P99Async(int seconds) => (await Wrk.RunAsync(target, Small, Connections, seconds, cancellation)).P99Microseconds / 1e3;
     }
 
-    private static async Task UntilOkAsync(int port, string path, TimeProvider time, CancellationToken cancellation)
-    {
-        using var client = new HttpClient { Timeout = Patience };
-        for (var start = time.GetTimestamp(); time.GetElapsedTime(start) < Patience; await Task.Delay(BetweenLooks, time, cancellation))
-        {
-            try
-            {
-                await client.GetByteArrayAsync($"http://127.0.0.1:{port}{path}", cancellation);
-                return;
-            }
-            catch (HttpRequestException)
-            {
-                // It does not listen yet, or is not ready.
-            }
-        }
-
-        throw new BenchmarkException($"Port {port} did not answer {path} within {Patience.TotalSeconds} s.");
-    }
+    private static Task UntilOkAsync(int port, string path, TimeProvider time, CancellationToken cancellation) =>
+        new RunningTarget($"Port {port}", port, []).WaitUntilReadyAsync([Small with { Name = path, Path = path, Bytes = 0 }], time, cancellation);
 
     private sealed record Sample(double Ready, double First, double Tenth, double AtRest, double AfterLoad);
 }

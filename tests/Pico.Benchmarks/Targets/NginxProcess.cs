@@ -14,6 +14,10 @@ internal static class NginxProcess
     public static ManagedProcess StartProxy(string name, Workspace workspace, int port, int servicePort, TimeProvider time) =>
         Start("proxy", name, workspace, time, ("@PORT@", Text(port)), ("@UPSTREAM@", Text(servicePort)));
 
+    /// <summary>A TCP proxy in front of a service.</summary>
+    public static ManagedProcess StartStream(Workspace workspace, int port, int servicePort, TimeProvider time) =>
+        Start("stream", "nginx", workspace, time, ("@PORT@", Text(port)), ("@UPSTREAM@", Text(servicePort)));
+
     private static ManagedProcess Start(string role, string name, Workspace workspace, TimeProvider time, params ReadOnlySpan<(string Key, string Value)> values)
     {
         var configuration = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Nginx", role + ".conf"));

@@ -10,9 +10,8 @@ internal sealed class RunningTarget : IAsyncDisposable
     public const string EndpointId = "bench";
 
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(4); // short, since the scenario `cold` measures the wait
 
-    private readonly int _port;
     private readonly IReadOnlyList<ManagedProcess> _processes;
 
     /// <param name="name">As given to <c>--targets</c>.</param>
@@ -21,7 +20,7 @@ internal sealed class RunningTarget : IAsyncDisposable
     public RunningTarget(string name, int port, IReadOnlyList<ManagedProcess> processes)
     {
         Name = name;
-        _port = port;
+        Port = port;
         _processes = processes;
     }
 
@@ -33,7 +32,10 @@ internal sealed class RunningTarget : IAsyncDisposable
     /// <summary>Where its .NET processes tell the bytes that they have allocated, as <c>dotnet.gc.heap.total_allocated</c> in Prometheus text; by process.</summary>
     public IReadOnlyDictionary<string, Uri> Metrics { get; init; } = new Dictionary<string, Uri>();
 
-    public string Url(Scenario scenario) => $"http://127.0.0.1:{_port}{scenario.Path}";
+    /// <summary>Where it takes requests, on loopback.</summary>
+    public int Port { get; }
+
+    public string Url(Scenario scenario) => $"http://127.0.0.1:{Port}{scenario.Path}";
 
     public void ThrowIfExited()
     {
@@ -51,23 +53,27 @@ internal sealed class RunningTarget : IAsyncDisposable
     {
         using var client = new HttpClient();
         client.DefaultRequestHeaders.Add(EndpointHeader, EndpointId);
+        foreach (var scenario in scenarios)
+            await WaitForAsync("200", scenario.Name, token => AnswerAsync(client, scenario, token), time, cancellation);
+    }
+
+    /// <summary>Repeats <paramref name="ask"/> until it gives <paramref name="expected"/>. <paramref name="question"/> names it in the error.</summary>
+    public async Task WaitForAsync(string expected, string question, Func<CancellationToken, Task<string>> ask, TimeProvider time, CancellationToken cancellation)
+    {
         using var timeout = new CancellationTokenSource(ReadyTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
-        foreach (var scenario in scenarios)
+        var answer = "nothing";
+        try
         {
-            var answer = "nothing";
-            try
+            while ((answer = await ask(either.Token)) != expected)
             {
-                while ((answer = await AnswerAsync(client, scenario, either.Token)) != "200")
-                {
-                    ThrowIfExited();
-                    await Task.Delay(PollInterval, time, either.Token);
-                }
+                ThrowIfExited();
+                await Task.Delay(PollInterval, time, either.Token);
             }
-            catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
-            {
-                throw new BenchmarkException($"{Name} did not answer {scenario.Name} within {ReadyTimeout.TotalSeconds} s; last: {answer}\n{LastLines()}");
-            }
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            throw new BenchmarkException($"{Name} did not answer {question} within {ReadyTimeout.TotalSeconds} s; last: {answer}\n{LastLines()}");
         }
     }
 
@@ -85,7 +91,7 @@ internal sealed class RunningTarget : IAsyncDisposable
             using var request = new HttpRequestMessage(scenario.IsUpload ? HttpMethod.Post : HttpMethod.Get, Url(scenario)) { Content = body };
             using var response = await client.SendAsync(request, cancellation);
             var received = await response.Content.ReadAsByteArrayAsync(cancellation);
-            if (response.IsSuccessStatusCode && !scenario.IsUpload && received.Length != scenario.Bytes)
+            if (response.IsSuccessStatusCode && scenario is { IsUpload: false, Bytes: > 0 } && received.Length != scenario.Bytes)
                 return $"{received.Length} bytes";
             return ((int)response.StatusCode).ToString(CultureInfo.InvariantCulture);
         }

@@ -113,11 +113,11 @@ internal sealed record Target(string Name, string Description, bool NeedsPico, F
         ], context.Time, environment);
 
     /// <summary>Starts an agent that serves the service as <paramref name="endpoint"/> through a server's upstream port, and has <paramref name="port"/> of its own.</summary>
-    public static ManagedProcess Agent(string name, TargetContext context, int upstream, int port, string endpoint = RunningTarget.EndpointId) => new(
+    public static ManagedProcess Agent(string name, TargetContext context, int upstream, int port, string endpoint = RunningTarget.EndpointId, string scheme = "") => new(
         name, context.Pico!.Agent,
         [
             "agent",
-            "--endpoints", $"{endpoint}/127.0.0.1:{context.ServicePort}",
+            "--endpoints", $"{endpoint}/{scheme}127.0.0.1:{context.ServicePort}",
             "--server", $"ws://127.0.0.1:{upstream}",
             "--bind-addr", $"127.0.0.1:{port}",
         ], context.Time);

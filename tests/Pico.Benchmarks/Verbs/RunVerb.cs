@@ -14,7 +14,7 @@ internal static class RunVerb
 
     private static readonly Option<bool> Quick = new("--quick") { Description = "Fewer loads, one second each, once, without the targets for orientation: little more than a minute, and rough." };
     private static readonly Option<string[]> Targets = CommonOptions.Names("--targets", "Targets", Target.All.Select(target => target.Name));
-    private static readonly Option<string[]> Scenarios = CommonOptions.Names("--scenarios", "Scenarios", Scenario.All.Select(scenario => scenario.Name).Append(ColdStart.Name));
+    private static readonly Option<string[]> Scenarios = CommonOptions.Names("--scenarios", "Scenarios", Scenario.All.Select(scenario => scenario.Name).Concat([ColdStart.Name, TcpPort.Name]));
     private static readonly Option<int[]> Connections = new("--connections")
     {
         Description = "Numbers of connections, instead of each scenario's own.",
@@ -52,13 +52,10 @@ internal static class RunVerb
         await using var service = NginxProcess.StartService(workspace, servicePort, time);
 
         var writesDocs = parsed.GetValue(WriteDocs) || parsed.Tokens.Count == 0;
-        if (context.Pico is not null && (parsed.GetValue(Scenarios) is { Length: > 0 } named ? named.Contains(ColdStart.Name) : !parsed.GetValue(Quick)))
-        {
-            var cold = await ColdStart.RunAsync(context, plan.Repeat, cancellation);
-            ScaleReport.Print(AnsiConsole.Console, cold);
-            if (writesDocs)
-                ScaleReport.Write(Path.Combine(workspace.Root, "docs", "benchmarks.md"), ColdStart.Name, "A server that has just started", Command(parsed), machine, cold);
-        }
+        if (Runs(ColdStart.Name))
+            Show(ColdStart.Name, "A server that has just started", await ColdStart.RunAsync(context, plan.Repeat, cancellation));
+        if (Runs(TcpPort.Name))
+            Show(TcpPort.Name, "A TCP port", await TcpPort.RunAsync(context, plan, cancellation));
 
         if (plan.Loads.Count == 0)
             return 0;
@@ -72,6 +69,15 @@ internal static class RunVerb
         Console.WriteLine($"{time.GetElapsedTime(start).TotalSeconds:N0} s");
         var broken = Goal.Compare(measurements).Where(goal => goal is { IsGuard: true, IsMet: false }).Select(goal => $"{goal.Text}: {goal.Measured}, required {goal.Required}").ToArray();
         return broken.Length == 0 ? 0 : throw new BenchmarkException("What does not depend on the machine got worse: " + string.Join("; ", broken));
+
+        bool Runs(string scenario) => context.Pico is not null && (parsed.GetValue(Scenarios) is { Length: > 0 } named ? named.Contains(scenario) : !parsed.GetValue(Quick));
+
+        void Show(string scenario, string title, ScaleResult result)
+        {
+            ScaleReport.Print(AnsiConsole.Console, result);
+            if (writesDocs)
+                ScaleReport.Write(Path.Combine(workspace.Root, "docs", "benchmarks.md"), scenario, title, Command(parsed), machine, result);
+        }
     }
 
     private static RunPlan Plan(ParseResult parsed)
