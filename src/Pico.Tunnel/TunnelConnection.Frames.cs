@@ -12,7 +12,7 @@ namespace Pico.Tunnel;
 /// </summary>
 public sealed partial class TunnelConnection
 {
-    private const int MaxReceivedInARow = 16;
+    private const int MaxStepsInARow = 32;
 
     // Owned by the reader.
     private readonly List<TunnelStream> _touched = [];
@@ -32,24 +32,27 @@ public sealed partial class TunnelConnection
         {
             // This loop awaits the transport itself, since each asynchronous method in between would cost every message.
             HandleReceived(); // what came with HELLO
-            int count, inARow = 0;
-            do
+            for (var (isOpen, steps) = (true, 0); isOpen; steps++)
             {
-                while (_receiver.TryUnwrap())
-                    HandleReceived();
-                if (++inARow > MaxReceivedInARow)
+                if (steps > MaxStepsInARow)
                 {
                     // Other sockets share this thread.
-                    inARow = 0;
+                    steps = 0;
                     await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+                }
+
+                if (_receiver.TryUnwrap())
+                {
+                    HandleReceived();
+                    continue;
                 }
 
                 var reading = _receiver.BeginRead();
                 if (!reading.IsCompleted)
-                    inARow = 0;
-                count = await reading;
+                    steps = 0;
+                isOpen = _receiver.EndRead(await reading);
             }
-            while (_receiver.EndRead(count));
+
             BeginEnd(_peerReason ?? new TunnelEnd(TunnelError.TransportLost, "the peer closed the connection"), sayWhy: true);
         }
         catch (ProtocolViolationException e)

@@ -41,6 +41,7 @@ internal sealed class TunnelSender(TunnelTransport transport, TimeProvider time)
     private ulong _pong;
     private bool _hasPong;
     private SenderState _state;
+    private int _joinedBy;
     private TunnelStream? _firstQueued;
     private TunnelStream? _lastQueued;
     private long _dataSent;
@@ -317,8 +318,11 @@ internal sealed class TunnelSender(TunnelTransport transport, TimeProvider time)
     private void Wake()
     {
         var isLittle = _length <= MaxHere;
-        if (_length == Headroom || (_state == SenderState.Joined ? isLittle : _state != SenderState.Asleep))
+        // A thread does not rely on another one that has joined: that one may be busy for long.
+        var thread = Environment.CurrentManagedThreadId;
+        if (_length == Headroom || (_state == SenderState.Joined ? isLittle && thread == _joinedBy : _state != SenderState.Asleep))
             return;
+        _joinedBy = thread;
         _state = isLittle && (Burst.TryJoin(this) || EventRound.TryJoin(this)) ? SenderState.Joined : SenderState.Sending;
         if (_state == SenderState.Sending)
             _signal.Set(here: false);

@@ -14,19 +14,14 @@ public static class FileDescriptors
     /// <summary>How many the process may have. The first use of this class raises the soft limit to the hard one.</summary>
     public static int Limit { get; } = RaiseLimit();
 
-    private static int FreeAtStart { get; } = Limit - LowestFree();
-
-    // A third of a small limit, a sixteenth of a large one.
-    private static int Reserve { get; } = Math.Max(Math.Min(FreeAtStart / 3, 256), FreeAtStart / 16);
-
     /// <summary>About how many sockets of <see cref="SocketPriority.Low"/> fit.</summary>
-    public static int ForClients => FreeAtStart - Reserve;
+    public static int ForClients => Room.Free - Room.Reserve;
 
     /// <summary>False if <paramref name="socket"/>, which is new, has to be closed to keep the reserve.</summary>
     public static bool MayKeep(Socket socket, SocketPriority priority)
     {
         ArgumentNullException.ThrowIfNull(socket);
-        return Limit == int.MaxValue || NumberOf(socket) < Limit - (Reserve / 8 * (int)priority);
+        return Limit == int.MaxValue || NumberOf(socket) < Limit - (Room.Reserve / 8 * (int)priority);
     }
 
     private static int NumberOf(Socket socket) => (int)socket.Handle;
@@ -55,4 +50,13 @@ public static class FileDescriptors
     [DllImport("libc", EntryPoint = "setrlimit")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int SetLimit(int resource, [In] ulong[] limits);
+
+    /// <summary>Measured at its own first use, when the program has opened its files.</summary>
+    private static class Room
+    {
+        public static int Free { get; } = Limit - LowestFree();
+
+        // A third of a small limit, a sixteenth of a large one.
+        public static int Reserve { get; } = Math.Max(Math.Min(Free / 3, 256), Free / 16);
+    }
 }

@@ -348,6 +348,8 @@ public sealed class StreamEndTests
         {
         }
 
+        public override void EndReceiving() => inner.EndReceiving();
+
         public override void Abort(StreamError error)
         {
         }
@@ -382,6 +384,8 @@ public sealed class StreamEndTests
         {
         }
 
+        public override void EndReceiving() => inner.EndReceiving();
+
         public override void Abort(StreamError error)
         {
         }
@@ -411,6 +415,8 @@ public sealed class StreamEndTests
         {
         }
 
+        public override void EndReceiving() => inner.EndReceiving();
+
         public override void Abort(StreamError error)
         {
             _aborted.TrySetException(new IOException("aborted"));
@@ -438,6 +444,8 @@ public sealed class StreamEndTests
         }
 
         public override ValueTask CloseAsync(TimeSpan deadline) => inner.CloseAsync(deadline);
+
+        public override void EndReceiving() => inner.EndReceiving();
 
         public override void Abort() => inner.Abort();
 
@@ -473,6 +481,8 @@ public sealed class StreamEndTests
             StandsStill.TrySetResult();
             return ValueTask.CompletedTask;
         }
+
+        public override void EndReceiving() => inner.EndReceiving();
 
         public override void Abort() => _aborted.TrySetException(new SocketException((int)SocketError.OperationAborted));
 

@@ -30,7 +30,7 @@ internal sealed partial class TunnelAcceptor(
     private static readonly TunnelOptions Options = TunnelOptions.Default with { MaxRegistrations = int.MaxValue, SilentAfter = Upstream.SilentAfter };
 
     private readonly ILogger _logger = loggers.CreateLogger<TunnelAcceptor>();
-    private int _served;
+    private int _withBuffer;
 
     /// <summary>Answers the request that a tunnel begins with.</summary>
     public async Task AcceptAsync(HttpContext context)
@@ -49,7 +49,7 @@ internal sealed partial class TunnelAcceptor(
         var transport = new WebSocketTransport(stream, isClient: false, offer.RemoteAddress, connection.Abort);
         var handler = newHandler();
         var isAdmitted = false;
-        var options = Interlocked.Increment(ref _served) <= MaxWithBuffer ? Options with { KeepsReceiveBuffer = true } : Options;
+        var options = TryTakeBuffer() ? Options with { KeepsReceiveBuffer = true } : Options;
         try
         {
             var tunnel = await TunnelConnection.AcceptAsync( // 4
@@ -63,7 +63,8 @@ internal sealed partial class TunnelAcceptor(
         }
         finally
         {
-            Interlocked.Decrement(ref _served);
+            if (options.KeepsReceiveBuffer)
+                Interlocked.Decrement(ref _withBuffer);
             if (isAdmitted)
                 admission.Leave(token);
         }
@@ -74,6 +75,14 @@ internal sealed partial class TunnelAcceptor(
             isAdmitted = refusal is null;
             return refusal;
         }
+    }
+
+    private bool TryTakeBuffer()
+    {
+        if (Interlocked.Increment(ref _withBuffer) <= MaxWithBuffer)
+            return true;
+        Interlocked.Decrement(ref _withBuffer);
+        return false;
     }
 
     private async ValueTask<VerifiedToken?> AuthenticateAsync(HttpContext context)

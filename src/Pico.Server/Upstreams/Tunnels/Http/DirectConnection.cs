@@ -10,7 +10,7 @@ namespace Pico.Server.Upstreams.Tunnels.Http;
 
 /// <summary>
 /// An agent's connection without TLS. Its pipes read only when HTTP asks, so the tunnel can use the socket itself after the upgrade. Kestrel's own
-/// transport keeps reading into its pipes, which costs every byte of a tunnel a copy.
+/// transport keeps reading into its pipes, which costs every byte of a tunnel a copy. The price: the end of a client shows only at the next read.
 /// </summary>
 internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnectionSocketFeature
 {
@@ -85,6 +85,16 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     /// <inheritdoc/>
     public override async ValueTask DisposeAsync()
     {
+        try
+        {
+            // With unread bytes a close alone is a reset, which may cost the client its answer.
+            Socket.Shutdown(SocketShutdown.Both);
+        }
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+        {
+            // It has ended already.
+        }
+
         Socket.Dispose();
         await _closed.CancelAsync();
         await base.DisposeAsync();
