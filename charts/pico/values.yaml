@@ -60,6 +60,9 @@ server:
     upstream: 8001
     gossip: 8002
     admin: 8003
+  # -- The servers' ports for the Services of remote PicoEndpoints, one for each. "" switches remote endpoints off. A Service whose port falls out of a new range
+  # is down until all servers have that range, so only widen it.
+  servicePorts: 20000-29999
   # TLS on the ports: names of Secrets of type kubernetes.io/tls. A renewed Secret is taken up without a restart.
   tls:
     proxySecret: ""
@@ -205,6 +208,7 @@ controller:
     level: info
     format: json
   # -- Namespaces whose PicoEndpoints are served. Empty: all. With a list, it may read and change workloads only in those.
+  # Remote endpoints need the release's own namespace in the list.
   watchNamespaces: []
   # -- Let running pods take a changed configuration within seconds, by an annotation on them (needs to patch pods). Otherwise it takes about a minute.
   refreshPods: true
@@ -246,7 +250,7 @@ controller:
   extraVolumes: []
   extraVolumeMounts: []
 
-# What helm uninstall does last: remove what the controller has made (agents of Services, ConfigMaps, its Lease, its Secrets).
+# What helm uninstall does last: remove what the controller has made (agents of Services, Services of remote endpoints, ConfigMaps, its Lease, its Secrets).
 # While it runs, the Job may delete such objects in all namespaces, also with controller.watchNamespaces, unless the injector is off. If that is too much, set
 # enabled to false and run pico cleanup yourself.
 cleanup:
@@ -332,6 +336,7 @@ gateway:
 networkPolicy:
   enabled: false
   # -- Who may reach each port, as NetworkPolicy peers. Empty: everybody for proxy and upstream, nobody outside the release's namespace for admin.
+  # With controller.hostNetwork, remote endpoints need the nodes' addresses in adminFrom.
   proxyFrom: []
   upstreamFrom: []
   adminFrom: []

@@ -1,5 +1,6 @@
 using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Leading;
+using Pico.Kubernetes.Remote;
 
 namespace Pico.Kubernetes;
 
@@ -9,7 +10,7 @@ public sealed class ControllerOptions
     /// <summary>Where <c>/health</c>, <c>/ready</c> and <c>/metrics</c> are served, <c>[host]:port</c>. Default <c>:8005</c>.</summary>
     public string BindAddress { get; set; } = ":8005";
 
-    /// <summary>A kubeconfig file. Default: the pod's ServiceAccount, else <c>$KUBECONFIG</c> or <c>~/.kube/config</c>.</summary>
+    /// <summary>A kubeconfig file. Default: <c>$KUBECONFIG</c>, then <c>~/.kube/config</c>, then the pod's ServiceAccount.</summary>
     public string KubeConfigFile { get; set; } = "";
 
     /// <summary>The controller's own namespace, with its Lease and its Secret. Default: that of the pod, or of the kubeconfig's context, else <c>default</c>.</summary>
@@ -56,6 +57,9 @@ public sealed class ControllerOptions
 
     /// <summary>What agents are like, beside pods and for Services.</summary>
     public AgentTemplate Agent { get; } = new();
+
+    /// <summary>Remote endpoints and their Services.</summary>
+    public RemoteOptions Remote { get; } = new();
 
     /// <summary>The mutating webhook.</summary>
     public WebhookOptions Webhook { get; } = new();

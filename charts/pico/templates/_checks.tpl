@@ -38,6 +38,13 @@
 {{- fail (printf "server.autoscaling.minReplicas (%v) is more than server.autoscaling.maxReplicas (%v): lower the first" .minReplicas .maxReplicas) -}}
 {{- end -}}
 {{- end -}}
+{{- with include "pico.servicePorts" . -}}
+{{- $first := splitList "-" . | first | int -}}
+{{- $last := splitList "-" . | last | int -}}
+{{- if or (lt $first 1024) (gt $first $last) (gt $last 65535) -}}
+{{- fail (printf "server.servicePorts is %s: give FIRST-LAST between 1024 and 65535, such as 20000-29999" .) -}}
+{{- end -}}
+{{- end -}}
 {{- include "pico.checkPorts" (dict "name" "server.ports.%s" "ports" $server.ports) -}}
 {{- include "pico.checkPorts" (dict "name" "server.services.%s.nodePort" "ports" (dict "proxy" $server.services.proxy.nodePort "upstream" $server.services.upstream.nodePort)) -}}
 {{- if and .Values.controller.enabled .Values.injector.enabled -}}

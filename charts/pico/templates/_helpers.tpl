@@ -125,6 +125,21 @@ up otherwise. The release's namespace is one that whoever installs can read; it 
 {{- if or .Values.cluster.kubernetesDiscovery (include "pico.server.hasAccounts" .) }}true{{ end }}
 {{- end -}}
 
+{{/* The ports for the Services of remote endpoints; empty if this release serves none. The default is repeated for helm upgrade --reuse-values. */}}
+{{- define "pico.servicePorts" -}}
+{{- $watched := .Values.controller.watchNamespaces -}}
+{{- if and .Values.controller.enabled (include "pico.server.usesApi" .) (or (not $watched) (has .Release.Namespace (default list $watched))) -}}
+{{- dig "servicePorts" "20000-29999" .Values.server -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The labels of the servers' pods, as kubectl --selector takes them. */}}
+{{- define "pico.server.selector" -}}
+{{- $labels := list -}}
+{{- range $label, $value := include "pico.selectorLabels" (dict "root" . "component" "server") | fromYaml }}{{- $labels = append $labels (printf "%s=%s" $label $value) }}{{- end -}}
+{{- join "," $labels -}}
+{{- end -}}
+
 {{/* Whether agents must show a credential. */}}
 {{- define "pico.hasAgentAuth" -}}
 {{- if or .Values.auth.agents.keysSecret .Values.auth.serviceAccounts.enabled .Values.auth.issuers -}}true{{- end -}}

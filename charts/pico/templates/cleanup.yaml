@@ -36,12 +36,14 @@ automountServiceAccountToken: false
 {{- end }}
 {{- include "pico.grant" (dict "root" . "component" "cleanup" "suffix" "cleanup" "name" $name "serviceAccount" $account "namespaces" $namespaces "rules" $rules "annotations" $hook) }}
 ---
-# In the release's own namespace: the controller's Lease and Secrets.
+# In the release's own namespace: the controller's Lease and Secrets, and what it made for remote endpoints.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   {{- include "pico.metadata" (dict "root" . "component" "cleanup" "name" (printf "%s-own" $name) "annotations" $hook) | nindent 2 }}
 rules:
+  - {apiGroups: [""], resources: [services], verbs: [list, delete]}
+  - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list, delete]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [{{ $fullname }}-controller], verbs: [list, delete]}
   - {apiGroups: [""], resources: [secrets], resourceNames: [{{ $fullname }}-webhook-certificate], verbs: [list, delete]}
   {{- if not .Values.cluster.gossipKey.existingSecret }}

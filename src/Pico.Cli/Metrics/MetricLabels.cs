@@ -47,7 +47,7 @@ internal static class MetricLabels
         ("direction", "`received` or `sent`, as seen by this process"),
         ("state", "upstreams: `open` or `ejected` (temporarily skipped); members: `alive`, `suspect`, `left` or `dead`"),
         ("reason", "the cause: `ping_timeout`, `token_expired`, …"),
-        ("kind", "events: the kind in `/events`, with underscores; reconciliations: `endpoint`, `namespace` or `pod`; the controller's problems: the kind of problem, as in the runbook"),
+        ("kind", "events: the kind in `/events`, with underscores; reconciliations: `endpoint`, `remote`, `namespace` or `pod`; the controller's problems: the kind of problem, as in the runbook"),
         ("port", "`proxy`, `upstream` or `admin`"),
         ("limit", "the option that sets the limit"),
         ("result", "`ok` or `error`; syncs: `complete` or `failed`"),

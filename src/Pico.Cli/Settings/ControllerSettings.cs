@@ -3,6 +3,7 @@ using Pico.AgentCommands.Logs;
 using Pico.Kubernetes;
 using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Leading;
+using Pico.Kubernetes.Remote;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
 
@@ -25,6 +26,7 @@ internal sealed class ControllerSettings
         .Include(OfCluster(), s => s.Controller)
         .Include(OfController(), s => s.Controller)
         .Include(OfAgent(), s => s.Controller.Agent)
+        .Include(OfRemote(), s => s.Controller.Remote)
         .Include(OfWebhook(), s => s.Controller.Webhook)
         .Include(OfLeadership(), s => s.Controller.Leadership)
         .Rules(s => ControllerOptionsRules.Check(s.Controller))
@@ -54,7 +56,7 @@ internal sealed class ControllerSettings
             "Pull secrets that the controller copies from its own namespace to the namespaces with agents, whose users can then read them.")
         .Add(
             "kube-config", OptionTypes.ExistingFile, o => o.KubeConfigFile, (o, v) => o.KubeConfigFile = v,
-            "Kubeconfig file. If unset: the pod's ServiceAccount, then $KUBECONFIG or ~/.kube/config.");
+            "Kubeconfig file. If unset: $KUBECONFIG, then ~/.kube/config, then the pod's ServiceAccount.");
 
     /// <summary>The controller's Lease.</summary>
     public static OptionSet<LeadershipOptions> OfLease() => new OptionSet<LeadershipOptions>()
@@ -126,6 +128,21 @@ internal sealed class ControllerSettings
         .Add("agent.cpu-limit", OptionalQuantity, o => o.CpuLimit, (o, v) => o.CpuLimit = v, "CPU limit per agent.")
         .Add("agent.memory-request", OptionalQuantity, o => o.MemoryRequest, (o, v) => o.MemoryRequest = v, "Memory request per agent.")
         .Add("agent.memory-limit", OptionalQuantity, o => o.MemoryLimit, (o, v) => o.MemoryLimit = v, "Memory limit per agent.");
+
+    private static OptionSet<RemoteOptions> OfRemote() => new OptionSet<RemoteOptions>()
+        .Add(
+            "remote.server-labels", OptionTypes.List(OptionTypes.Matching("label", "a label such as app=pico", t => t.Split('=') is [{ Length: > 0 }, _] && !t.Contains('!', StringComparison.Ordinal))),
+            o => o.ServerLabels, (o, v) => o.ServerLabels = v,
+            "Labels of the servers' pods, which also need pico.dev/service-ports=true. Services of remote endpoints select them. If unset, remote endpoints are off.")
+        .Add(
+            "remote.token-file", SharedOptions.File, o => o.TokenFile, (o, v) => o.TokenFile = v,
+            "Token for the servers' admin port: the controller's ServiceAccount token with the audience pico-admin.")
+        .Add(
+            "remote.certificate-file", SharedOptions.File, o => o.CertificateFile, (o, v) => o.CertificateFile = v,
+            "The certificate (PEM) that the servers' admin port must present. If unset, the controller uses plain HTTP.")
+        .Add(
+            "remote.network-policy", Name, o => o.NetworkPolicy, (o, v) => o.NetworkPolicy = v,
+            "The NetworkPolicy that isolates the servers. While it exists, the controller writes a policy for each Service's port.");
 
     private static OptionSet<WebhookOptions> OfWebhook() => new OptionSet<WebhookOptions>()
         .Add(

@@ -70,7 +70,7 @@ internal sealed class ClusterAuditor(ClusterView view, PodAuditor auditor, Contr
     private IEnumerable<Problem> OtherReleases(AgentPod[] pods)
     {
         var releases = view.Releases;
-        var all = view.Endpoints.All().Select(e => (Target: EventTarget.Of(e), Owner: view.OwnerOf(e)))
+        var all = view.Endpoints.All().Where(e => !e.IsRemote || e.Key.Namespace == options.Namespace).Select(e => (Target: EventTarget.Of(e), Owner: view.OwnerOf(e)))
             .Concat(pods.Where(p => p.Agent != PicoNames.Gateway).Select(p => (Target: EventTarget.Of(p), Owner: releases.OwnerOfPods(p.Key.Namespace))));
         foreach (var (target, owner) in all.Where(o => o.Owner != releases.Own))
         {

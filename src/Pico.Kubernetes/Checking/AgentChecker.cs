@@ -34,7 +34,7 @@ internal sealed partial class AgentChecker(ClusterView view, TimeProvider time, 
     public Task RunAsync(CancellationToken stop)
     {
         view.Pods.Changed += (key, _, _) => _queue.Add(key);
-        view.Endpoints.Changed += (key, before, after) =>
+        view.LocalEndpoints.Changed += (key, before, after) =>
         {
             if (after is not null && before?.Metadata.Generation != after.Metadata.Generation)
                 Add(view.Pods.In(key.Namespace).Where(p => p.Serves(after)));
@@ -59,7 +59,7 @@ internal sealed partial class AgentChecker(ClusterView view, TimeProvider time, 
     private async Task<TimeSpan?> CheckAsync(ObjectKey key, CancellationToken stop)
     {
         var pod = view.Pods.Get(key);
-        var endpoint = Array.Find(view.Endpoints.In(key.Namespace), e => pod?.Serves(e) == true && view.IsOurs(e));
+        var endpoint = Array.Find(view.LocalEndpoints.In(key.Namespace), e => pod?.Serves(e) == true && view.IsOurs(e));
         if (pod is not { IsLive: true, Address: not null } || (endpoint is null && !(pod.EndpointIds.Count > 0 && view.Releases.Serves(key.Namespace))))
         {
             _silences.TryRemove(key, out _);

@@ -13,6 +13,9 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
     /// <summary>The reason until the first agent has been asked.</summary>
     public const string Checking = "Checking";
 
+    /// <summary>Not ready, for the reason of the condition Programmed.</summary>
+    public static EndpointReadiness NotProgrammed(Programming programming, int agents) => new(programming.Reason, "It is not programmed: see the condition Programmed.", 0, agents);
+
     /// <summary>Judges by what the view knows now.</summary>
     public static EndpointReadiness Of(PicoEndpoint endpoint, Programming programming, ClusterView view, bool asksAgents)
     {
@@ -20,7 +23,7 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
             .OrderBy(p => p.Key.Name, StringComparer.Ordinal).Select(p => Judge(p, view.ReportOf(p), endpoint.Spec.EndpointId!, asksAgents)).ToList();
         // Agents that run go on serving when their Deployment cannot be changed.
         if (!programming.IsDone && !(agents.Count > 0 && programming.Reason == Programming.Refused))
-            return new(programming.Reason, "It is not programmed: see the condition Programmed.", 0, agents.Count);
+            return NotProgrammed(programming, agents.Count);
         if (view.BackendsOf(endpoint) is { HasReady: false })
             return new("NoEndpoints", $"The Service {endpoint.Spec.ServiceRef!.Name} has no ready pod: check its selector and its pods.", 0, agents.Count);
         if (agents.Count == 0)

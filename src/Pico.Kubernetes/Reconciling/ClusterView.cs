@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Auditing;
 using Pico.Kubernetes.Checking;
 using Pico.Kubernetes.Releases;
+using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
@@ -26,7 +27,14 @@ internal sealed class ClusterView
         _connectsTo = Release.Behind(options.Agent.Server);
         ObjectStore<Workload> deployments = new(), statefulSets = new(), daemonSets = new();
         Workloads = [deployments, statefulSets, daemonSets];
-        Endpoints.Changed += (_, before, after) => Claims.Note(before, after);
+        Claims = new(options.Namespace);
+        Remote = new(client, options, time, logger);
+        Endpoints.Changed += (key, before, after) =>
+        {
+            Claims.Note(before, after);
+            Remote.NoteEndpoint(key, before, after);
+            LocalEndpoints.Set(key, after is { IsRemote: false } ? after : null);
+        };
         foreach (var @namespace in options.WatchNamespaces.Count > 0 ? options.WatchNamespaces : (IReadOnlyList<string?>)[null])
         {
             var everything = new ListQuery(@namespace);
@@ -81,6 +89,12 @@ internal sealed class ClusterView
 
     public ObjectStore<PicoEndpoint> Endpoints { get; } = new();
 
+    /// <summary>The endpoints that are not remote. Only these are searched when a pod or a Service changes.</summary>
+    public ObjectStore<PicoEndpoint> LocalEndpoints { get; } = new();
+
+    /// <summary>What remote endpoints need.</summary>
+    public RemoteView Remote { get; }
+
     public ObjectStore<AgentPod> Pods { get; } = new();
 
     public ObjectStore<ServicePorts> Services { get; } = new();
@@ -90,7 +104,7 @@ internal sealed class ClusterView
     public ObjectStore<V1ConfigMap> ConfigMaps { get; } = new();
 
     /// <summary>Who has which endpoint ID.</summary>
-    public EndpointIndex Claims { get; } = new();
+    public EndpointIndex Claims { get; }
 
     /// <summary>Completes when everything is known for the first time. A watched namespace that is closed holds up no other.</summary>
     public Task Synced => Task.WhenAll(_synced.Select(s => _closed.TryGetValue(s.Key, out var closed) ? Task.WhenAny(s.Value, closed.Task) : s.Value).Append(Releases.Synced));
@@ -98,7 +112,7 @@ internal sealed class ClusterView
     /// <summary>False until a namespace that was closed at the start has been read in full.</summary>
     public bool Knows(string @namespace) => _synced.GetValueOrDefault(@namespace)?.IsCompleted != false;
 
-    public Task RunAsync(CancellationToken stop) => Task.WhenAll(_informers.Select(i => i.RunAsync(stop)));
+    public Task RunAsync(CancellationToken stop) => Task.WhenAll(_informers.Select(i => i.RunAsync(stop)).Append(Remote.RunAsync(stop)));
 
     /// <summary>What the pod's agent has answered; null if it has not been asked.</summary>
     public AgentReport? ReportOf(AgentPod pod) => Reports.Get(pod.Key) is { } report && report.PodUid == pod.Uid ? report : null;
@@ -111,8 +125,9 @@ internal sealed class ClusterView
         endpoint.Spec.ServiceRef?.Name is { } name && Services.Get(new(endpoint.Key.Namespace, name)) is { SelectsPods: true } ? Backends.Get(new(endpoint.Key.Namespace, name)) : null;
 
     /// <summary>The release that looks after the endpoint.</summary>
-    public string OwnerOf(PicoEndpoint endpoint) => GatewayOf(endpoint) is var gateway && (gateway is not null || endpoint.IsForService)
-        ? Releases.OwnerOf(endpoint.Key.Namespace, MarkOf(gateway, endpoint))
+    public string OwnerOf(PicoEndpoint endpoint) =>
+        endpoint.IsRemote ? Releases.OwnerOfRemote(endpoint.Key.Namespace, endpoint.Status?.Release)
+        : GatewayOf(endpoint) is var gateway && (gateway is not null || endpoint.IsForService) ? Releases.OwnerOf(endpoint.Key.Namespace, MarkOf(gateway, endpoint))
         : OwnerOfConfigMap(endpoint.Key.Namespace);
 
     /// <summary>True if the own release looks after the endpoint.</summary>
@@ -124,7 +139,7 @@ internal sealed class ClusterView
 
     /// <summary>The accepted endpoints of a namespace that sidecars serve.</summary>
     public PicoEndpoint[] SidecarEndpoints(string @namespace) =>
-        [.. Endpoints.In(@namespace).Where(e => !e.IsForService && e.Metadata.DeletionTimestamp is null && Verdict.Of(e, Claims).IsAccepted)];
+        [.. LocalEndpoints.In(@namespace).Where(e => e.IsForSidecars && e.Metadata.DeletionTimestamp is null && Verdict.Of(e, Claims).IsAccepted)];
 
     // A release that has only Roles sees no other and is seen by none. The server in an unmarked Deployment still shows that it is another's.
     private string? MarkOf(GatewayState? gateway, PicoEndpoint endpoint) =>

@@ -4,6 +4,7 @@ using k8s.Models;
 using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Checking;
 using Pico.Kubernetes.Releases;
+using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
@@ -79,6 +80,10 @@ public sealed partial class ControllerCleanup : IDisposable
         await RemoveAsync(ResourceTypes.Leases, ListQuery.ForName(_options.Namespace, _options.Leadership.LeaseName), static _ => true); // 3.
         foreach (var name in new[] { _options.Webhook.SecretName, _options.GossipKeySecret }.Where(n => n.Length > 0))
             await RemoveAsync(ResourceTypes.Secrets, ListQuery.ForName(_options.Namespace, name), static _ => true);
+        // An installation without remote endpoints may lack these permissions.
+        var ofRemotes = new ListQuery(_options.Namespace, LabelSelector: PicoNames.ManagedSelector);
+        await RemoveAsync(ResourceTypes.Services, ofRemotes, s => RemoteObjects.OwnerOf(s) is not null && IsOurs(s), isOptional: true);
+        await RemoveAsync(ResourceTypes.NetworkPolicies, ofRemotes, p => RemoteObjects.IsManagedPolicy(p) && IsOurs(p), isOptional: true);
         return _failures.Count == 0 ? removed.Count : throw new IOException($"{removed.Count} objects removed at {_client.Address}, but: {string.Join("; ", _failures)}");
 
         async Task FindOthersAsync()
@@ -101,9 +106,9 @@ public sealed partial class ControllerCleanup : IDisposable
             return owner == own;
         }
 
-        Task RemoveAsync<T>(ResourceType<T> type, ListQuery query, Func<V1ObjectMeta, bool> isOurs)
+        Task RemoveAsync<T>(ResourceType<T> type, ListQuery query, Func<V1ObjectMeta, bool> isOurs, bool isOptional = false)
             where T : IKubernetesObject<V1ObjectMeta> =>
-            TryAsync($"remove {type.Plural} in {query.Namespace ?? "all namespaces"}", () => DeleteAsync(type, query, isOurs, removed, cancellationToken));
+            TryAsync($"remove {type.Plural} in {query.Namespace ?? "all namespaces"}", () => DeleteAsync(type, query, isOurs, removed, cancellationToken), isOptional);
     }
 
     /// <inheritdoc/>
@@ -187,7 +192,10 @@ public sealed partial class ControllerCleanup : IDisposable
         var message = $"The release {Release.NameOf(_options)} of Pico, which served it, was uninstalled.";
         foreach (var endpoint in await _client.ListAllAsync(ResourceTypes.PicoEndpoints, new(@namespace), cancellationToken))
         {
-            if (!removed.Contains(new(endpoint.Key.Namespace, endpoint.IsForService ? Gateway.NameFor(endpoint.Key.Name) : PicoNames.ConfigMap)))
+            var wasServed = endpoint.IsRemote
+                ? endpoint.Status?.Release == Release.NameOf(_options)
+                : removed.Contains(new(endpoint.Key.Namespace, endpoint.IsForService ? Gateway.NameFor(endpoint.Key.Name) : PicoNames.ConfigMap));
+            if (!wasServed)
                 continue;
             var status = StatusWriter.Write(
                 endpoint, new Verdict(false, Reason, message), new Programming(false, Reason, message), new EndpointReadiness(Reason, message, 0, 0), "", _time.GetUtcNow());

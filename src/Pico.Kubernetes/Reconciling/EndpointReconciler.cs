@@ -21,6 +21,14 @@ internal sealed class EndpointReconciler(
         var endpoint = view.Endpoints.Get(key);
         if (endpoint is null || endpoint.Metadata.DeletionTimestamp is not null || !view.IsOurs(endpoint))
             return null;
+        if (endpoint.IsRemote)
+        {
+            // It may have had a serviceRef before. RemoteReconciler does the rest.
+            if (options.ServiceRefs)
+                await gateways.RemoveAsync(endpoint, stop);
+            return null;
+        }
+
         var verdict = Verdict.Of(endpoint, view.Claims); // 1.
         var programming = await ProgramAsync(endpoint, verdict, stop); // 2.
         var readiness = EndpointReadiness.Of(endpoint, programming, view, options.CheckAgents); // 3.

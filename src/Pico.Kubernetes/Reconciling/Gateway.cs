@@ -142,18 +142,7 @@ internal static class Gateway
         Name = NameFor(endpoint.Key.Name),
         NamespaceProperty = endpoint.Key.Namespace,
         Labels = Labels(endpoint),
-        OwnerReferences =
-        [
-            new V1OwnerReference
-            {
-                ApiVersion = ResourceTypes.PicoEndpoints.ApiVersion,
-                Kind = ResourceTypes.PicoEndpoints.Kind,
-                Name = endpoint.Key.Name,
-                Uid = endpoint.Metadata.Uid,
-                Controller = true,
-                BlockOwnerDeletion = false,
-            },
-        ],
+        OwnerReferences = [ResourceTypes.PicoEndpoints.AsOwner(endpoint.Metadata)],
     };
 
     private static Dictionary<string, string> Labels(PicoEndpoint endpoint) => new(StringComparer.Ordinal)

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net;
 using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
@@ -13,8 +12,11 @@ internal sealed record Programming(bool IsDone, string Reason, string Message)
     /// <summary>The reason when somebody else's object has the name.</summary>
     public const string NameTaken = "NameTaken";
 
-    /// <summary>The reason when the API server does not admit the agents.</summary>
+    /// <summary>The reason when the API server does not admit what the controller writes.</summary>
     public const string Refused = "AdmissionRefused";
+
+    /// <summary>The reason when the range for Services is used up.</summary>
+    public const string NoFreePort = "NoFreePort";
 
     /// <summary>The controller runs no agents for Services.</summary>
     public static readonly Programming Disabled = new(false, "ServiceRefDisabled", "This installation runs no agents for Services: use spec.selector, or set controller.serviceRefs.");
@@ -69,7 +71,7 @@ internal sealed partial class GatewayReconciler(KubeClient client, ClusterView v
                 _applied[uid] = (hash, written.Metadata.Generation ?? 0, time.GetTimestamp());
                 LogApplied($"{key}");
             }
-            catch (KubeApiException e) when (e.Status is HttpStatusCode.Forbidden or HttpStatusCode.BadRequest or HttpStatusCode.UnprocessableEntity)
+            catch (KubeApiException e) when (e.IsRefusal)
             {
                 return new Programming(false, Programming.Refused, $"The API server refuses the agent's Deployment or ServiceAccount {key.Name}: {e.Message}");
             }

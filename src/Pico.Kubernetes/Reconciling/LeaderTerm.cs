@@ -4,6 +4,7 @@ using Pico.Kubernetes.Checking;
 using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Injecting.Certificates;
 using Pico.Kubernetes.Releases;
+using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 
@@ -27,6 +28,7 @@ internal sealed partial class LeaderTerm(
         var events = new EventRecorder(client, identity, metrics, time, logger);
         var gateways = new GatewayReconciler(client, view, options.Agent, time, logger);
         var endpoints = new EndpointReconciler(client, view, gateways, events, options, time);
+        var remotes = new RemoteReconciler(client, view, new ServiceReconciler(client, view.Remote, releases.Own, logger), events, options, time);
         var namespaces = new NamespaceReconciler(client, view, options.TouchPods, time, logger);
         var pullSecrets = new PullSecretCopier(client, view, options, logger);
         var auditor = new PodAuditor(view, options, version, events);
@@ -49,6 +51,8 @@ internal sealed partial class LeaderTerm(
             running.Add(new CertificateKeeper(client, options.Namespace, options.Webhook, time, logger).RunAsync(stop));
         if (options.GossipKeySecret.Length > 0)
             running.Add(new GossipKeyMaker(client, options, time, logger).RunAsync(stop));
+        if (view.Remote.IsEnabled)
+            running.Add(new ServerPoller(view.Remote, time, logger).RunAsync(stop));
         running.Add(WorkWhenSyncedAsync());
         try
         {
@@ -78,6 +82,8 @@ internal sealed partial class LeaderTerm(
             {
                 case WorkKind.Endpoint:
                     return await endpoints.ReconcileAsync(item.Key, token);
+                case WorkKind.Remote:
+                    return await remotes.ReconcileAsync(item.Key, token);
                 case WorkKind.Namespace:
                     return await namespaces.ReconcileAsync(item.Key.Name, token);
                 case WorkKind.PullSecrets:

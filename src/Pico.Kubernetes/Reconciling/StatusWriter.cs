@@ -17,48 +17,51 @@ internal static class StatusWriter
     public static PicoEndpointStatus Write(
         PicoEndpoint endpoint, Verdict verdict, Programming programming, EndpointReadiness readiness, string urlTemplate, DateTimeOffset now)
     {
-        var before = endpoint.Status?.Conditions ?? [];
         return new PicoEndpointStatus
         {
             ObservedGeneration = endpoint.Metadata.Generation,
             Conditions =
             [
-                Condition(Accepted, verdict.IsAccepted, verdict.Reason, verdict.Message),
-                Condition(Programmed, programming.IsDone, programming.Reason, programming.Message),
-                Condition(Ready, readiness.Serving > 0, readiness.Reason, readiness.Message),
+                Of(Accepted, verdict.IsAccepted, verdict.Reason, verdict.Message),
+                Of(Programmed, programming.IsDone, programming.Reason, programming.Message),
+                Of(Ready, readiness.Serving > 0, readiness.Reason, readiness.Message),
             ],
             Agents = $"{readiness.Serving}/{readiness.Agents}",
             ReadyAgents = readiness.Serving,
             Url = verdict.IsAccepted && urlTemplate.Length > 0 ? urlTemplate.Replace("{endpoint}", endpoint.Spec.EndpointId, StringComparison.Ordinal) : null,
         };
 
-        V1Condition Condition(string type, bool isTrue, string why, string text)
+        V1Condition Of(string type, bool isTrue, string why, string text) => Condition(endpoint, type, isTrue ? "True" : "False", why, text, now);
+    }
+
+    /// <summary>One condition of the resource's present generation.</summary>
+    public static V1Condition Condition(PicoEndpoint endpoint, string type, string status, string reason, string message, DateTimeOffset now)
+    {
+        var old = endpoint.Status?.Conditions?.FirstOrDefault(c => c.Type == type);
+        return new V1Condition
         {
-            var status = isTrue ? "True" : "False";
-            var old = before.FirstOrDefault(c => c.Type == type);
-            return new V1Condition
-            {
-                Type = type,
-                Status = status,
-                Reason = why,
-                Message = text,
-                ObservedGeneration = endpoint.Metadata.Generation,
-                LastTransitionTime = old?.Status == status ? old.LastTransitionTime : now.UtcDateTime.AddTicks(-(now.UtcTicks % TimeSpan.TicksPerSecond)),
-            };
-        }
+            Type = type,
+            Status = status,
+            Reason = reason,
+            Message = message,
+            ObservedGeneration = endpoint.Metadata.Generation,
+            LastTransitionTime = old?.Status == status ? old.LastTransitionTime : now.UtcDateTime.AddTicks(-(now.UtcTicks % TimeSpan.TicksPerSecond)),
+        };
     }
 
     /// <summary>True if writing <paramref name="next"/> would change something.</summary>
     public static bool Differs(PicoEndpointStatus? current, PicoEndpointStatus next) =>
         current is null
         || current.ObservedGeneration != next.ObservedGeneration || current.Agents != next.Agents || current.ReadyAgents != next.ReadyAgents || current.Url != next.Url
+        || current.Release != next.Release || current.TargetPort != next.TargetPort || current.Address != next.Address || current.TokenExpires != next.TokenExpires
         || !(current.Conditions ?? []).Select(Shape).SequenceEqual(next.Conditions!.Select(Shape));
 
     /// <summary>The merge patch that writes <paramref name="status"/>.</summary>
     public static JsonObject Patch(PicoEndpointStatus status)
     {
         var json = JsonNode.Parse(KubeJson.Serialize(status))!.AsObject();
-        json.TryAdd("url", null); // removes one that was there
+        foreach (var optional in (string[])["url", "release", "targetPort", "address", "tokenExpires"])
+            json.TryAdd(optional, null); // removes one that was there
         return new JsonObject { ["status"] = json };
     }
 

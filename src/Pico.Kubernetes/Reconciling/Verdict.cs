@@ -7,12 +7,16 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
 {
     public static Verdict Of(PicoEndpoint endpoint, EndpointIndex index)
     {
+        if (endpoint.IsRemote && endpoint.Key.Namespace != index.Home)
+            return new Verdict(false, "WrongNamespace", $"spec.remote opens a way into another network, so it is allowed only in Pico's own namespace, {index.Home}: ask those who run Pico to create it there.");
         var problems = PicoEndpointRules.Problems(endpoint.Spec);
         if (problems.Count > 0)
             return new Verdict(false, "Invalid", string.Join("; ", problems) + ".");
         var owner = index.Owner(endpoint.Spec.EndpointId!);
         if (owner is null || owner.Key == endpoint.Key)
             return new Verdict(true, "Accepted", "The spec is valid and nobody else has the endpoint ID.");
+        if (owner.IsRemote && !endpoint.IsRemote)
+            return new Verdict(false, "Conflict", $"The endpoint ID \"{endpoint.Spec.EndpointId}\" is reserved for a remote endpoint: give another spec.endpointId.");
         // Another namespace's names are nobody's business here.
         return owner.Key.Namespace == endpoint.Key.Namespace
             ? new Verdict(false, "Conflict", $"The older PicoEndpoint {owner.Key.Name} has the endpoint ID \"{endpoint.Spec.EndpointId}\": give another spec.endpointId, or delete that one.")

@@ -8,6 +8,9 @@ internal enum WorkKind
     /// <summary>A PicoEndpoint.</summary>
     Endpoint,
 
+    /// <summary>The Service, NetworkPolicy and status of a remote PicoEndpoint.</summary>
+    Remote,
+
     /// <summary>A namespace's ConfigMap; the key is the namespace.</summary>
     Namespace,
 

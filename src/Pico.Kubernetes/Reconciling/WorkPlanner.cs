@@ -21,6 +21,14 @@ internal sealed class WorkPlanner
         _view = view;
         _queue = queue;
         view.Endpoints.Changed += OnEndpoint;
+        view.Remote.Changed += AddRemote;
+        view.Remote.Survey.Changed += id =>
+        {
+            if (id is null)
+                AddRemote(null);
+            else if (view.Claims.Owner(id) is { IsRemote: true } owner)
+                AddRemote(owner.Key.Name);
+        };
         view.Pods.Changed += OnPod;
         view.Services.Changed += (key, _, _) => AddWhere(key.Namespace, e => e.Spec.ServiceRef?.Name == key.Name);
         view.Backends.Changed += (key, _, _) => AddWhere(key.Namespace, e => e.Spec.ServiceRef?.Name == key.Name);
@@ -32,7 +40,7 @@ internal sealed class WorkPlanner
         view.ConfigMaps.Changed += (key, _, _) =>
         {
             _queue.Add(WorkItem.OfNamespace(key.Namespace));
-            AddWhere(key.Namespace, e => !e.IsForService);
+            AddWhere(key.Namespace, e => e.IsForSidecars);
         };
     }
 
@@ -41,7 +49,7 @@ internal sealed class WorkPlanner
     {
         AddAudit();
         foreach (var endpoint in Of(_view.Endpoints))
-            _queue.Add(new WorkItem(WorkKind.Endpoint, endpoint.Key));
+            Add(endpoint.Key, endpoint);
         foreach (var name in Of(_view.ConfigMaps).Select(m => m.Metadata.NamespaceProperty).Union(Of(_view.Endpoints).Select(e => e.Key.Namespace)))
             _queue.Add(WorkItem.OfNamespace(name));
         foreach (var pod in Of(_view.Pods))
@@ -61,7 +69,7 @@ internal sealed class WorkPlanner
     {
         AddAudit();
         // The controller's own status comes back too; the look that it costs changes nothing.
-        _queue.Add(new WorkItem(WorkKind.Endpoint, key));
+        Add(key, before?.IsRemote == true ? before : after);
         if (before is not null && after is not null && before.Metadata.Generation == after.Metadata.Generation
             && before.Metadata.DeletionTimestamp == after.Metadata.DeletionTimestamp)
         {
@@ -71,7 +79,7 @@ internal sealed class WorkPlanner
         _queue.Add(WorkItem.OfNamespace(key.Namespace));
         foreach (var other in _view.Claims.Rivals(before).Concat(_view.Claims.Rivals(after)))
         {
-            _queue.Add(new WorkItem(WorkKind.Endpoint, other));
+            Add(other, _view.Endpoints.Get(other));
             _queue.Add(WorkItem.OfNamespace(other.Namespace));
         }
     }
@@ -95,16 +103,30 @@ internal sealed class WorkPlanner
         AddAudit();
         if (after is not null)
             _queue.Add(new WorkItem(WorkKind.Pod, key));
-        foreach (var endpoint in _view.Endpoints.In(key.Namespace))
+        foreach (var endpoint in _view.LocalEndpoints.In(key.Namespace))
         {
             if (before?.Serves(endpoint) == true || after?.Serves(endpoint) == true)
                 _queue.AddAfter(new WorkItem(WorkKind.Endpoint, endpoint.Key), PodSettling);
         }
     }
 
+    private void Add(ObjectKey key, PicoEndpoint? endpoint)
+    {
+        _queue.Add(new WorkItem(WorkKind.Endpoint, key));
+        if (endpoint?.IsRemote == true)
+            _queue.Add(new WorkItem(WorkKind.Remote, key));
+    }
+
+    private void AddRemote(string? name)
+    {
+        var home = _view.Claims.Home;
+        foreach (var key in name is null ? _view.Endpoints.In(home).Where(e => e.IsRemote).Select(e => e.Key) : [new(home, name)])
+            _queue.Add(new WorkItem(WorkKind.Remote, key));
+    }
+
     private void AddWhere(string @namespace, Func<PicoEndpoint, bool> isConcerned)
     {
-        foreach (var endpoint in _view.Endpoints.In(@namespace).Where(isConcerned))
+        foreach (var endpoint in _view.LocalEndpoints.In(@namespace).Where(isConcerned))
             _queue.Add(new WorkItem(WorkKind.Endpoint, endpoint.Key));
     }
 }

@@ -21,6 +21,9 @@ internal sealed record Release(string Name, DateTime Created, IReadOnlyList<stri
     private const string OfInjector = "-injector";
     private const string OfUpstream = "-upstream";
 
+    /// <summary>Its own namespace; null if that is not known.</summary>
+    public string? Home { get; init; }
+
     /// <summary>The name of a controller's own release. The default is the name that the chart would give.</summary>
     public static string NameOf(ControllerOptions options) =>
         options.Release.Length > 0 ? Fit(options.Release) : NameOf(options.Namespace, Without(options.Leadership.LeaseName, OfController));
@@ -45,7 +48,10 @@ internal sealed record Release(string Name, DateTime Created, IReadOnlyList<stri
         var watched = configuration.Metadata.Annotations is { } annotations && annotations.TryGetValue(PicoNames.WatchNamespaces, out var names)
             ? names.Split(',', StringSplitOptions.RemoveEmptyEntries)
             : selector.MatchExpressions?.FirstOrDefault(e => e is { Key: NamespaceLabel, OperatorProperty: "In" })?.Values ?? [];
-        return new(Fit(Without(configuration.Metadata.Name, OfInjector)), configuration.Metadata.CreationTimestamp ?? default, [.. watched], selector);
+        return new(Fit(Without(configuration.Metadata.Name, OfInjector)), configuration.Metadata.CreationTimestamp ?? default, [.. watched], selector)
+        {
+            Home = configuration.Webhooks?.FirstOrDefault()?.ClientConfig?.Service?.NamespaceProperty,
+        };
     }
 
     /// <summary>The release of a ClusterRole; null unless it is the role of a controller that watches all namespaces.</summary>

@@ -25,7 +25,7 @@ internal sealed class ReleaseDirectory
 
     public ReleaseDirectory(KubeClient client, ControllerOptions options, TimeProvider time, ILogger logger)
     {
-        _own = new(Release.NameOf(options), DateTime.MaxValue, options.WatchNamespaces, null);
+        _own = new(Release.NameOf(options), DateTime.MaxValue, options.WatchNamespaces, null) { Home = options.Namespace };
         _oldestFirst = [_own];
         // Without its name a controller could take its own webhook for another's. One that has only Roles may not read the cluster.
         if (options.Release.Length == 0 || (options.WatchNamespaces.Count > 0 && options.Webhook.BindAddress.Length == 0))
@@ -74,6 +74,15 @@ internal sealed class ReleaseDirectory
         return (selecting ?? watching.FirstOrDefault() ?? _own).Name; // 4.
     }
 
+    /// <summary>The release that looks after a remote endpoint. Only one that is installed in its namespace can serve it; any other only refuses it.</summary>
+    /// <param name="namespace">Where the resource is.</param>
+    /// <param name="mark">The release that its status names, if any.</param>
+    public string OwnerOfRemote(string @namespace, string? mark)
+    {
+        var installed = Array.FindAll(_oldestFirst, r => r.Home == @namespace && r.Watches(@namespace));
+        return Array.Find(installed, r => r.Name == ChosenBy(@namespace))?.Name ?? mark ?? installed.FirstOrDefault()?.Name ?? OwnerOf(@namespace, null);
+    }
+
     /// <summary>The release that the namespace's label names; null if it names none.</summary>
     public string? ChosenBy(string @namespace) => LabelsOf(@namespace)?.GetValueOrDefault(PicoNames.Release) is { Length: > 0 } name ? name : null;
 
@@ -105,7 +114,7 @@ internal sealed class ReleaseDirectory
         {
             // The options say best what a release watches, then its ClusterRole, then its webhook.
             _oldestFirst = [.. _roles.All().Concat(_webhooks.All()).Prepend(_own).GroupBy(r => r.Name, StringComparer.Ordinal)
-                .Select(parts => parts.First() with { Created = parts.Min(r => r.Created), Selector = parts.Last().Selector })
+                .Select(parts => parts.First() with { Created = parts.Min(r => r.Created), Selector = parts.Last().Selector, Home = parts.First().Home ?? parts.Last().Home })
                 .OrderBy(r => r.Created).ThenBy(r => r.Name, StringComparer.Ordinal)];
         }
 

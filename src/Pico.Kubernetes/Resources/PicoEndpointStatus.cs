@@ -40,5 +40,5 @@ internal sealed class PicoEndpointStatus
 
     /// <summary>Remote: when the first of the connected agents' tokens expires.</summary>
     [JsonPropertyName("tokenExpires")]
-    public DateTime? TokenExpires { get; set; }
+    public DateTimeOffset? TokenExpires { get; set; }
 }

@@ -10,6 +10,10 @@ internal sealed record ResourceType<T>(string Group, string Version, string Plur
 {
     public string ApiVersion => Group.Length == 0 ? Version : $"{Group}/{Version}";
 
+    /// <summary>A reference by which Kubernetes deletes an object together with <paramref name="owner"/>, which is of this kind.</summary>
+    public V1OwnerReference AsOwner(V1ObjectMeta owner) =>
+        new() { ApiVersion = ApiVersion, Kind = Kind, Name = owner.Name, Uid = owner.Uid, Controller = true, BlockOwnerDeletion = false };
+
     /// <summary>The path of all objects (of a namespace, if one is given), or of one of them, or of a part of that one.</summary>
     public string Path(string? @namespace, string? name = null, string? subresource = null)
     {

@@ -19,6 +19,7 @@ internal static class ResourceTypes
     public static readonly ResourceType<V1Endpoints> Endpoints = new("", "v1", "endpoints", "Endpoints");
     public static readonly ResourceType<V1Namespace> Namespaces = new("", "v1", "namespaces", "Namespace");
     public static readonly ResourceType<V1ClusterRole> ClusterRoles = new("rbac.authorization.k8s.io", "v1", "clusterroles", "ClusterRole");
+    public static readonly ResourceType<V1NetworkPolicy> NetworkPolicies = new("networking.k8s.io", "v1", "networkpolicies", "NetworkPolicy");
     public static readonly ResourceType<V1Lease> Leases = new("coordination.k8s.io", "v1", "leases", "Lease");
 
     public static readonly ResourceType<V1MutatingWebhookConfiguration> MutatingWebhooks =

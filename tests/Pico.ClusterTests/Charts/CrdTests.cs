@@ -21,7 +21,7 @@ public sealed class CrdTests
 
         Assert.NotEmpty(rules);
         Assert.All(rules, r => Assert.False(string.IsNullOrWhiteSpace((string?)r["message"])));
-        Assert.Contains(rules, r => (string?)r["rule"] == "has(self.selector) != has(self.serviceRef)");
+        Assert.Contains(rules, r => (string?)r["rule"] == "has(self.remote) || has(self.selector) != has(self.serviceRef)");
     }
 
     /// <summary>kubernetes.io, "Specifying a structural schema": every value has a type, and what forbids says nothing about structure.</summary>

@@ -40,6 +40,7 @@ public sealed class NetworkPolicyTests
         // From the release's namespace: servers to each other, the test to what it tests, the API server (and so everybody) to the webhook.
         Assert.Equal(["gossip", "gossip-udp", "upstream"], Open(server, pods["pico-server"].Labels));
         Assert.Equal(["admin", "proxy", "upstream"], Open(server, pods["pico-test-request"].Labels));
+        Assert.Equal(["admin", "upstream"], Open(server, pods["pico-controller"].Labels));
         Assert.Equal(["upstream"], Open(server, stranger));
         Assert.Equal(["webhook"], Open(controller, stranger));
         // From the namespaces that the values name.

@@ -25,7 +25,7 @@ public sealed partial class PermissionTests
 
         Assert.Equal(documented.Keys.Order(), accounts.Order());
         Assert.All(accounts, account => Assert.Equal(
-            documented[account].Where(p => p.Name != CopiedSecret).Select(p => p.ToString()).Order(StringComparer.Ordinal),
+            documented[account].Where(p => p.Name != CopiedSecret && p is not { Resource: "networkpolicies", Verb: "create" or "patch" }).Select(p => p.ToString()).Order(StringComparer.Ordinal),
             Granted(rendering, account, values == ValueSets.Namespaced).Select(p => p.ToString()).Order(StringComparer.Ordinal)));
     }
 

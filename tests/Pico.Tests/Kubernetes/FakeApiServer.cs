@@ -145,7 +145,9 @@ internal sealed class FakeApiServer : HttpMessageHandler
             case "PATCH" when query.ContainsKey("force"):
                 return Json(Store(target, Merge(_objects.GetValueOrDefault(target), body!)));
             case "PATCH" when _objects.TryGetValue(target, out var patched):
-                return Json(Store(target, Merge(patched, body!)));
+                if (body!["metadata"]?["resourceVersion"] is { } expected && (string?)expected != (string?)patched["metadata"]!["resourceVersion"])
+                    return Fail(HttpStatusCode.Conflict, "Conflict");
+                return Json(Store(target, Merge(patched, body)));
             case "DELETE" when _objects.TryGetValue(path, out var doomed):
                 if (body?["preconditions"]?["uid"] is { } uid && (string?)uid != (string?)doomed["metadata"]!["uid"])
                     return Fail(HttpStatusCode.Conflict, "Conflict");
@@ -159,7 +161,7 @@ internal sealed class FakeApiServer : HttpMessageHandler
 
     private static bool IsCollection(string path) => path[(path.LastIndexOf('/') + 1)..] is
         "picoendpoints" or "pods" or "services" or "serviceaccounts" or "deployments" or "configmaps" or "secrets" or "leases" or "events" or "mutatingwebhookconfigurations"
-        or "namespaces" or "clusterroles" or "endpoints" or "statefulsets" or "daemonsets" or "resourcequotas" or "limitranges";
+        or "namespaces" or "clusterroles" or "endpoints" or "statefulsets" or "daemonsets" or "resourcequotas" or "limitranges" or "networkpolicies";
 
     private HttpResponseMessage List(string path, Dictionary<string, string> query)
     {

@@ -5,6 +5,7 @@
 {{- $name := printf "%s-controller" $fullname }}
 {{- $certificate := .Values.injector.certificate }}
 {{- $mountsCertificate := and .Values.injector.enabled (ne $certificate.source "self") }}
+{{- $asksServers := include "pico.servicePorts" . }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -77,6 +78,14 @@ spec:
             - --controller-deployment={{ $name }}
             - --service-refs={{ dig "serviceRefs" true $controller }}
             - --check-agents={{ dig "checkAgents" true $controller }}
+            {{- if $asksServers }}
+            - --remote.server-labels={{ include "pico.server.selector" . }}
+            - --remote.network-policy={{ $fullname }}-server
+            - --remote.token-file=/var/run/secrets/pico/admin/token
+            {{- if .Values.server.tls.adminSecret }}
+            - --remote.certificate-file=/var/run/secrets/pico/admin/tls.crt
+            {{- end }}
+            {{- end }}
             - --touch-pods={{ $controller.refreshPods }}
             {{- with $controller.urlTemplate }}
             - --url-template={{ . }}
@@ -135,16 +144,19 @@ spec:
             {{- toYaml $controller.resources | nindent 12 }}
           securityContext:
             {{- include "pico.containerSecurityContext" . | nindent 12 }}
-          {{- if or $mountsCertificate $controller.extraVolumeMounts }}
+          {{- if or $asksServers $mountsCertificate $controller.extraVolumeMounts }}
           volumeMounts:
           {{- end }}
             {{- if $mountsCertificate }}
             - {name: webhook, mountPath: /etc/pico/webhook, readOnly: true}
             {{- end }}
+            {{- if $asksServers }}
+            - {name: pico-admin, mountPath: /var/run/secrets/pico/admin, readOnly: true}
+            {{- end }}
             {{- with $controller.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-      {{- if or $mountsCertificate $controller.extraVolumes }}
+      {{- if or $asksServers $mountsCertificate $controller.extraVolumes }}
       volumes:
       {{- end }}
         {{- if $mountsCertificate }}
@@ -152,6 +164,16 @@ spec:
           secret:
             secretName: {{ include "pico.webhookSecret" . }}
             defaultMode: {{ include "pico.secretMode" $ }}
+        {{- end }}
+        {{- if $asksServers }}
+        - name: pico-admin
+          projected:
+            defaultMode: {{ include "pico.secretMode" $ }}
+            sources:
+              - serviceAccountToken: {audience: pico-admin, expirationSeconds: 3600, path: token}
+              {{- with .Values.server.tls.adminSecret }}
+              - secret: {name: {{ . }}, items: [{key: tls.crt, path: tls.crt}]}
+              {{- end }}
         {{- end }}
         {{- with $controller.extraVolumes }}
         {{- toYaml . | nindent 8 }}

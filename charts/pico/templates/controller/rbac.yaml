@@ -45,6 +45,11 @@ rules:
   - {apiGroups: [apps], resources: [deployments], resourceNames: [{{ $name }}], verbs: [get]}
   - {apiGroups: [apps], resources: [deployments/status], resourceNames: [{{ $name }}], verbs: [patch]}
   - {apiGroups: [""], resources: [events], verbs: [create, patch]}
+  {{- if include "pico.servicePorts" . }}
+  # Remote endpoints.
+  - {apiGroups: [""], resources: [services], verbs: [list, watch, create, patch, delete]}
+  - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list, watch, delete{{ if .Values.networkPolicy.enabled }}, create, patch{{ end }}]}
+  {{- end }}
   {{- if .Values.images.copyAgentPullSecrets }}
   - {apiGroups: [""], resources: [secrets], resourceNames: {{ toJson .Values.images.agentPullSecrets }}, verbs: [get]}
   {{- end }}

@@ -33,6 +33,10 @@ spec:
       labels:
         {{- include "pico.selectorLabels" (dict "root" . "component" "server") | nindent 8 }}
         pico.dev/component: server
+        {{- if include "pico.servicePorts" . }}
+        # Services of remote endpoints select this, so servers of an older version get none of their traffic.
+        pico.dev/service-ports: "true"
+        {{- end }}
         {{- with $server.podLabels }}
         {{- include "pico.strings" . | nindent 8 }}
         {{- end }}

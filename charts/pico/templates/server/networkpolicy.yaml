@@ -45,6 +45,12 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "pico.selectorLabels" (dict "root" $ "component" "test") | nindent 14 }}
+        {{- if include "pico.servicePorts" $ }}
+        # The controller asks about remote endpoints.
+        - podSelector:
+            matchLabels:
+              {{- include "pico.selectorLabels" (dict "root" $ "component" "controller") | nindent 14 }}
+        {{- end }}
         {{- else }}
         - podSelector: {}
         {{- end }}

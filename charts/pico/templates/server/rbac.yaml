@@ -35,8 +35,10 @@ subjects:
   "rules" (list (dict "apiGroups" (list "") "resources" (list "nodes") "verbs" (list "get")))) }}
 {{- end }}
 {{- end }}
-{{- if include "pico.server.hasAccounts" . }}
-{{- include "pico.grant" (dict "root" . "component" "server" "suffix" "server-claims" "name" (printf "%s-claims" $name) "serviceAccount" $account "namespaces" $namespaces
+{{- $hasAccounts := include "pico.server.hasAccounts" . }}
+{{- if or $hasAccounts (include "pico.servicePorts" .) }}
+{{- $claimed := ternary $namespaces (list .Release.Namespace) (eq $hasAccounts "true") }}
+{{- include "pico.grant" (dict "root" . "component" "server" "suffix" "server-claims" "name" (printf "%s-claims" $name) "serviceAccount" $account "namespaces" $claimed
   "rules" (list (dict "apiGroups" (list "pico.dev") "resources" (list "picoendpoints") "verbs" (list "list" "watch")))) }}
 {{- if not $namespaces }}
 {{- include "pico.grant" (dict "root" . "component" "server" "suffix" "server-keys" "serviceAccount" $account "namespaces" list

@@ -21,4 +21,7 @@ internal sealed class KubeApiException(HttpStatusCode status, string reason, str
     public bool IsConflict => Status == HttpStatusCode.Conflict;
 
     public bool IsForbidden => Status == HttpStatusCode.Forbidden;
+
+    /// <summary>Permissions, validation or admission stand against a write.</summary>
+    public bool IsRefusal => Status is HttpStatusCode.Forbidden or HttpStatusCode.BadRequest or HttpStatusCode.UnprocessableEntity;
 }

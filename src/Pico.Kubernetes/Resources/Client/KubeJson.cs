@@ -51,6 +51,7 @@ internal static class KubeJson
 [JsonSerializable(typeof(V1LimitRange))]
 [JsonSerializable(typeof(V1MutatingWebhookConfiguration))]
 [JsonSerializable(typeof(V1Namespace))]
+[JsonSerializable(typeof(V1NetworkPolicy))]
 [JsonSerializable(typeof(V1Node))]
 [JsonSerializable(typeof(V1Pod))]
 [JsonSerializable(typeof(V1ResourceQuota))]

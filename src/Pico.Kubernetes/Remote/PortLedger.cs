@@ -1,0 +1,98 @@
+using System.Security.Cryptography;
+using Pico.Options;
+
+namespace Pico.Kubernetes.Remote;
+
+/// <summary>Where a port is recorded. The values are weights: of two resources that name one port, the one with the higher sum keeps it.</summary>
+internal enum PortRecord
+{
+    /// <summary>Somebody else's Service leads there, so no new endpoint gets the port.</summary>
+    ForeignService = 0,
+
+    /// <summary>This leader has assigned it. The caches may not show that yet.</summary>
+    Assigned = 1,
+
+    /// <summary>The resource's <c>status.targetPort</c>.</summary>
+    Status = 2,
+
+    /// <summary>The <c>targetPort</c> of the resource's Service.</summary>
+    Service = 4,
+}
+
+/// <summary>Knows which resource has which port, and assigns free ones. A new leader fills it from the Services and statuses. Thread-safe.</summary>
+internal sealed class PortLedger(TimeProvider time)
+{
+    /// <summary>How long a freed port stays unused: a proxy that lags must not lead one customer's clients to another.</summary>
+    public static readonly TimeSpan Quarantine = TimeSpan.FromMinutes(5);
+
+    private static readonly PortRecord[] ByWeight = [PortRecord.Service, PortRecord.Status, PortRecord.Assigned];
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<(string Name, PortRecord Record), int[]> _ports = [];
+    private readonly Dictionary<int, HashSet<(string Name, PortRecord Record)>> _holders = [];
+    private readonly Dictionary<int, long> _freedAt = [];
+
+    /// <summary>Replaces what one record of <paramref name="name"/> says.</summary>
+    public void Note(string name, PortRecord record, params int[] ports)
+    {
+        var holder = (name, record);
+        lock (_lock)
+        {
+            _ports.Remove(holder, out var before);
+            foreach (var port in (before ?? []).Except(ports))
+            {
+                if (_holders[port].Remove(holder) && _holders[port].Count == 0 && _holders.Remove(port))
+                    _freedAt[port] = time.GetTimestamp();
+            }
+
+            if (ports.Length > 0)
+                _ports[holder] = ports;
+            foreach (var port in ports)
+            {
+                _holders.TryAdd(port, []);
+                _holders[port].Add(holder);
+            }
+        }
+    }
+
+    /// <summary>The names under which a port is recorded.</summary>
+    public string[] Holders(int port)
+    {
+        lock (_lock)
+            return _holders.TryGetValue(port, out var holders) ? [.. holders.Select(h => h.Name).Distinct()] : [];
+    }
+
+    /// <summary>The port that the resource has, else a free one; null if there is none.</summary>
+    /// <param name="name">The resource.</param>
+    /// <param name="range">The servers' range; null if it is not known, and no new port is assigned then.</param>
+    /// <param name="bound">Ports that servers still have.</param>
+    public int? Assign(string name, PortRange? range, IReadOnlySet<int> bound)
+    {
+        lock (_lock)
+        {
+            var kept = ByWeight.SelectMany(record => _ports.GetValueOrDefault((name, record), [])).FirstOrDefault(p => range?.Contains(p) != false && Keeper(p) == name);
+            var port = kept > 0 ? kept : range is { } known ? FindFree(known, bound) : null;
+            if (port is not null)
+                Note(name, PortRecord.Assigned, port.Value);
+            return port;
+        }
+    }
+
+    private string Keeper(int port) =>
+        _holders[port].GroupBy(h => h.Name).OrderByDescending(records => records.Sum(h => (int)h.Record)).ThenBy(records => records.Key, StringComparer.Ordinal).First().Key;
+
+    // The search starts anywhere, because a new leader does not know which ports were freed just before its term.
+    private int? FindFree(PortRange range, IReadOnlySet<int> bound)
+    {
+        var count = range.Last - range.First + 1;
+        var start = RandomNumberGenerator.GetInt32(count);
+        for (var i = 0; i < count; i++)
+        {
+            var port = range.First + ((start + i) % count);
+            if (!_holders.ContainsKey(port) && !bound.Contains(port) && !(_freedAt.TryGetValue(port, out var at) && time.GetElapsedTime(at) < Quarantine))
+                return port;
+        }
+
+        return null;
+    }
+}

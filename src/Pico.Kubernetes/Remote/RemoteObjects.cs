@@ -1,0 +1,106 @@
+using System.Text.Json.Nodes;
+using k8s.Models;
+using Pico.Kubernetes.Releases;
+using Pico.Kubernetes.Resources;
+using Pico.Kubernetes.Resources.Client;
+
+namespace Pico.Kubernetes.Remote;
+
+/// <summary>Builds the Service and the NetworkPolicy of a remote endpoint, and compares them with those in the cluster.</summary>
+internal sealed class RemoteObjects(RemoteOptions options, string release)
+{
+    /// <summary>A policy's name is this and the resource's name.</summary>
+    public const string PolicyPrefix = "pico-remote-";
+
+    private readonly Dictionary<string, string> _selector = options.ServerLabels.Prepend($"{PicoNames.ServicePorts}=true")
+        .Select(label => label.Split('=', 2)).DistinctBy(pair => pair[0]).ToDictionary(pair => pair[0], pair => pair[1]);
+
+    /// <summary>The UID of the PicoEndpoint that a Service was made for; null for any other Service, also for a copy under another name.</summary>
+    public static string? OwnerOf(V1ObjectMeta service) =>
+        service.OwnerReferences?.FirstOrDefault(o => o.Kind == ResourceTypes.PicoEndpoints.Kind && o.Name == service.Name)?.Uid;
+
+    /// <summary>True if a controller made this NetworkPolicy.</summary>
+    public static bool IsManagedPolicy(V1ObjectMeta policy) => policy.Name.StartsWith(PolicyPrefix, StringComparison.Ordinal) && Release.MarkOf(policy).Length > 0;
+
+    /// <summary>The merge patch that corrects a Service; null if it is right. Its type, annotations and further labels stay the user's.</summary>
+    public static JsonObject? Patch(V1Service existing, V1Service wanted)
+    {
+        var (have, want) = (Json(existing.Spec), Json(wanted.Spec));
+        if (existing.Spec.Ports is [{ NodePort: { } nodePort }, ..])
+            want["ports"]![0]!["nodePort"] = nodePort;
+        return Patch(existing.Metadata, wanted.Metadata, new() { ["ports"] = have["ports"]?.DeepClone(), ["selector"] = have["selector"]?.DeepClone() }, want);
+    }
+
+    /// <summary>The merge patch that corrects a NetworkPolicy; null if it is right.</summary>
+    public static JsonObject? Patch(V1NetworkPolicy existing, V1NetworkPolicy wanted) => Patch(existing.Metadata, wanted.Metadata, Json(existing.Spec), Json(wanted.Spec));
+
+    /// <summary>The Service that leads to <paramref name="port"/> of the servers.</summary>
+    public V1Service Service(PicoEndpoint endpoint, int port)
+    {
+        // Clients of an HTTPS service speak plain HTTP: the agent adds the TLS. Meshes that do not know an appProtocol go by the port's name.
+        var (name, appProtocol) = endpoint.Spec.Protocol switch { "TCP" => ("tcp", "tcp"), "H2C" => ("http2", "kubernetes.io/h2c"), _ => ("http", "http") };
+        return new()
+        {
+            ApiVersion = ResourceTypes.Services.ApiVersion,
+            Kind = ResourceTypes.Services.Kind,
+            Metadata = Metadata(endpoint, endpoint.Key.Name, ResourceTypes.PicoEndpoints.AsOwner(endpoint.Metadata)),
+            Spec = new()
+            {
+                Selector = _selector,
+                Ports = [new() { Name = name, AppProtocol = appProtocol, Protocol = "TCP", Port = endpoint.Spec.Service!.Port!.Value, TargetPort = port }],
+            },
+        };
+    }
+
+    /// <summary>
+    /// The policy that admits clients to <paramref name="port"/>. Left alone, it would close all other ports of the servers. So its owner is
+    /// <paramref name="servers"/>, and Kubernetes deletes it with that policy even if no controller runs.
+    /// </summary>
+    public V1NetworkPolicy Policy(PicoEndpoint endpoint, int port, V1NetworkPolicy servers) => new()
+    {
+        ApiVersion = ResourceTypes.NetworkPolicies.ApiVersion,
+        Kind = ResourceTypes.NetworkPolicies.Kind,
+        Metadata = Metadata(endpoint, PolicyPrefix + endpoint.Key.Name, ResourceTypes.NetworkPolicies.AsOwner(servers.Metadata)),
+        Spec = new()
+        {
+            PodSelector = new() { MatchLabels = _selector },
+            PolicyTypes = ["Ingress"],
+            Ingress = [new() { Ports = [new() { Protocol = "TCP", Port = port }], FromProperty = endpoint.Spec.Service!.From }],
+        },
+    };
+
+    private static JsonObject? Patch(V1ObjectMeta existing, V1ObjectMeta wanted, JsonObject have, JsonObject want)
+    {
+        if (JsonNode.DeepEquals(have, want) && existing.Labels is { } labels && wanted.Labels.All(labels.Contains)
+            && existing.OwnerReferences?.Any(o => o.Uid == wanted.OwnerReferences[0].Uid) == true)
+        {
+            return null;
+        }
+
+        RemoveSurplus(have, want);
+        var metadata = Json(wanted);
+        // The cache may lag, and the name may be somebody else's by now.
+        metadata["resourceVersion"] = existing.ResourceVersion;
+        return new() { ["metadata"] = metadata, ["spec"] = want };
+    }
+
+    // null removes a field (RFC 7396).
+    private static void RemoveSurplus(JsonObject have, JsonObject want)
+    {
+        foreach (var (key, value) in have)
+        {
+            if (!want.TryAdd(key, null) && value is JsonObject inner && want[key] is JsonObject wanted)
+                RemoveSurplus(inner, wanted);
+        }
+    }
+
+    private static JsonObject Json(object part) => JsonNode.Parse(KubeJson.Serialize(part))!.AsObject();
+
+    private V1ObjectMeta Metadata(PicoEndpoint endpoint, string name, V1OwnerReference owner) => new()
+    {
+        Name = name,
+        NamespaceProperty = endpoint.Key.Namespace,
+        Labels = new Dictionary<string, string>(PicoNames.MadeBy(release)) { [PicoNames.EndpointUid] = endpoint.Metadata.Uid },
+        OwnerReferences = [owner],
+    };
+}

@@ -1,0 +1,17 @@
+namespace Pico.Kubernetes.Remote;
+
+/// <summary>How the controller finds and asks the servers, for remote endpoints.</summary>
+public sealed class RemoteOptions
+{
+    /// <summary>The labels of the servers' pods, each as <c>key=value</c>. Default: none, and remote endpoints are off.</summary>
+    public IReadOnlyList<string> ServerLabels { get; set; } = [];
+
+    /// <summary>A file with the token for the servers' admin port. Default: no token is sent.</summary>
+    public string TokenFile { get; set; } = "";
+
+    /// <summary>A file with the certificate that the admin port must present. Default: the port has no TLS.</summary>
+    public string CertificateFile { get; set; } = "";
+
+    /// <summary>The NetworkPolicy that isolates the servers. While it exists, each Service gets a policy for its port. Default: none.</summary>
+    public string NetworkPolicy { get; set; } = "";
+}

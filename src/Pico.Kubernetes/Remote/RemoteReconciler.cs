@@ -1,0 +1,94 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
+using Pico.Kubernetes.Checking;
+using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Resources;
+using Pico.Kubernetes.Resources.Client;
+
+namespace Pico.Kubernetes.Remote;
+
+/// <summary>One remote PicoEndpoint: (1) remove what is no longer wanted, (2) check that it can be served, (3) keep its Service, (4) write the status if it differs.</summary>
+internal sealed class RemoteReconciler(KubeClient client, ClusterView view, ServiceReconciler services, EventRecorder events, ControllerOptions options, TimeProvider time)
+{
+    private static readonly TimeSpan UntilCached = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan BeforeNextTry = TimeSpan.FromSeconds(5);
+
+    private static readonly Programming Disabled = new(
+        false, "RemoteDisabled", "This installation serves no remote endpoints: set server.servicePorts, and cluster.kubernetesDiscovery or auth.serviceAccounts.enabled.");
+
+    // The last write and the version that it changed. It is not repeated while the cache still shows that version.
+    private readonly ConcurrentDictionary<ObjectKey, (string Version, PicoEndpointStatus Status)> _written = new();
+
+    /// <summary>Makes it so, also for a resource that is gone or no longer remote; gives when to look again.</summary>
+    public async Task<TimeSpan?> ReconcileAsync(ObjectKey key, CancellationToken stop)
+    {
+        var (endpoint, remote, isHome) = (view.Endpoints.Get(key), view.Remote, key.Namespace == options.Namespace);
+        if (_written.TryGetValue(key, out var last) && last.Version != endpoint?.Metadata.ResourceVersion)
+            _written.TryRemove(key, out _);
+        var refusal = remote.Refusal;
+        if (isHome && refusal is null && (!remote.Synced.IsCompleted || await services.RemoveUnwantedAsync(key, endpoint, stop))) // 1.
+            return UntilCached;
+        if (endpoint is not { IsRemote: true, Metadata.DeletionTimestamp: null } || !view.IsOurs(endpoint))
+            return null;
+        try
+        {
+            if (await ProgramAsync(endpoint, refusal, stop) is not { } status)
+                return UntilCached;
+            status.Release = isHome ? view.Releases.Own : null;
+            await WriteAsync(endpoint, status, stop); // 4.
+            return status.Conditions!.Any(c => c.Reason is Programming.Refused or Programming.NoFreePort) ? BeforeNextTry : null;
+        }
+        catch (KubeApiException e) when (e.IsConflict || e.IsMissingObject)
+        {
+            return UntilCached;
+        }
+    }
+
+    /// <summary>Null until the servers have been asked: what the last leader found stands meanwhile.</summary>
+    private async Task<PicoEndpointStatus?> ProgramAsync(PicoEndpoint endpoint, string? refusal, CancellationToken stop)
+    {
+        // 2. A resource that is not accepted keeps its Service and so its address, but the servers close the port.
+        var (verdict, survey) = (Verdict.Of(endpoint, view.Claims), view.Remote.Survey);
+        if (!verdict.IsAccepted || !view.Remote.IsEnabled)
+            return Unserved(verdict.IsAccepted ? Disabled : Programming.NotAccepted, null);
+        if (refusal is not null)
+            return Unserved(new(false, Programming.Refused, $"The controller lacks a permission: {refusal}"), endpoint.Status?.TargetPort);
+        if (survey.State is not { } servers)
+            return null;
+        var (programming, port) = await services.ReconcileAsync(endpoint, servers, stop); // 3.
+        return new RemoteStatus(programming, port, servers, survey.Of(endpoint.Spec.EndpointId!)).Write(endpoint, verdict, options.UrlTemplate, time.GetUtcNow());
+
+        PicoEndpointStatus Unserved(Programming why, int? keptPort)
+        {
+            var status = StatusWriter.Write(endpoint, verdict, why, EndpointReadiness.NotProgrammed(why, 0), options.UrlTemplate, time.GetUtcNow());
+            status.TargetPort = keptPort;
+            return status;
+        }
+    }
+
+    private async Task WriteAsync(PicoEndpoint endpoint, PicoEndpointStatus status, CancellationToken stop)
+    {
+        if (!StatusWriter.Differs(_written.TryGetValue(endpoint.Key, out var last) ? last.Status : endpoint.Status, status))
+            return;
+        // The status opens a port, so it must not land on a newer spec or on a successor with the same name.
+        var patch = StatusWriter.Patch(status);
+        patch["metadata"] = new JsonObject { ["resourceVersion"] = endpoint.Metadata.ResourceVersion };
+        await client.MergeAsync(ResourceTypes.PicoEndpoints, endpoint.Key, "status", patch, stop);
+        _written[endpoint.Key] = (endpoint.Metadata.ResourceVersion, status);
+        Tell(endpoint, status);
+    }
+
+    // Resources come by the thousand, so the usual steps of a new one get no Event.
+    private void Tell(PicoEndpoint endpoint, PicoEndpointStatus status)
+    {
+        var ready = status.Conditions!.First(c => c.Type == StatusWriter.Ready);
+        var before = endpoint.Status?.Conditions?.FirstOrDefault(c => c.Type == StatusWriter.Ready);
+        if (before?.Reason == ready.Reason)
+            return;
+        var cause = status.Conditions!.FirstOrDefault(c => c.Status != "True");
+        if (cause is null)
+            events.Normal(EventTarget.Of(endpoint), ready.Type, ready.Message);
+        else if (cause.Type != StatusWriter.Ready || before?.Status == "True")
+            events.Warning(EventTarget.Of(endpoint), cause.Reason, cause.Message);
+    }
+}

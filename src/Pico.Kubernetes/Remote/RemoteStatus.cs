@@ -1,0 +1,44 @@
+using Pico.Kubernetes.Checking;
+using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Resources;
+
+namespace Pico.Kubernetes.Remote;
+
+/// <summary>What was found out about an accepted remote endpoint, and the status that follows from it.</summary>
+/// <param name="Programming">Whether its Service is written.</param>
+/// <param name="Port">The port that the servers are to open.</param>
+/// <param name="Servers">What holds for all servers.</param>
+/// <param name="Facts">What they say about this endpoint.</param>
+internal sealed record RemoteStatus(Programming Programming, int? Port, ServersState Servers, RemoteFacts Facts)
+{
+    /// <summary>The condition that says whether an agent is registered.</summary>
+    public const string Connected = "Connected";
+
+    /// <summary>The status that the resource should have.</summary>
+    public PicoEndpointStatus Write(PicoEndpoint endpoint, Verdict verdict, string urlTemplate, DateTimeOffset now)
+    {
+        var facts = Servers.IsReachable ? Facts : RemoteFacts.None;
+        var (state, reason, message) = !Servers.IsReachable ? ("Unknown", "ServersUnreachable", Servers.Obstacle)
+            : facts.Agents == 0 ? ("False", "NotConnected", $"No agent has registered {endpoint.Spec.EndpointId}: start one with a token that names this ID in full.")
+            : ("True", "AgentsConnected", $"{facts.Agents} {(facts.Agents == 1 ? "agent is" : "agents are")} connected.");
+        var status = StatusWriter.Write(endpoint, verdict, Programming, Readiness(facts, reason, message), urlTemplate, now);
+        status.Conditions!.Add(StatusWriter.Condition(endpoint, Connected, state, reason, message, now));
+        status.TargetPort = Port;
+        status.Address = Programming.IsDone && endpoint.Spec.Service is { } service ? $"{endpoint.Key.Name}.{endpoint.Key.Namespace}.svc:{service.Port}" : null;
+        status.TokenExpires = facts.TokenExpires;
+        return status;
+    }
+
+    private EndpointReadiness Readiness(RemoteFacts facts, string reason, string message)
+    {
+        if (!Programming.IsDone)
+            return EndpointReadiness.NotProgrammed(Programming, facts.Agents);
+        if (Port is not null && facts.Error.Length > 0)
+            return new("PortNotOpen", facts.Error, 0, facts.Agents);
+        if (facts.Agents == 0)
+            return new(reason, message, 0, 0);
+        return Port is null || Port == facts.OpenPort
+            ? new("AgentsReady", message, facts.Agents, facts.Agents)
+            : new("PortNotOpen", $"Not every server accepts connections at port {Port} yet.", 0, facts.Agents);
+    }
+}

@@ -1,0 +1,123 @@
+using System.Globalization;
+using k8s;
+using k8s.Models;
+using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Resources;
+using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Watching;
+
+namespace Pico.Kubernetes.Remote;
+
+/// <summary>What a leader knows of its own namespace for remote endpoints: servers, Services, NetworkPolicies and ports. No other work waits for it.</summary>
+internal sealed class RemoteView
+{
+    private readonly List<IInformer> _informers = [];
+    private readonly string _home;
+    private volatile string? _refusal;
+    private int _count;
+
+    public RemoteView(KubeClient client, ControllerOptions options, TimeProvider time, ILogger logger)
+    {
+        (_home, Options, Ports, Survey) = (options.Namespace, options.Remote, new(time), new(time));
+        Services.Changed += (key, _, service) => NoteService(key.Name, service);
+        Policies.Changed += (key, _, _) =>
+        {
+            if (key.Name == Options.NetworkPolicy)
+                Changed?.Invoke(null);
+            else if (key.Name.StartsWith(RemoteObjects.PolicyPrefix, StringComparison.Ordinal))
+                Changed?.Invoke(key.Name[RemoteObjects.PolicyPrefix.Length..]);
+        };
+        IsEnabled = Options.ServerLabels.Count > 0 && (options.WatchNamespaces.Count == 0 || options.WatchNamespaces.Contains(_home));
+        if (IsEnabled)
+        {
+            Watch(ResourceTypes.Pods, string.Join(',', Options.ServerLabels), RunningServer.Of, Servers);
+            Watch(ResourceTypes.Services, "", Trim, Services);
+            if (Options.NetworkPolicy.Length > 0)
+                Watch(ResourceTypes.NetworkPolicies, "", Trim, Policies);
+        }
+
+        Synced = Task.WhenAll(_informers.Select(i => i.Synced));
+
+        void Watch<T, TItem>(ResourceType<T> type, string selector, Func<T, TItem?> project, ObjectStore<TItem> store)
+            where T : IKubernetesObject<V1ObjectMeta>
+            where TItem : class =>
+            _informers.Add(new Informer<T, TItem>(client, type, new(_home, selector), project, store, time, logger, NoteFailure));
+    }
+
+    /// <summary>The resource of this name needs another look; null: all do.</summary>
+    public event Action<string?>? Changed;
+
+    /// <summary>How the servers are found and asked.</summary>
+    public RemoteOptions Options { get; }
+
+    /// <summary>True if this installation serves remote endpoints.</summary>
+    public bool IsEnabled { get; }
+
+    /// <summary>Completes when everything has been listed once.</summary>
+    public Task Synced { get; }
+
+    /// <summary>The API server's words while it forbids a first list; else null.</summary>
+    public string? Refusal => Synced.IsCompleted ? null : _refusal;
+
+    /// <summary>How many remote endpoints the namespace has.</summary>
+    public int Count => Volatile.Read(ref _count);
+
+    /// <summary>The servers' running pods.</summary>
+    public ObjectStore<RunningServer> Servers { get; } = new();
+
+    /// <summary>All Services of the namespace.</summary>
+    public ObjectStore<V1Service> Services { get; } = new();
+
+    /// <summary>All NetworkPolicies of the namespace.</summary>
+    public ObjectStore<V1NetworkPolicy> Policies { get; } = new();
+
+    /// <summary>The policy that isolates the servers; null if network policies are off.</summary>
+    public V1NetworkPolicy? ServersPolicy => Policies.Get(new(_home, Options.NetworkPolicy)) is { Metadata.DeletionTimestamp: null } policy ? policy : null;
+
+    /// <summary>Who has which port.</summary>
+    public PortLedger Ports { get; }
+
+    /// <summary>What the servers say.</summary>
+    public ServerSurvey Survey { get; }
+
+    /// <summary>Follows the namespace until <paramref name="stop"/>.</summary>
+    public Task RunAsync(CancellationToken stop) => Task.WhenAll(_informers.Select(i => i.RunAsync(stop)));
+
+    /// <summary>Notes that a PicoEndpoint changed.</summary>
+    public void NoteEndpoint(ObjectKey key, PicoEndpoint? before, PicoEndpoint? after)
+    {
+        if (key.Namespace != _home)
+            return;
+        Interlocked.Add(ref _count, (after?.IsRemote == true ? 1 : 0) - (before?.IsRemote == true ? 1 : 0));
+        NotePorts(key.Name, PortRecord.Status, after?.Status?.TargetPort is { } port ? [port] : []);
+    }
+
+    private static T Trim<T>(T item)
+        where T : IKubernetesObject<V1ObjectMeta>
+    {
+        item.Metadata.ManagedFields = null;
+        return item;
+    }
+
+    private void NoteFailure(Exception failure)
+    {
+        if (failure is KubeApiException { IsForbidden: true })
+            _refusal ??= failure.Message;
+    }
+
+    private void NoteService(string name, V1Service? service)
+    {
+        int[] ports = [.. (service?.Spec?.Ports ?? []).Select(p => int.TryParse(p.TargetPort?.Value, CultureInfo.InvariantCulture, out var port) ? port : 0).Where(p => p > 0)];
+        var isOfEndpoint = service is not null && RemoteObjects.OwnerOf(service.Metadata) is not null;
+        NotePorts(name, PortRecord.Service, isOfEndpoint ? ports : []);
+        Ports.Note(name, PortRecord.ForeignService, isOfEndpoint ? [] : ports);
+        Changed?.Invoke(name);
+    }
+
+    private void NotePorts(string name, PortRecord record, int[] ports)
+    {
+        Ports.Note(name, record, ports);
+        foreach (var rival in ports.SelectMany(Ports.Holders).Where(holder => holder != name))
+            Changed?.Invoke(rival);
+    }
+}

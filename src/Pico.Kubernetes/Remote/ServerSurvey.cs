@@ -1,0 +1,141 @@
+using System.Collections.Concurrent;
+using Pico.Kubernetes.Resources;
+using Pico.Options;
+
+namespace Pico.Kubernetes.Remote;
+
+/// <summary>A server's last answer, or why there is none.</summary>
+internal sealed record ServerReport(RunningServer Server, ServerAnswer? Answer, string Failure)
+{
+    /// <summary>The failure while the first question is under way.</summary>
+    public const string Pending = "no answer yet";
+}
+
+/// <summary>What holds for all servers.</summary>
+/// <param name="Range">The range in which every ready server opens ports; null if there is an obstacle.</param>
+/// <param name="Obstacle">Why no new Service may lead to them.</param>
+/// <param name="IsReachable">True if at least one reports on remote endpoints.</param>
+internal sealed record ServersState(PortRange? Range, string Obstacle, bool IsReachable);
+
+/// <summary>What the servers say about one remote endpoint.</summary>
+/// <param name="Agents">The connected agents.</param>
+/// <param name="TokenExpires">When the first of their tokens expires.</param>
+/// <param name="OpenPort">The port at which every ready server accepts connections; 0 if there is none.</param>
+/// <param name="Error">A server's complaint about the port; empty if there is none.</param>
+internal sealed record RemoteFacts(int Agents, DateTimeOffset? TokenExpires, int OpenPort, string Error)
+{
+    /// <summary>No agent is connected.</summary>
+    public static readonly RemoteFacts None = new(0, null, 0, "");
+}
+
+/// <summary>
+/// Merges the servers' answers. Good news counts at once. Bad news must last, because the answers are not from one instant and tunnels move in a roll.
+/// One thread writes; any may read.
+/// </summary>
+internal sealed class ServerSurvey(TimeProvider time)
+{
+    private static readonly TimeSpan LossToBelieve = TimeSpan.FromSeconds(1.8);
+    private static readonly TimeSpan SilenceToBelieve = TimeSpan.FromSeconds(5);
+
+    private readonly ConcurrentDictionary<string, RemoteFacts> _facts = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, long> _worseSince = [];
+    private long? _silentSince;
+    private volatile ServersState? _state;
+    private volatile HashSet<int> _boundPorts = [];
+
+    /// <summary>The facts of an endpoint ID have changed; null: <see cref="State"/> has.</summary>
+    public event Action<string?>? Changed;
+
+    /// <summary>Null until the servers have been asked.</summary>
+    public ServersState? State => _state;
+
+    /// <summary>The ports that any server has, also one that has missed a deletion.</summary>
+    public IReadOnlySet<int> BoundPorts => _boundPorts;
+
+    /// <summary>What is known of an endpoint.</summary>
+    public RemoteFacts Of(string endpointId) => _facts.GetValueOrDefault(endpointId, RemoteFacts.None);
+
+    /// <summary>Forgets everything, since nobody asks the servers any more.</summary>
+    public void Clear()
+    {
+        _state = null;
+        _silentSince = null;
+        _facts.Clear();
+        _worseSince.Clear();
+    }
+
+    /// <summary>Takes the latest report of every running server.</summary>
+    public void Note(IReadOnlyList<ServerReport> reports)
+    {
+        if (_state is null && reports.Any(r => r is { Server.IsReady: true, Failure: ServerReport.Pending }))
+            return;
+        var sorted = reports.OrderBy(r => r.Server.Name, StringComparer.Ordinal).ToList();
+        var answers = sorted.FindAll(r => r.Answer?.ServicePorts is not null);
+        _silentSince = answers.Count > 0 ? null : _silentSince ?? time.GetTimestamp();
+        if (_silentSince is { } since && time.GetElapsedTime(since) < SilenceToBelieve)
+            return;
+
+        _boundPorts = [.. answers.SelectMany(r => r.Answer!.Items).Select(i => i.Port), .. reports.SelectMany(r => r.Server.OwnPorts)];
+        var ports = answers.SelectMany(r => r.Answer!.Items.Where(i => i.Source == ResourceTypes.PicoEndpoints.Kind).Select(i => (r.Server, Port: i))).ToLookup(p => p.Port.Endpoint);
+        var ready = answers.Count(r => r.Server.IsReady);
+        foreach (var id in ports.Select(p => p.Key).Union(_facts.Keys))
+            Publish(id, Merge([.. ports[id]], ready, Of(id)));
+        var state = Judge(sorted.FindAll(r => r.Server.IsReady), answers.Count > 0);
+        if (state == _state)
+            return;
+        _state = state;
+        Changed?.Invoke(null);
+    }
+
+    private static ServersState Judge(List<ServerReport> ready, bool isReachable)
+    {
+        if (ready.Count == 0)
+            return Blocked("No server is ready.");
+        if (ready.Find(r => r.Answer is { ServicePorts: null }) is { } old)
+            return Blocked($"The server {old.Server.Name} opens no ports for Services: finish the upgrade, and check that it may list PicoEndpoints.");
+        if (ready.Find(r => r.Answer is null) is { } silent)
+            return Blocked($"The controller cannot ask the server {silent.Server.Name} ({silent.Failure}): admit the controller to its admin port.");
+        var ranges = ready.Select(r => r.Answer!.ServicePorts!).Distinct().ToList();
+        return ranges is [var text] && PortRange.TryParse(text, out var range)
+            ? new(range, "", isReachable)
+            : Blocked($"The servers do not agree on server.servicePorts ({string.Join(", ", ranges)}): finish the upgrade.");
+
+        ServersState Blocked(string why) => new(null, why, isReachable);
+    }
+
+    private static RemoteFacts Merge(List<(RunningServer Server, AnsweredPort Port)> all, int readyServers, RemoteFacts before)
+    {
+        var ready = all.FindAll(p => p.Server.IsReady);
+        var error = ready.Where(p => p.Port.Error is { Length: > 0 }).Select(p => $"Server {p.Server.Name}: {p.Port.Error!.TrimEnd('.')}.").FirstOrDefault("");
+        if (!all.Exists(p => p.Port.Upstreams > 0))
+            return RemoteFacts.None with { Error = error };
+        var isOpen = ready.Count > 0 && ready.Count == readyServers && error.Length == 0 && ready.TrueForAll(p => p.Port.State == "listening" && p.Port.Port == ready[0].Port.Port);
+        var port = isOpen ? ready[0].Port.Port : 0;
+        var agents = all.SelectMany(p => p.Port.Agents ?? []).ToList();
+        // The tunnels end at a server that has not answered.
+        if (agents.Count == 0)
+            return new(Math.Max(before.Agents, 1), before.TokenExpires, port, error);
+        var expires = agents.Min(a => a.TokenExpiresAt?.ToUnixTimeSeconds());
+        return new(agents.DistinctBy(a => a.Id).Count(), expires is { } seconds ? DateTimeOffset.FromUnixTimeSeconds(seconds) : null, port, error);
+    }
+
+    private void Publish(string id, RemoteFacts facts)
+    {
+        var before = Of(id);
+        if (facts.Agents < before.Agents || (facts.OpenPort == 0 && before.OpenPort != 0))
+        {
+            _worseSince.TryAdd(id, time.GetTimestamp());
+            if (time.GetElapsedTime(_worseSince[id]) < LossToBelieve)
+                return;
+        }
+
+        _worseSince.Remove(id);
+        if (facts == before)
+            return;
+        if (facts == RemoteFacts.None)
+            _facts.TryRemove(id, out _);
+        else
+            _facts[id] = facts;
+        Changed?.Invoke(id);
+    }
+}

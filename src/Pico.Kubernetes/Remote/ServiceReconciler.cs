@@ -1,0 +1,114 @@
+using System.Text.Json.Nodes;
+using k8s;
+using k8s.Models;
+using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Releases;
+using Pico.Kubernetes.Resources;
+using Pico.Kubernetes.Resources.Client;
+
+namespace Pico.Kubernetes.Remote;
+
+/// <summary>
+/// Keeps the Service of a remote endpoint: (1) check that it may exist, (2) assign the port, (3) write the NetworkPolicy, (4) write the Service.
+/// The servers open the port only when the status names it, so a restriction is in place first.
+/// </summary>
+internal sealed partial class ServiceReconciler(KubeClient client, RemoteView view, string release, ILogger logger)
+{
+    private readonly RemoteObjects _objects = new(view.Options, release);
+
+    /// <summary>Makes it so for an accepted resource. Gives the port that the servers are to open, if any.</summary>
+    public async Task<(Programming Programming, int? Port)> ReconcileAsync(PicoEndpoint endpoint, ServersState servers, CancellationToken stop)
+    {
+        var waiting = new Programming(false, "WaitingForServers", servers.Obstacle);
+        if (endpoint.Spec.Service is not { } wish)
+            return (servers.IsReachable ? new(true, "Reserved", "The ID is reserved for remote agents. Add spec.service to get a Service.") : waiting, null);
+
+        var (name, service, isolation) = (endpoint.Key.Name, view.Services.Get(endpoint.Key), view.ServersPolicy); // 1.
+        var policy = view.Policies.Get(PolicyKey(endpoint.Key));
+        if (service is not null && RemoteObjects.OwnerOf(service.Metadata) != endpoint.Metadata.Uid)
+            return (Taken($"Service {name}"), null);
+        if (isolation is not null && policy is not null && !RemoteObjects.IsManagedPolicy(policy.Metadata))
+            return (Taken($"NetworkPolicy {policy.Metadata.Name}"), null);
+        if (isolation is null && wish.From is not null)
+            return (new(false, "NetworkPoliciesOff", "Nothing would enforce spec.service.from, so the port stays closed: set networkPolicy.enabled in the chart, or remove the field."), null);
+
+        if (view.Ports.Assign(name, servers.Range, view.Survey.BoundPorts) is not { } port) // 2.
+            return (servers.Range is null ? waiting : NoFreePort(servers), null);
+
+        // A port that is open stays so through a failure, unless a restriction may be missing.
+        var open = endpoint.Status?.TargetPort == port ? port : (int?)null;
+        if (isolation is not null && await WriteAsync(ResourceTypes.NetworkPolicies, policy, _objects.Policy(endpoint, port, isolation), RemoteObjects.Patch, stop) is { } unguarded) // 3.
+            return (unguarded, wish.From is null ? open : null);
+        if (service is null && servers.Range is null)
+            return (waiting, open);
+        if (await WriteAsync(ResourceTypes.Services, service, _objects.Service(endpoint, port), RemoteObjects.Patch, stop) is { } refused) // 4.
+            return (refused, open);
+        var who = wish.From is null ? "Every pod of the cluster may connect" : $"The NetworkPolicy {RemoteObjects.PolicyPrefix}{name} admits only spec.service.from";
+        var rule = endpoint.Spec.Access is null ? "without a token" : "subject to spec.access";
+        return (new(true, "ServiceCreated", $"The Service {name} leads to port {port} of the servers. {who}, {rule}."), port);
+    }
+
+    /// <summary>Deletes what this release made under the name and no longer needs. True if it has deleted a Service.</summary>
+    /// <param name="key">The name, in the release's namespace.</param>
+    /// <param name="endpoint">The resource that has the name now, if any.</param>
+    /// <param name="stop">Ends the work.</param>
+    public async Task<bool> RemoveUnwantedAsync(ObjectKey key, PicoEndpoint? endpoint, CancellationToken stop)
+    {
+        var wantedBy = endpoint is { IsRemote: true, Spec.Service: not null, Metadata.DeletionTimestamp: null } ? endpoint.Metadata.Uid : null;
+        if (wantedBy is null)
+            view.Ports.Note(key.Name, PortRecord.Assigned);
+        if ((wantedBy is null || view.ServersPolicy is null) && view.Policies.Get(PolicyKey(key)) is { } policy)
+            await DeleteAsync(ResourceTypes.NetworkPolicies, policy, stop);
+        if (view.Services.Get(key) is not { } service || RemoteObjects.OwnerOf(service.Metadata) is not { } owner || owner == wantedBy)
+            return false;
+        view.Ports.Note(key.Name, PortRecord.Assigned);
+        return await DeleteAsync(ResourceTypes.Services, service, stop);
+    }
+
+    private static ObjectKey PolicyKey(ObjectKey key) => key with { Name = RemoteObjects.PolicyPrefix + key.Name };
+
+    private static Programming Taken(string what) => new(false, Programming.NameTaken, $"The {what} exists and is not this resource's: remove it, or rename this resource.");
+
+    private static Programming NoFreePort(ServersState servers) => new(
+        false, Programming.NoFreePort, $"Every port of {servers.Range} is in use, or was freed within the last {PortLedger.Quarantine.TotalMinutes} minutes: widen server.servicePorts.");
+
+    /// <summary>Null if the object is as wanted now. It is created, never applied, so that one that the cache does not show yet stays untouched.</summary>
+    private async Task<Programming?> WriteAsync<T>(ResourceType<T> type, T? existing, T wanted, Func<T, T, JsonObject?> compare, CancellationToken stop)
+        where T : class, IKubernetesObject<V1ObjectMeta>
+    {
+        var key = ObjectKey.Of(wanted.Metadata);
+        try
+        {
+            if (existing is null)
+                await client.CreateAsync(type, wanted, stop);
+            else if (compare(existing, wanted) is { } patch)
+                await client.MergeAsync(type, key, null, patch, stop);
+            else
+                return null;
+            LogWritten(type.Kind, key);
+            return null;
+        }
+        catch (KubeApiException e) when (e.IsRefusal)
+        {
+            return new(false, Programming.Refused, $"The API server refuses the {type.Kind} {key.Name}: {e.Message}");
+        }
+    }
+
+    private async Task<bool> DeleteAsync<T>(ResourceType<T> type, T item, CancellationToken stop)
+        where T : IKubernetesObject<V1ObjectMeta>
+    {
+        if (Release.MarkOf(item.Metadata) != release || item.Metadata.DeletionTimestamp is not null)
+            return false;
+        var key = ObjectKey.Of(item.Metadata);
+        if (await client.DeleteAsync(type, key, item.Metadata.Uid, stop))
+            LogRemoved(type.Kind, key);
+        return true;
+    }
+
+    [LoggerMessage(6592, LogLevel.Information, "Wrote the {Kind} {Key} of a remote endpoint")]
+    private partial void LogWritten(string kind, ObjectKey key);
+
+    [LoggerMessage(6593, LogLevel.Information, "Removed the {Kind} {Key} of a remote endpoint")]
+    private partial void LogRemoved(string kind, ObjectKey key);
+}

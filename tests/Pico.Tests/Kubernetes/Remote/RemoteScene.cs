@@ -1,0 +1,80 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Pico.Kubernetes.Remote;
+
+namespace Pico.Tests.Kubernetes.Remote;
+
+/// <summary>An API server in memory, and the admin port of one server that opens whatever the statuses name. The cluster tests use real servers.</summary>
+internal sealed class RemoteScene : IAsyncDisposable
+{
+    public const string Endpoints = "/apis/pico.dev/v1alpha1/namespaces/pico/picoendpoints/";
+    public const string Services = "/api/v1/namespaces/pico/services/";
+    public const string Policies = "/apis/networking.k8s.io/v1/namespaces/pico/networkpolicies/";
+
+    private readonly WebApplication _admin;
+
+    public RemoteScene()
+    {
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
+        _admin = builder.Build();
+        _admin.Run(context => context.Response.WriteAsync(JsonSerializer.Serialize(Answer(), ServerAnswerJson.Default.ServerAnswer), context.RequestAborted));
+    }
+
+    public FakeApiServer Api { get; } = new();
+
+    /// <summary>The agents that every endpoint has.</summary>
+    public AnsweredAgent[] Agents { get; set; } = [];
+
+    public async Task StartAsync()
+    {
+        await _admin.StartAsync(TestContext.Current.CancellationToken);
+        PutServer("new", "app: pico, pico.dev/service-ports: 'true'");
+    }
+
+    public RunningLeader Lead() => new(Api, new() { Remote = { ServerLabels = ["app=pico"], NetworkPolicy = "pico-server" } });
+
+    public void PutServer(string name, string labels) => Api.Put($"/api/v1/namespaces/pico/pods/{name}", Manifests.Parse($$"""
+        metadata:
+          labels: { {{labels}} }
+        spec: {containers: [{name: server, ports: [{name: admin, containerPort: {{new Uri(_admin.Urls.First()).Port}} }]}]}
+        status: {phase: Running, podIP: '127.0.0.1', conditions: [{type: Ready, status: 'True'}]}
+        """));
+
+    /// <summary>Creates a remote endpoint, or replaces its spec.</summary>
+    public void Put(string name, string fields = "protocol: TCP, service: {port: 5432}")
+    {
+        var resource = Manifests.Parse($"spec: {{endpointId: {name}, remote: {{}}, {fields}}}");
+        resource["status"] = Api.Get(Endpoints + name)?["status"]?.DeepClone();
+        Api.Put(Endpoints + name, resource);
+    }
+
+    public int? TargetPort(string name) => (int?)Api.Get(Services + name)?["spec"]!["ports"]![0]!["targetPort"];
+
+    /// <summary>Waits for a condition, written as "Type Status Reason", of the present spec. Gives the status.</summary>
+    public async Task<JsonNode> UntilAsync(string name, string condition, string folder = Endpoints)
+    {
+        JsonNode? status = null;
+        await Api.WaitAsync(
+            api => api.Get(folder + name) is { } resource && (status = resource["status"]) is not null && $"{status["observedGeneration"]}" == $"{resource["metadata"]!["generation"]}"
+                && status["conditions"]!.AsArray().Any(c => $"{c!["type"]} {c["status"]} {c["reason"]}" == condition),
+            $"{name} is {condition}");
+        return status!;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _admin.DisposeAsync();
+        Api.Dispose();
+    }
+
+    private ServerAnswer Answer()
+    {
+        var agents = Agents;
+        return new("20000-29999", [.. Api.Objects(Endpoints).Select(e =>
+            new AnsweredPort((string)e["spec"]!["endpointId"]!, (int?)e["status"]?["targetPort"] ?? 0, "PicoEndpoint", "listening", null, agents.Length, agents))]);
+    }
+}

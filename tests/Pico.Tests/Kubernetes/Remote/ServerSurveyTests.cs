@@ -1,0 +1,82 @@
+using System.Net;
+using Microsoft.Extensions.Time.Testing;
+using Pico.Kubernetes.Remote;
+
+namespace Pico.Tests.Kubernetes.Remote;
+
+public sealed class ServerSurveyTests
+{
+    private static readonly DateTimeOffset Expiry = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
+    private static readonly AnsweredAgent Agent = new("one", Expiry);
+
+    private readonly FakeTimeProvider _time = new();
+    private readonly ServerSurvey _survey;
+
+    public ServerSurveyTests() => _survey = new(_time);
+
+    [Fact]
+    public void Agents_CountOnce_WithTheEarliestExpiry()
+    {
+        After(0, Says("a", 4, Agent, new("two", null)), Says("b", 4, Agent, new("three", Expiry.AddDays(1))));
+
+        Assert.Equal(new RemoteFacts(3, Expiry, 20000, ""), _survey.Of("db"));
+    }
+
+    [Fact]
+    public void Roll_ChangesNothing()
+    {
+        After(0, Says("a", 1, Agent), Says("b", 1));
+        _survey.Changed += id => Assert.Fail($"{id} changed");
+
+        After(1, Says("a", 1, Agent), Says("b", 1), Silent("c", isReady: false));
+        After(1, Says("a", 0), Says("b", 0), Says("c", 0));
+        After(1, Silent("a", isReady: false), Says("b", 1), Says("c", 1));
+        After(9, Says("b", 1), Says("c", 1, Agent));
+
+        Assert.Equal(new RemoteFacts(1, Expiry, 20000, ""), _survey.Of("db"));
+    }
+
+    [Fact]
+    public void Loss_CountsAfterTwoSeconds_AndAReturnAtOnce()
+    {
+        After(0, Says("a", 1, Agent));
+        After(9, Says("a", 0));
+        Assert.Equal(1, _survey.Of("db").Agents);
+        After(2, Says("a", 0));
+        Assert.Equal(RemoteFacts.None, _survey.Of("db"));
+        After(0, Says("a", 1, Agent));
+        Assert.Equal(1, _survey.Of("db").Agents);
+    }
+
+    [Fact]
+    public void Silence_OfAllServers_CountsAfterFiveSeconds()
+    {
+        After(0, Silent("a", isReady: true));
+        Assert.Null(_survey.State);
+
+        After(5, Silent("a", isReady: true));
+
+        Assert.False(_survey.State!.IsReachable);
+        Assert.Contains("server a (refused)", _survey.State.Obstacle, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Port_ThatOneServerCannotOpen_IsNotOpen()
+    {
+        After(0, Says("a", 1, Agent), Says("b", 1) with { Answer = new("20000-20009", [new("db", 20000, "PicoEndpoint", "failed", "in use", 1, [])]) });
+
+        Assert.Equal(new RemoteFacts(1, Expiry, 0, "Server b: in use."), _survey.Of("db"));
+        Assert.Null(_survey.State!.Range);
+    }
+
+    private static ServerReport Silent(string name, bool isReady) => new(new(name, name, new(IPAddress.Loopback, 1), isReady, true, []), null, "refused");
+
+    private static ServerReport Says(string name, int upstreams, params AnsweredAgent[] agents) => new(
+        Silent(name, isReady: true).Server, new("20000-29999", [new("db", 20000, "PicoEndpoint", upstreams > 0 ? "listening" : "refusing", null, upstreams, agents)]), "");
+
+    private void After(int seconds, params ServerReport[] reports)
+    {
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+        _survey.Note(reports);
+    }
+}
