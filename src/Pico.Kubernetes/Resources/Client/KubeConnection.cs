@@ -93,10 +93,8 @@ internal static class KubeConnection
 
     private static X509Certificate2? ClientCertificate(KubernetesClientConfiguration configuration)
     {
-        if (configuration is { ClientCertificateData: { Length: > 0 } data, ClientCertificateKeyData: { Length: > 0 } key })
-            return X509Certificate2.CreateFromPem(Text(data), Text(key));
-        return configuration is { ClientCertificateFilePath: { Length: > 0 } file, ClientKeyFilePath: { Length: > 0 } keyFile }
-            ? X509Certificate2.CreateFromPemFile(file, keyFile)
+        return configuration is { ClientCertificateData: { Length: > 0 } data, ClientCertificateKeyData: { Length: > 0 } key }
+            ? X509Certificate2.CreateFromPem(Text(data), Text(key))
             : null;
 
         static string Text(string base64) => Encoding.UTF8.GetString(Convert.FromBase64String(base64));

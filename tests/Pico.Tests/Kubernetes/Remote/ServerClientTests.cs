@@ -1,0 +1,40 @@
+using System.Net;
+using Pico.Kubernetes.Remote;
+using Pico.Tests.Certificates;
+using Pico.Tests.Server;
+using Pico.Tests.Server.Auth.Issuers;
+
+namespace Pico.Tests.Kubernetes.Remote;
+
+/// <summary>The controller asks a real server whose admin port has TLS and requires tokens.</summary>
+public sealed class ServerClientTests
+{
+    [Fact]
+    public async Task Ask_NeedsThePinnedCertificateAndTheToken_AndReadsBothAgain()
+    {
+        using var folder = new TestFolder();
+        using var authority = new TestAuthority("authority");
+        using var right = authority.Issue("pico-admin");
+        using var wrong = authority.Issue("pico-admin");
+        var (accounts, now) = (new Accounts("key-1"), TimeProvider.System.GetUtcNow());
+        await using var server = await TestServer.StartAsync(o =>
+        {
+            o.Admin.Tls.CertificateFile = TestAuthority.WriteChain(folder.Path, "tls.crt", right);
+            o.Admin.Tls.KeyFile = TestAuthority.WriteKey(folder.Path, "tls.key", right);
+            (o.Admin.ControllerAccount, o.Admin.Auth.Secret) = ("pico/app", new string('s', 64));
+            o.Upstream.PlatformKeys = _ => Task.FromResult(accounts.Jwks);
+        });
+        var options = new RemoteOptions { CertificateFile = TestAuthority.WriteChain(folder.Path, "pin.crt", wrong), TokenFile = folder.Write("token", accounts.Token(now, "pico")) };
+        using var client = new ServerClient(options, TimeProvider.System);
+
+        await UntilAsync(e => e is HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError });
+        TestAuthority.WriteChain(folder.Path, "pin.crt", right, authority.Certificate);
+        await UntilAsync(e => e is HttpRequestException { StatusCode: HttpStatusCode.Unauthorized });
+        folder.Write("token", accounts.Token(now, "pico", "pico-admin"));
+        await UntilAsync(e => e is null);
+
+        // On a busy machine a question may time out.
+        Task UntilAsync(Predicate<Exception?> isExpected) =>
+            Eventually.TrueAsync(async () => isExpected(await Record.ExceptionAsync(() => client.AskAsync(server.Server.AdminAddress, TestContext.Current.CancellationToken))));
+    }
+}
