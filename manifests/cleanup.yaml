@@ -89,7 +89,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-cle
 subjects:
   - {kind: ServiceAccount, name: pico-cleanup, namespace: pico}
 ---
-# In the release's own namespace: the controller's Lease and Secrets.
+# In the release's own namespace: the controller's Lease and Secrets, and what it made for remote endpoints.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -103,6 +103,8 @@ metadata:
     app.kubernetes.io/part-of: pico
     pico.dev/component: cleanup
 rules:
+  - {apiGroups: [""], resources: [services], verbs: [list, delete]}
+  - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list, delete]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [pico-controller], verbs: [list, delete]}
   - {apiGroups: [""], resources: [secrets], resourceNames: [pico-webhook-certificate], verbs: [list, delete]}
   - {apiGroups: [""], resources: [secrets], resourceNames: [pico-gossip], verbs: [list, delete]}

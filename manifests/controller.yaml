@@ -244,6 +244,9 @@ rules:
   - {apiGroups: [apps], resources: [deployments], resourceNames: [pico-controller], verbs: [get]}
   - {apiGroups: [apps], resources: [deployments/status], resourceNames: [pico-controller], verbs: [patch]}
   - {apiGroups: [""], resources: [events], verbs: [create, patch]}
+  # Remote endpoints.
+  - {apiGroups: [""], resources: [services], verbs: [list, watch, create, patch, delete]}
+  - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list, watch, delete]}
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
   - {apiGroups: [""], resources: [secrets], resourceNames: [pico-webhook-certificate], verbs: [get, list, watch, update]}
 ---
@@ -340,6 +343,9 @@ spec:
             - --controller-deployment=pico-controller
             - --service-refs=true
             - --check-agents=true
+            - --remote.server-labels=app.kubernetes.io/component=server,app.kubernetes.io/instance=pico,app.kubernetes.io/name=pico
+            - --remote.network-policy=pico-server
+            - --remote.token-file=/var/run/secrets/pico/admin/token
             - --touch-pods=true
             - --agent.image=pico-agent:0.1.0
             - --agent.image-pull-policy=IfNotPresent
@@ -392,6 +398,14 @@ spec:
             runAsUser: 1654
             seccompProfile:
               type: RuntimeDefault
+          volumeMounts:
+            - {name: pico-admin, mountPath: /var/run/secrets/pico/admin, readOnly: true}
+      volumes:
+        - name: pico-admin
+          projected:
+            defaultMode: 0440
+            sources:
+              - serviceAccountToken: {audience: pico-admin, expirationSeconds: 3600, path: token}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -46,6 +46,22 @@ spec:
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
+        - name: Connected
+          type: string
+          description: Whether an agent of a remote endpoint is registered.
+          jsonPath: .status.conditions[?(@.type=="Connected")].status
+        - name: Since
+          type: date
+          description: For how long it has been connected, or not.
+          jsonPath: .status.conditions[?(@.type=="Connected")].lastTransitionTime
+        # A column of the type date cannot show the future.
+        - name: Token-Expires
+          type: string
+          jsonPath: .status.tokenExpires
+        - name: Address
+          type: string
+          priority: 1
+          jsonPath: .status.address
         - name: URL
           type: string
           priority: 1
@@ -70,7 +86,7 @@ spec:
         openAPIV3Schema:
           description: >-
             Exposes a service of this namespace under an endpoint ID: either a port of pods that have the Pico agent beside them (selector and port), or a Service
-            (serviceRef), for which the controller runs an agent.
+            (serviceRef), for which the controller runs an agent. With remote, it makes a service of another network a Service of this cluster.
           type: object
           required: [spec]
           properties:
@@ -91,14 +107,33 @@ spec:
                       - required: [server]
                       - required: [tokenSecretRef]
                       - required: [replicas]
+                      - required: [remote]
+                      - required: [service]
                 - required: [serviceRef]
                   not:
                     anyOf:
                       - required: [selector]
                       - required: [port]
+                      - required: [remote]
+                      - required: [service]
+                - required: [remote]
+                  not:
+                    anyOf:
+                      - required: [selector]
+                      - required: [port]
+                      - required: [serviceRef]
+                      - required: [server]
+                      - required: [tokenSecretRef]
+                      - required: [replicas]
+                      - required: [tls]
+                      - required: [healthCheck]
               x-kubernetes-validations:
-                - rule: has(self.selector) != has(self.serviceRef)
-                  message: give either selector with port, or serviceRef
+                - rule: has(self.remote) || has(self.selector) != has(self.serviceRef)
+                  message: give either selector with port, or serviceRef, or remote
+                - rule: "!has(self.remote) || !(has(self.selector) || has(self.serviceRef) || has(self.tls) || has(self.healthCheck))"
+                  message: selector, serviceRef, tls and healthCheck are for agents in this cluster; leave them out with remote
+                - rule: has(self.remote) || !has(self.service)
+                  message: service is for remote; an existing Service is named by serviceRef
                 - rule: has(self.selector) == has(self.port)
                   message: selector and port belong together; a Service's port is serviceRef.port
                 - rule: has(self.serviceRef) || !(has(self.server) || has(self.tokenSecretRef) || has(self.replicas))
@@ -113,7 +148,7 @@ spec:
                   message: sessionPersistence of type Header needs the header's name as sessionName
               properties:
                 endpointId:
-                  description: The name that traffic is sent to, unique in the whole of Pico. Of several claims the oldest holds.
+                  description: The name that traffic is sent to, unique in the whole of Pico. Of several claims a remote one holds, else the oldest.
                   type: string
                   minLength: 1
                   maxLength: 63
@@ -174,6 +209,103 @@ spec:
                     port:
                       description: The number or the name of one of its ports.
                       x-kubernetes-int-or-string: true
+                remote:
+                  description: "Write remote: {} if agents outside the cluster serve it, with a token that names the ID in full. Only in Pico's own namespace."
+                  type: object
+                service:
+                  description: "With remote: the controller creates a Service with this resource's name that leads to the endpoint."
+                  type: object
+                  required: [port]
+                  properties:
+                    port:
+                      description: The port that clients connect to.
+                      type: integer
+                      format: int32
+                      minimum: 1
+                      maximum: 65535
+                    from:
+                      description: Who may connect, as the peers of a NetworkPolicy. Needs networkPolicy.enabled in the chart. Default everybody.
+                      type: array
+                      minItems: 1
+                      maxItems: 64
+                      items:
+                        type: object
+                        minProperties: 1
+                        properties:
+                          namespaceSelector:
+                            description: Namespaces by their labels. Without it, podSelector means Pico's own namespace.
+                            type: object
+                            properties:
+                              matchLabels:
+                                type: object
+                                maxProperties: 32
+                                additionalProperties:
+                                  type: string
+                                  maxLength: 63
+                              matchExpressions:
+                                type: array
+                                maxItems: 32
+                                items:
+                                  type: object
+                                  required: [key, operator]
+                                  properties:
+                                    key:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 317
+                                    operator:
+                                      type: string
+                                      enum: [In, NotIn, Exists, DoesNotExist]
+                                    values:
+                                      type: array
+                                      maxItems: 64
+                                      items:
+                                        type: string
+                                        maxLength: 63
+                          podSelector:
+                            description: Pods by their labels.
+                            type: object
+                            properties:
+                              matchLabels:
+                                type: object
+                                maxProperties: 32
+                                additionalProperties:
+                                  type: string
+                                  maxLength: 63
+                              matchExpressions:
+                                type: array
+                                maxItems: 32
+                                items:
+                                  type: object
+                                  required: [key, operator]
+                                  properties:
+                                    key:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 317
+                                    operator:
+                                      type: string
+                                      enum: [In, NotIn, Exists, DoesNotExist]
+                                    values:
+                                      type: array
+                                      maxItems: 64
+                                      items:
+                                        type: string
+                                        maxLength: 63
+                          ipBlock:
+                            description: A network, such as 10.0.0.0/8.
+                            type: object
+                            required: [cidr]
+                            properties:
+                              cidr:
+                                type: string
+                                maxLength: 49
+                              except:
+                                type: array
+                                maxItems: 64
+                                items:
+                                  type: string
+                                  maxLength: 49
                 tls:
                   description: How the certificate of an HTTPS service is checked.
                   type: object
@@ -325,6 +457,20 @@ spec:
                   format: int32
                 url:
                   type: string
+                release:
+                  description: The release of Pico that serves a remote endpoint.
+                  type: string
+                address:
+                  description: The name and port of a remote endpoint's Service.
+                  type: string
+                targetPort:
+                  description: The port that the servers open for that Service.
+                  type: integer
+                  format: int32
+                tokenExpires:
+                  description: When the first of the connected remote agents' tokens expires.
+                  type: string
+                  format: date-time
                 conditions:
                   type: array
                   x-kubernetes-list-type: map

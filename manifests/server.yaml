@@ -165,6 +165,7 @@ data:
     admin:
       auth: {}
       bind-addr: :8003
+      controller-account: pico/pico-controller
     cluster:
       bind-addr: :8002
       join:
@@ -183,6 +184,7 @@ data:
     proxy:
       auth: {}
       bind-addr: :8000
+      service-ports: 20000-29999
     upstream:
       auth:
         issuers:
@@ -312,9 +314,11 @@ spec:
         app.kubernetes.io/instance: pico
         app.kubernetes.io/component: server
         pico.dev/component: server
+        # Services of remote endpoints select this, so servers of an older version get none of their traffic.
+        pico.dev/service-ports: "true"
       annotations:
         # Another configuration is taken up by new servers, one at a time.
-        checksum/config: 5047dd7b7283f52e57fdf78bf23ec2872cb658a474614987e70591a9ef8019c7
+        checksum/config: cc62317fcec3b2148680cadae3e059e73a074378a08a1ea27efd5ff7f7bc9088
         kubectl.kubernetes.io/default-container: server
     spec:
       serviceAccountName: pico-server
