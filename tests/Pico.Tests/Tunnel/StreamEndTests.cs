@@ -348,8 +348,6 @@ public sealed class StreamEndTests
         {
         }
 
-        public override void EndReceiving() => inner.EndReceiving();
-
         public override void Abort(StreamError error)
         {
         }
@@ -384,8 +382,6 @@ public sealed class StreamEndTests
         {
         }
 
-        public override void EndReceiving() => inner.EndReceiving();
-
         public override void Abort(StreamError error)
         {
         }
@@ -414,8 +410,6 @@ public sealed class StreamEndTests
         public override void CompleteOutput()
         {
         }
-
-        public override void EndReceiving() => inner.EndReceiving();
 
         public override void Abort(StreamError error)
         {
@@ -481,8 +475,6 @@ public sealed class StreamEndTests
             StandsStill.TrySetResult();
             return ValueTask.CompletedTask;
         }
-
-        public override void EndReceiving() => inner.EndReceiving();
 
         public override void Abort() => _aborted.TrySetException(new SocketException((int)SocketError.OperationAborted));
 
