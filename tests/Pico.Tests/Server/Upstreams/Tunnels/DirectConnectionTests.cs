@@ -47,21 +47,20 @@ public sealed class DirectConnectionTests
     public async Task Clients_ThatResetAsHealthChecksDo_AreNoFaultOfTheServer(string sent)
     {
         using var log = new RecordingLogger();
-        int atStart;
-        await using (var server = await TestServer.StartAsync(loggers: log))
+        await using var server = await TestServer.StartAsync(loggers: log);
+        var atStart = log.Messages.Length;
+        for (var i = 0; i < 30; i++)
         {
-            atStart = log.Messages.Length;
-            for (var i = 0; i < 30; i++)
-            {
-                using var client = await SendAsync(server, sent);
-                client.Close(timeout: 0);
-            }
-
-            await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
-            Assert.Null(await agent.RegisterAsync("db"));
+            using var client = await SendAsync(server, sent);
+            client.Close(timeout: 0);
         }
 
-        Assert.DoesNotContain(log.Messages[atStart..], entry => entry.Level >= LogLevel.Warning);
+        await using (var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress))
+            Assert.Null(await agent.RegisterAsync("db"));
+        await server.Server.StopAsync(Cancel);
+
+        // On a busy machine Kestrel warns that its heartbeat is late.
+        Assert.DoesNotContain(log.Messages[atStart..], entry => entry.Level >= LogLevel.Warning && !entry.Message.Contains("heartbeat", StringComparison.Ordinal));
     }
 
     private static async Task<Socket> SendAsync(TestServer server, string text)
