@@ -107,7 +107,7 @@ internal sealed class PortListener(Socket listener, ServerPort port, SocketConne
                 return null;
 
             socket.NoDelay = true;
-            var connection = IsDirect ? new DirectConnection(socket) : connections.Create(socket);
+            var connection = IsDirect || Owner is { IsPlainTcp: true } ? new DirectConnection(socket) : connections.Create(socket);
             socket = null;
             connection.Features.Set(this);
             Interlocked.Increment(ref _uncounted);

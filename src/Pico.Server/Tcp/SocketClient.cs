@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
+using Pico.Server.Upstreams.Tunnels.Http;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
 using Pico.Tunnel.Transports;
@@ -10,7 +11,7 @@ namespace Pico.Server.Tcp;
 
 /// <summary>
 /// A client's TCP connection as an end of a splice. It is read through the transport's pipe, which has the bytes that were peeked at, and
-/// written straight to the socket: the transport's own output knows no half-close.
+/// written straight to the socket: the transport's own output knows no half-close. A <see cref="DirectConnection"/> is also read straight from it.
 /// </summary>
 internal sealed class SocketClient(ConnectionContext connection, Socket socket, TimeProvider time) : SpliceEnd
 {
@@ -28,7 +29,7 @@ internal sealed class SocketClient(ConnectionContext connection, Socket socket, 
     }
 
     /// <inheritdoc/>
-    public override PipeReader Input => connection.Transport.Input;
+    public override PipeReader Input { get; } = connection is DirectConnection ? new SocketReader(socket) : connection.Transport.Input;
 
     /// <inheritdoc/>
     public override async ValueTask WriteAsync(ReadOnlySequence<byte> data)

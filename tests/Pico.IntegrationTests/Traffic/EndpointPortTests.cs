@@ -26,7 +26,7 @@ public sealed class EndpointPortTests
 
         Assert.Equal("42\n", (await QueryAsync()).Succeeded().Text);
         await server.WaitUntilAsync("the connection is in the access log", () => server.Log.Contains("\"protocol\":\"TCP\"", StringComparison.Ordinal));
-        Assert.Matches($@"acme-db +{port} +listening +tcp +1", (await PicoProgram.RunAsync("status", "ports", "--server", pico.Server.Admin.ToString())).Succeeded().Text);
+        Assert.Matches($@"acme-db +{port} +listening +tcp +[12] ", (await PicoProgram.RunAsync("status", "ports", "--server", pico.Server.Admin.ToString())).Succeeded().Text);
 
         var stopped = TimeProvider.System.GetTimestamp();
         pico.Agent.Process.Signal(15);

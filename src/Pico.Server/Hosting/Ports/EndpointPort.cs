@@ -52,6 +52,9 @@ internal sealed class EndpointPort(PortOptions options, string source, PortSocke
     /// <summary>True if a new client understands an HTTP response without TLS.</summary>
     public bool IsPlainHttp => Protocol == PortProtocol.Http && !options.Tls;
 
+    /// <summary>True if only the splice reads a new client's bytes, so that it needs no pipes.</summary>
+    public bool IsPlainTcp => Protocol == PortProtocol.Tcp && !options.Tls && !options.ProxyProtocol;
+
     /// <summary>Fires when its connections have to end at once.</summary>
     public CancellationToken Cut => _cut.Token;
 

@@ -11,6 +11,7 @@ namespace Pico.Server.Upstreams.Tunnels.Http;
 /// <summary>
 /// An agent's connection without TLS. Its pipes read only when HTTP asks, so the tunnel can use the socket itself after the upgrade. Kestrel's own
 /// transport keeps reading into its pipes, which costs every byte of a tunnel a copy. The price: the end of a client shows only at the next read.
+/// Plain TCP clients of an endpoint's port have one too.
 /// </summary>
 internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnectionSocketFeature
 {
@@ -46,7 +47,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     public override IDuplexPipe Transport { get; set; }
 
     /// <inheritdoc/>
-    public override string ConnectionId { get; set; } = "agent-" + Interlocked.Increment(ref _lastId).ToString(CultureInfo.InvariantCulture);
+    public override string ConnectionId { get; set; } = "direct-" + Interlocked.Increment(ref _lastId).ToString(CultureInfo.InvariantCulture);
 
     /// <inheritdoc/>
     public override IFeatureCollection Features { get; } = new FeatureCollection();

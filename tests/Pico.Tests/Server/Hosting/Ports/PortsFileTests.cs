@@ -62,6 +62,34 @@ public sealed class PortsFileTests : IDisposable
         Assert.Null((await server.PortAsync("web")).Error);
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task HttpConnection_WhosePortPassesOn_NeverReachesTheNewEndpoint()
+    {
+        using var reserved = Reserve(out var port);
+        await using var server = await StartAsync($"former: 127.0.0.1:{port}");
+        await using var a = await server.ServeHttpAsync("former");
+        await using var b = await server.ServeHttpAsync("successor");
+        await using var client = await ConnectAsync((await server.PortAsync("former")).Port);
+        await client.WriteAsync("GET / HTTP/1.1\r\n"u8.ToArray(), Stop);
+        await server.PortsAsync(p => p.Items is [{ Connections: 1 }]);
+        Write($"successor: 127.0.0.1:{port}");
+        await server.PortAsync("successor");
+
+        using var reader = new StreamReader(client);
+        try
+        {
+            await client.WriteAsync("Host: successor.example.com\r\n\r\n"u8.ToArray(), Stop);
+            Assert.DoesNotContain("successor", await reader.ReadToEndAsync(Stop), StringComparison.Ordinal);
+        }
+        catch (IOException)
+        {
+            // On a slow machine the connection is cut first.
+        }
+
+        using var http = new HttpClient();
+        Assert.Equal("successor", await http.GetStringAsync($"http://127.0.0.1:{port}/", Stop));
+    }
+
     [Theory]
     [InlineData("- db", "one mapping")]
     [InlineData("db: ':1'\ndb: ':2'", "each key once")]

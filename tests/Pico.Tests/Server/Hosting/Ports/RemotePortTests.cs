@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Cli.Kubernetes;
 using Pico.Cli.Settings;
+using Pico.Server.Admin;
 using Pico.Tests.Kubernetes;
 using Pico.Tests.Server.Auth;
 using Pico.Tests.Server.Auth.Issuers;
@@ -130,7 +131,7 @@ public sealed class RemotePortTests : IAsyncDisposable
     [Fact(Timeout = 120_000)]
     public async Task ControllersToken_ReadsThePorts_AndNothingElse()
     {
-        await using var server = await StartAsync(adminSecret: TokenMint.Secret);
+        await using var server = await StartAsync(admin: a => a.Auth.Secret = TokenMint.Secret);
         using var http = new HttpClient();
         var controller = _accounts.Token(Now, "pico", "pico-admin");
 
@@ -150,6 +151,23 @@ public sealed class RemotePortTests : IAsyncDisposable
         }
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task ControllersToken_WhereOperatorsNeedACertificate_TakesItsPlaceForThePorts()
+    {
+        using var certificate = TestCertificate.Create("localhost");
+        var (file, key) = TestCertificate.Write(certificate, _folder.Path);
+        await using var server = await StartAsync(admin: a => (a.Tls.CertificateFile, a.Tls.KeyFile, a.Tls.ClientCaFile) = (file, key, file));
+        using var http = new HttpClient(new HttpClientHandler { ServerCertificateCustomValidationCallback = (_, shown, _, _) => certificate.Equals(shown) });
+        var status = $"https://{server.Server.AdminAddress}/status";
+
+        using var without = await http.GetAsync(status + "/ports", Stop);
+        http.DefaultRequestHeaders.Authorization = new("Bearer", _accounts.Token(Now, "pico", "pico-admin"));
+        using var ports = await http.GetAsync(status + "/ports", Stop);
+        using var other = await http.GetAsync(status, Stop);
+
+        Assert.Equal((HttpStatusCode.Forbidden, HttpStatusCode.OK, HttpStatusCode.Forbidden), (without.StatusCode, ports.StatusCode, other.StatusCode));
+    }
+
     private static string Token(string endpoint) => TokenMint.Create("HS256", Now, new { endpoints = new[] { endpoint } });
 
     private static string PathOf(string @namespace, string id) => $"/apis/pico.dev/v1alpha1/namespaces/{@namespace}/picoendpoints/{id}";
@@ -158,7 +176,7 @@ public sealed class RemotePortTests : IAsyncDisposable
         PathOf(@namespace, id),
         $$"""{"metadata": {}, "spec": {"endpointId": "{{id}}", "protocol": "TCP", "remote": {}, "service": {"port": 5432} }, "status": {"targetPort": {{port?.ToString() ?? "null"}} } }""");
 
-    private async Task<TestServer> StartAsync(bool hasAccounts = true, string claimNamespaces = "", string adminSecret = "")
+    private async Task<TestServer> StartAsync(bool hasAccounts = true, string claimNamespaces = "", Action<AdminOptions>? admin = null)
     {
         _api.Intercept = request => request.RequestUri!.AbsolutePath == "/openid/v1/jwks" ? FakeApiServer.Json(JsonNode.Parse(_accounts.Jwks)!.AsObject())
             : _answer is not HttpStatusCode.OK and var refusal ? FakeApiServer.Fail(refusal, "not now") : null;
@@ -166,7 +184,8 @@ public sealed class RemotePortTests : IAsyncDisposable
         return await TestServer.StartAsync(o =>
         {
             (o.Proxy.ServicePorts, o.Proxy.Auth.Secret, o.Upstream.Auth.Secret) = (Range, TokenMint.Secret, TokenMint.Secret);
-            (o.Admin.ControllerAccount, o.Admin.Auth.Secret) = ("pico/app", adminSecret);
+            o.Admin.ControllerAccount = "pico/app";
+            admin?.Invoke(o.Admin);
             o.Upstream.Issuers = hasAccounts ? [new() { Name = "cluster", HasPlatformKeys = true, IsLocal = true }] : [];
             var settings = new ServerSettings
             {

@@ -51,7 +51,7 @@ public sealed class TcpPortTests
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task Port_ServiceHalfClosesOrResets_TheClientSeesWhich()
+    public async Task Port_OneSideHalfClosesOrResets_TheOtherSeesWhich()
     {
         await using var server = await TestServer.StartAsync(o => o.Proxy.Ports = [Port("db")]);
         await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
@@ -72,6 +72,11 @@ public sealed class TcpPortTests
         await second.ExpectAsync("last");
         broken.Abort(StreamError.ServiceReset);
         await Assert.ThrowsAsync<IOException>(() => second.ExpectAsync("x"));
+
+        await using var third = await ConnectAsync(port);
+        var (left, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        third.Socket.Close(timeout: 0);
+        await Eventually.TrueAsync(() => left.Error != StreamError.None);
     }
 
     [Fact(Timeout = 120_000)]
