@@ -19,6 +19,9 @@ public sealed partial class EndpointClaims
     // An API server that has just started returns 404 for custom resources until it has loaded their definitions.
     private const int RefusalsToBelieve = 4;
 
+    // A RoleBinding can come a moment late, and an API server that has just started may refuse everybody.
+    private static readonly TimeSpan WaitForPermission = TimeSpan.FromSeconds(30);
+
     // Agents serve until the kubelet has brought them the change: two minutes at most. An old one knows no rule of its own.
     private static readonly TimeSpan AccessOutlivesClaim = TimeSpan.FromMinutes(3);
 
@@ -84,7 +87,7 @@ public sealed partial class EndpointClaims
     /// <summary>True once <see cref="Remotes"/> has had the first full list, and <see cref="Changed"/> has reported it.</summary>
     public bool HasReadRemotes => _ofHome is { Synced.IsCompleted: true };
 
-    /// <summary>True if the API server has refused that list, or does not know the resource.</summary>
+    /// <summary>True if the API server refused that list half a minute ago, or does not know the resource.</summary>
     public bool WasDeniedRemotes => _homeForbidden.Task.IsCompleted || _noResource.Task.IsCompleted;
 
     /// <summary>The namespace that has the ID, in either case; null if nobody claims it.</summary>
@@ -148,12 +151,18 @@ public sealed partial class EndpointClaims
 
     private void OnFailure(Exception failure, bool isOfHome)
     {
-        if (isOfHome && failure is KubeApiException { IsForbidden: true })
-            _homeForbidden.TrySetResult();
+        if (isOfHome && failure is KubeApiException { IsForbidden: true } && !WasDeniedRemotes)
+            _ = GiveUpOnHomeLaterAsync();
         if (failure is not KubeApiException { IsNotFound: true })
             Volatile.Write(ref _refusals, 0);
         else if (!Array.Exists(_informers, static i => i.Synced.IsCompleted) && Interlocked.Increment(ref _refusals) >= RefusalsToBelieve * _informers.Length && _noResource.TrySetResult())
             LogNoResource();
+    }
+
+    private async Task GiveUpOnHomeLaterAsync()
+    {
+        await Task.Delay(WaitForPermission, _time);
+        _homeForbidden.TrySetResult();
     }
 
     private static PicoEndpoint Trim(PicoEndpoint endpoint)

@@ -99,6 +99,7 @@ public sealed partial class PicoServer : IAsyncDisposable
         try
         {
             _app = ServerComposition.Build(_options, _listeners, new QuietLoggerFactory(_loggers), _time);
+            _app.Services.GetRequiredService<PortsFile>().Load();
             await _app.Services.GetRequiredService<AuthGates>().StartAsync(cancellationToken);
             await _app.Services.GetRequiredService<RegistrationKeeper>().StartAsync(cancellationToken);
             await _app.StartAsync(cancellationToken);

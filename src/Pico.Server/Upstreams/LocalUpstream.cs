@@ -18,6 +18,9 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
     /// <summary>The tunnel behind which the service is.</summary>
     public TunnelConnection Tunnel { get; } = tunnel;
 
+    /// <summary>The tunnel's token and age, for the status.</summary>
+    public TunnelRecord? Record { get; init; }
+
     /// <summary>The agent's number for this upstream.</summary>
     public uint RegistrationId { get; } = registration.Id;
 

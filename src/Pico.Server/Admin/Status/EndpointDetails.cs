@@ -9,7 +9,7 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Admin.Status;
 
 /// <summary>Reports one endpoint in full, with its effective settings and their sources.</summary>
-internal sealed class EndpointDetails(EndpointReporter reporter, RouteTable routes, AuthGates gates, RequestLimits limits, ProxyOptions options)
+internal sealed class EndpointDetails(EndpointReporter reporter, RouteTable routes, AuthGates gates, RequestLimits limits, IPortList ports, ProxyOptions options)
 {
     /// <summary>One endpoint by its ID, in either case; null if nobody listens on it.</summary>
     public EndpointStatus? Find(string endpointId) => routes.TryGet(endpointId, out var endpoint)
@@ -29,6 +29,8 @@ internal sealed class EndpointDetails(EndpointReporter reporter, RouteTable rout
             yield return new("access", "token", "proxy.auth");
         else if (!policy.Access.Restricts)
             yield return new("access", "open", gates.Proxy.IsEnabled ? "proxy.open-endpoints" : "proxy.auth");
+        foreach (var port in ports.Look().Where(p => p.Number != 0 && p.Options.EndpointId == endpoint.EndpointId))
+            yield return new("port", $"{port.Number} ({(port.Options.Tokens || policy.Access.NeedsToken ? "needs a token" : "needs no token")})", port.Source);
         if (policy.ResponseTimeout is null && !isTcp)
             yield return new("response-timeout", Duration.Format(options.ResponseHeadTimeout), "proxy.response-head-timeout");
         if (policy.IdleTimeout is null)

@@ -1,14 +1,12 @@
 using Pico.Server.Node;
 using Pico.Server.Proxy.Ports;
 using Pico.Server.Upstreams;
-using Pico.Server.Upstreams.Tunnels;
-using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Admin.Status;
 
 /// <summary>Reports the ports that lead to one endpoint, and who serves them.</summary>
-internal sealed class PortReporter(IPortList ports, RouteTable routes, AgentTunnels tunnels, NodeIdentity node, TimeProvider time)
+internal sealed class PortReporter(IPortList ports, RouteTable routes, NodeIdentity node, TimeProvider time)
 {
     /// <summary>The path of the report.</summary>
     public const string Path = "/status/ports";
@@ -17,22 +15,17 @@ internal sealed class PortReporter(IPortList ports, RouteTable routes, AgentTunn
     public int CountFailed() => ports.Look().Count(static port => port.State == PortState.Failed);
 
     /// <summary>All ports, ordered by endpoint.</summary>
-    public PortPage Report()
-    {
-        var records = tunnels.All.DistinctBy(static tunnel => tunnel.Connection).ToDictionary(static tunnel => tunnel.Connection);
-        return new(
-            node.Id, ports.ServicePorts, ports.FileError,
-            [.. ports.Look().Select(port => Describe(port, records)).OrderBy(static port => port.Endpoint, StringComparer.Ordinal).ThenBy(static port => port.Port)]);
-    }
+    public PortPage Report() => new(
+        node.Id, ports.ServicePorts, ports.FileError, [.. ports.Look().Select(Describe).OrderBy(static port => port.Endpoint, StringComparer.Ordinal).ThenBy(static port => port.Port)]);
 
-    private PortStatus Describe(PortView port, Dictionary<TunnelConnection, TunnelRecord> records)
+    private PortStatus Describe(PortView port)
     {
         var (agents, count) = (new List<PortAgent>(), 0);
         var upstreams = routes.TryGet(port.Options.EndpointId, out var endpoint) ? endpoint.Upstreams : [];
         foreach (var upstream in upstreams)
         {
             count += upstream.Weight;
-            if (agents.Count < EndpointReporter.UpstreamsInList && upstream is LocalUpstream local && records.TryGetValue(local.Tunnel, out var tunnel))
+            if (agents.Count < EndpointReporter.UpstreamsInList && upstream is LocalUpstream { Record: { } tunnel } local)
                 agents.Add(new(local.AgentId, local.AgentName, time.GetUtcNow() - time.GetElapsedTime(tunnel.OpenedAt), tunnel.Token.Expires));
         }
 

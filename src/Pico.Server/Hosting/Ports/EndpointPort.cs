@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Connections.Features;
 using Pico.Options;
 using Pico.Server.Admin.Status;
 using Pico.Server.Proxy.Ports;
+using Pico.Server.Upstreams.Restarts;
 
 namespace Pico.Server.Hosting.Ports;
 
@@ -54,6 +55,10 @@ internal sealed class EndpointPort(PortOptions options, string source, PortSocke
 
     /// <summary>True if only the splice reads a new client's bytes, so that it needs no pipes.</summary>
     public bool IsPlainTcp => Protocol == PortProtocol.Tcp && !options.Tls && !options.ProxyProtocol;
+
+    /// <summary>True if a client that finds no agent may wait for one here. HTTP clients wait with their request instead.</summary>
+    public bool LetsClientsWait =>
+        Protocol != PortProtocol.Http && State != PortState.Refusing && !_removed.IsCancellationRequested && Volatile.Read(ref _connections) <= Absence.MaxWaiting;
 
     /// <summary>Fires when its connections have to end at once.</summary>
     public CancellationToken Cut => _cut.Token;

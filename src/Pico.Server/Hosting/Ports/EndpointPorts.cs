@@ -70,6 +70,8 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
         var port = new EndpointPort(wanted, source, sockets);
         lock (_lock)
         {
+            if (_isClosed)
+                return port;
             Enter(_byEndpoint, wanted.EndpointId, port);
             foreach (var concerned in port.Number == 0 ? [port] : Enter(_byNumber, port.Number, port))
                 Update(concerned);
@@ -83,11 +85,12 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
     {
         lock (_lock)
         {
+            _ = port.EndConnectionsAsync(Task.Delay(LastWork, time, lifecycle.Stopped));
             if (_isClosed)
                 return;
             if (port.State is PortState.Listening or PortState.Refusing)
                 LogClosed(port.Number, port.Options.EndpointId);
-            Close(port, Task.Delay(LastWork, time, lifecycle.Stopped));
+            Close(port);
             Leave(_byEndpoint, port.Options.EndpointId, port);
             foreach (var rival in Leave(_byNumber, port.Number, port))
                 Update(rival);
@@ -106,7 +109,7 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
     {
         var began = time.GetTimestamp();
         EndpointUpstreams? endpoint;
-        while (!routes.TryGet(port.Options.EndpointId, out endpoint) && port.Protocol != PortProtocol.Http && port.State != PortState.Refusing && time.GetElapsedTime(began) < _moment)
+        while (!routes.TryGet(port.Options.EndpointId, out endpoint) && port.LetsClientsWait && time.GetElapsedTime(began) < _moment)
             await Task.Delay(LookInterval, time);
         return (endpoint is not null && port.Options.Protocol == PortProtocol.Auto ? ProtocolOf(endpoint) : port.Protocol) == PortProtocol.Http;
     }
@@ -128,15 +131,17 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
         {
             _isClosed = true;
             foreach (var port in All)
-                Close(port, Task.CompletedTask);
+            {
+                Close(port);
+                _ = port.EndConnectionsAsync(Task.CompletedTask);
+            }
         }
     }
 
-    private static void Close(EndpointPort port, Task patience)
+    private static void Close(EndpointPort port)
     {
         port.NextLook?.Dispose();
         port.Close();
-        _ = port.EndConnectionsAsync(patience);
     }
 
     private void OnRoute(EndpointUpstreams endpoint)
@@ -219,8 +224,9 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
 
     private static bool Overlap(EndpointPort one, EndpointPort other)
     {
-        var (a, b) = (one.Address!.EndPoint.Address, other.Address!.EndPoint.Address);
-        return Covers(a, b) || Covers(b, a);
+        return Of(one.Address!).Any(a => Of(other.Address!).Any(b => Covers(a, b) || Covers(b, a)));
+
+        static IPAddress[] Of(BindAddress address) => address.IsLocalhost ? [IPAddress.Loopback, IPAddress.IPv6Loopback] : [address.EndPoint.Address];
 
         static bool Covers(IPAddress wide, IPAddress narrow) =>
             wide.Equals(narrow) || wide.Equals(IPAddress.IPv6Any) || (wide.Equals(IPAddress.Any) && narrow.AddressFamily == AddressFamily.InterNetwork);

@@ -27,9 +27,14 @@ internal sealed class PortSockets(PortAdmission admission, TimeProvider time, IL
             if (address.IsLocalhost)
                 sockets.Add(Bind(new IPEndPoint(IPAddress.IPv6Loopback, ((IPEndPoint)sockets[0].LocalEndPoint!).Port)));
         }
-        catch (SocketException)
+        catch (SocketException exception) when (exception.SocketErrorCode is SocketError.AddressNotAvailable or SocketError.AddressFamilyNotSupported)
         {
             // Not every machine has ::1.
+        }
+        catch
+        {
+            sockets[0].Dispose();
+            throw;
         }
 
         return sockets;

@@ -12,24 +12,33 @@ internal sealed partial class PortsFile(EndpointPorts ports, ProxyOptions option
 {
     private const string Key = "proxy.ports-file";
 
+    /// <summary>A shell empties a file before the command that fills it runs. So an empty file counts only after about 5 s.</summary>
+    private const int LooksAtEmpty = 7;
+
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(750);
 
     private readonly KeyFile _file = new(options.PortsFile);
     private readonly Dictionary<PortOptions, EndpointPort> _open = [];
     private byte[] _seen = [];
-    private bool _isNew;
+    private IReadOnlyList<PortOptions> _wanted = [];
     private volatile string? _error;
 
     /// <summary>Why the file's content is not in force; null if it is.</summary>
     public string? Error => _error;
 
-    /// <summary>Opens the ports and follows the file, if there is one. Throws <see cref="ServerStartException"/> if it is wrong.</summary>
+    /// <summary>Reads the file for the first time, if there is one. Throws <see cref="ServerStartException"/> if it is wrong.</summary>
+    public void Load()
+    {
+        if (options.PortsFile.Length > 0 && (TryRead(out _seen) ?? TryParse(_seen)) is { } error)
+            throw new ServerStartException($"{Key} ({options.PortsFile}): {error}");
+    }
+
+    /// <summary>Opens the ports that were loaded, and follows the file.</summary>
     public void Start()
     {
         if (options.PortsFile.Length == 0)
             return;
-        if ((TryRead(out _seen) ?? TryApply(_seen)) is { } error)
-            throw new ServerStartException($"{Key} ({options.PortsFile}): {error}");
+        Apply();
         _ = FollowAsync();
     }
 
@@ -37,13 +46,20 @@ internal sealed partial class PortsFile(EndpointPorts ports, ProxyOptions option
     {
         using var timer = new PeriodicTimer(LookInterval, time);
         using var stop = lifecycle.Stopped.Register(timer.Dispose);
+        var looksLeft = 0;
         while (await timer.WaitForNextTickAsync())
         {
             // A change counts when two looks agree: half of a file that is being written would close ports.
             var error = TryRead(out var content);
-            var isSame = error is null && content.AsSpan().SequenceEqual(_seen);
-            error ??= isSame && _isNew ? TryApply(content) : _error;
-            (_seen, _isNew) = (content, !isSame);
+            var isDue = false;
+            if (error is not null || !content.AsSpan().SequenceEqual(_seen))
+                (_seen, looksLeft) = (content, content.Length == 0 ? LooksAtEmpty : 1);
+            else if (looksLeft > 0)
+                isDue = --looksLeft == 0;
+
+            error ??= isDue ? TryParse(content) : _error;
+            if (isDue)
+                Apply();
             if (error is not null && error != _error)
                 LogNotApplied(options.PortsFile, error);
             _error = error;
@@ -64,23 +80,27 @@ internal sealed partial class PortsFile(EndpointPorts ports, ProxyOptions option
         }
     }
 
-    private string? TryApply(byte[] content)
+    private string? TryParse(byte[] content)
     {
         var errors = new List<string>();
         var wanted = PortSpecs.Parse([options.ReadPortsFile(InputFile.Decode(content), errors)], errors);
         errors.AddRange(PortRules.Check(wanted, Key, options).Select(e => $"'{e.Value}' is not allowed; allowed: {e.Allowed}"));
         if (errors.Count > 0)
             return string.Join(". ", errors.Take(10));
+        _wanted = wanted;
+        return null;
+    }
 
-        foreach (var gone in _open.Keys.Except(wanted).ToArray())
+    private void Apply()
+    {
+        foreach (var gone in _open.Keys.Except(_wanted).ToArray())
         {
             ports.Remove(_open[gone]);
             _open.Remove(gone);
         }
 
-        foreach (var port in wanted.Where(p => !_open.ContainsKey(p)))
+        foreach (var port in _wanted.Where(p => !_open.ContainsKey(p)))
             _open.Add(port, ports.Add(port, Key));
-        return null;
     }
 
     [LoggerMessage(2034, LogLevel.Warning, "proxy.ports-file ({File}) cannot be used; keeping the previous ports: {Reason}")]

@@ -103,6 +103,7 @@ internal sealed partial class AgentTunnelHandler(
 
         var upstream = new LocalUpstream(tunnel, registration, time, admission.Streams, _tunnel.Share)
         {
+            Record = _tunnel,
             Policy = policy,
             Traits = (registration.IsPlain ? UpstreamTraits.Plain : 0) | (registration.IsLeaving ? UpstreamTraits.Leaving : 0),
         };

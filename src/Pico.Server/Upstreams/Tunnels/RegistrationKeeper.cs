@@ -107,7 +107,7 @@ internal sealed partial class RegistrationKeeper(
     [LoggerMessage(2321, LogLevel.Warning, "Revoked the registration of {Endpoint} by agent {Agent} ({AgentId}): {Reason}")]
     private partial void LogEnded(string agent, string agentId, string endpoint, string reason);
 
-    [LoggerMessage(2322, LogLevel.Warning, "Cannot read PicoEndpoints yet, so agents cannot register endpoints with ServiceAccount tokens. The server needs the verbs list and "
+    [LoggerMessage(2322, LogLevel.Warning, "Cannot read PicoEndpoints yet, so agents can register only endpoints that their tokens name in full. The server needs the verbs list and "
         + "watch on picoendpoints (pico.dev); will keep trying.")]
     private partial void LogNotKnown();
 

@@ -43,7 +43,7 @@ public sealed class PortsFileTests : IDisposable
         Assert.StartsWith("'web=nowhere' is not allowed", page.FileError, StringComparison.Ordinal);
         Assert.Equal("listening", Assert.Single(page.Items).State);
 
-        Write("# none");
+        Write("");
         await server.PortsAsync(p => p is { FileError: null, Items: [] });
         await WhenRefusedAsync(port);
     }
@@ -79,7 +79,7 @@ public sealed class PortsFileTests : IDisposable
         try
         {
             await client.WriteAsync("Host: successor.example.com\r\n\r\n"u8.ToArray(), Stop);
-            Assert.DoesNotContain("successor", await reader.ReadToEndAsync(Stop), StringComparison.Ordinal);
+            Assert.Matches(@"\A\z|\AHTTP/1.1 408 |former\z", await reader.ReadToEndAsync(Stop));
         }
         catch (IOException)
         {

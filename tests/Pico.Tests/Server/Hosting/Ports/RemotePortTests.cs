@@ -1,9 +1,10 @@
 using System.Net;
 using System.Text.Json.Nodes;
-using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Pico.Cli.Kubernetes;
 using Pico.Cli.Settings;
 using Pico.Server.Admin;
+using Pico.Tests.Agent;
 using Pico.Tests.Kubernetes;
 using Pico.Tests.Server.Auth;
 using Pico.Tests.Server.Auth.Issuers;
@@ -19,6 +20,7 @@ public sealed class RemotePortTests : IAsyncDisposable
     private readonly FakeApiServer _api = new();
     private readonly TestFolder _folder = new();
     private readonly Accounts _accounts = new("key-1");
+    private readonly RecordingLogger _log = new();
     private FakeApiPort? _port;
     private IDisposable? _access;
     private volatile HttpStatusCode _answer = HttpStatusCode.OK;
@@ -32,6 +34,7 @@ public sealed class RemotePortTests : IAsyncDisposable
             await _port.DisposeAsync();
         _api.Dispose();
         _folder.Dispose();
+        _log.Dispose();
     }
 
     [Theory(Timeout = 120_000)]
@@ -117,13 +120,18 @@ public sealed class RemotePortTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task Server_WithoutThePermission_ServesOtherEndpointsAndOffersNoPorts()
+    public async Task Server_WithoutThePermission_WaitsForIt_ThenServesWithoutPorts()
     {
         _answer = HttpStatusCode.Forbidden;
-        await using var server = await StartAsync(hasAccounts: false);
+        var time = new FakeTimeProvider();
+        await using var server = await StartAsync(hasAccounts: false, time: time);
         await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: Token("*"));
+        await _log.WaitForAsync("is not permitted", TimeSpan.FromMinutes(1));
+        Assert.Contains("not known yet", await agent.RegisterAsync("db"), StringComparison.Ordinal);
+        Assert.NotEqual("ready", (await server.StatusAsync()).Nodes[0].State);
 
-        await server.StatusAsync(s => s.Nodes[0].State == "ready");
+        await Eventually.DoneAsync(server.StatusAsync(s => s.Nodes[0].State == "ready"), time, TimeSpan.FromSeconds(10));
+
         await Eventually.TrueAsync(async () => await agent.RegisterAsync("db") is null);
         Assert.Null((await server.PortsAsync()).ServicePorts);
     }
@@ -176,7 +184,7 @@ public sealed class RemotePortTests : IAsyncDisposable
         PathOf(@namespace, id),
         $$"""{"metadata": {}, "spec": {"endpointId": "{{id}}", "protocol": "TCP", "remote": {}, "service": {"port": 5432} }, "status": {"targetPort": {{port?.ToString() ?? "null"}} } }""");
 
-    private async Task<TestServer> StartAsync(bool hasAccounts = true, string claimNamespaces = "", Action<AdminOptions>? admin = null)
+    private async Task<TestServer> StartAsync(bool hasAccounts = true, string claimNamespaces = "", Action<AdminOptions>? admin = null, TimeProvider? time = null)
     {
         _api.Intercept = request => request.RequestUri!.AbsolutePath == "/openid/v1/jwks" ? FakeApiServer.Json(JsonNode.Parse(_accounts.Jwks)!.AsObject())
             : _answer is not HttpStatusCode.OK and var refusal ? FakeApiServer.Fail(refusal, "not now") : null;
@@ -192,7 +200,7 @@ public sealed class RemotePortTests : IAsyncDisposable
                 Server = { Proxy = o.Proxy, Upstream = o.Upstream, Admin = o.Admin },
                 Kubernetes = { ConfigFile = _folder.Write("config", _port.KubeConfig), Namespace = "pico", ClaimNamespaces = claimNamespaces.Split(' ', StringSplitOptions.RemoveEmptyEntries) },
             };
-            _access = KubernetesJoint.Join(settings, NullLoggerFactory.Instance, TimeProvider.System);
+            _access = KubernetesJoint.Join(settings, _log, time ?? TimeProvider.System);
         });
     }
 }

@@ -160,7 +160,9 @@ public sealed class TcpPortTests
     [Fact(Timeout = 120_000)]
     public async Task Drain_ClosesThePort_AndLetsAConnectionFinish()
     {
-        await using var cluster = await TestCluster.StartAsync(2, o => (o.Proxy.Ports, o.GracePeriod) = ([Port("db")], TimeSpan.FromMinutes(30)));
+        using var reserved = Reserve(out var number);
+        await using var cluster = await TestCluster.StartAsync(
+            2, o => (o.Proxy.Ports, o.GracePeriod) = (o.NodeId == "node-1" ? [new("db", $"127.0.0.1:{number}")] : [], TimeSpan.FromMinutes(30)));
         await using var agent = await cluster[0].ServeTcpAsync("db");
         await cluster.KnowAsync("db", 1);
         var port = (await cluster[1].PortAsync("db")).Port;
