@@ -6,8 +6,8 @@ namespace Pico.Kubernetes.Remote;
 /// <summary>Where a port is recorded. The values are weights: of two resources that name one port, the one with the higher sum keeps it.</summary>
 internal enum PortRecord
 {
-    /// <summary>Somebody else's Service leads there, so no new endpoint gets the port.</summary>
-    ForeignService = 0,
+    /// <summary>A foreign Service leads there, or a NetworkPolicy admits clients there, so no new endpoint gets the port.</summary>
+    Other = 0,
 
     /// <summary>This leader has assigned it. The caches may not show that yet.</summary>
     Assigned = 1,
@@ -55,11 +55,11 @@ internal sealed class PortLedger(TimeProvider time)
         }
     }
 
-    /// <summary>The names under which a port is recorded.</summary>
+    /// <summary>The resources that have a record of the port.</summary>
     public string[] Holders(int port)
     {
         lock (_lock)
-            return _holders.TryGetValue(port, out var holders) ? [.. holders.Select(h => h.Name).Distinct()] : [];
+            return _holders.TryGetValue(port, out var holders) ? [.. holders.Where(h => h.Record != PortRecord.Other).Select(h => h.Name).Distinct()] : [];
     }
 
     /// <summary>The port that the resource has, else a free one; null if there is none.</summary>

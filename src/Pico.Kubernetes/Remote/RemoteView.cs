@@ -20,8 +20,10 @@ internal sealed class RemoteView
     {
         (_home, Options, Ports, Survey) = (options.Namespace, options.Remote, new(time), new(time));
         Services.Changed += (key, _, service) => NoteService(key.Name, service);
-        Policies.Changed += (key, _, _) =>
+        Policies.Changed += (key, _, policy) =>
         {
+            // Policies add up: one that is left for a port would undo the next endpoint's restriction.
+            Ports.Note($"networkpolicy/{key.Name}", PortRecord.Other, Numbers((policy?.Spec?.Ingress ?? []).SelectMany(rule => rule.Ports ?? []).Select(p => p.Port)));
             if (key.Name == Options.NetworkPolicy)
                 Changed?.Invoke(null);
             else if (key.Name.StartsWith(RemoteObjects.PolicyPrefix, StringComparison.Ordinal))
@@ -99,6 +101,9 @@ internal sealed class RemoteView
         return item;
     }
 
+    private static int[] Numbers(IEnumerable<IntOrString?> ports) =>
+        [.. ports.Select(p => int.TryParse(p?.Value, CultureInfo.InvariantCulture, out var number) ? number : 0).Where(p => p > 0)];
+
     private void NoteFailure(Exception failure)
     {
         if (failure is KubeApiException { IsForbidden: true })
@@ -107,10 +112,10 @@ internal sealed class RemoteView
 
     private void NoteService(string name, V1Service? service)
     {
-        int[] ports = [.. (service?.Spec?.Ports ?? []).Select(p => int.TryParse(p.TargetPort?.Value, CultureInfo.InvariantCulture, out var port) ? port : 0).Where(p => p > 0)];
+        var ports = Numbers((service?.Spec?.Ports ?? []).Select(p => p.TargetPort));
         var isOfEndpoint = service is not null && RemoteObjects.OwnerOf(service.Metadata) is not null;
         NotePorts(name, PortRecord.Service, isOfEndpoint ? ports : []);
-        Ports.Note(name, PortRecord.ForeignService, isOfEndpoint ? [] : ports);
+        Ports.Note(name, PortRecord.Other, isOfEndpoint ? [] : ports);
         Changed?.Invoke(name);
     }
 

@@ -28,7 +28,7 @@ public sealed class PortLedgerTests
     [Fact]
     public void FreedPort_IsReused_OnlyAfterTheQuarantineAndWhenNoServerHasIt()
     {
-        _ledger.Note("balancer", PortRecord.ForeignService, 20000);
+        _ledger.Note("balancer", PortRecord.Other, 20000);
         _ledger.Note("old", PortRecord.Service, 20001);
         _ledger.Note("old", PortRecord.Service);
         Assert.Null(_ledger.Assign("new", Two, NoneBound));

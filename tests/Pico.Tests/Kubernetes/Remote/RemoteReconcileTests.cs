@@ -126,6 +126,21 @@ public sealed class RemoteReconcileTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Port_ThatAnotherServiceOrPolicyNames_IsNotAssigned()
+    {
+        _scene.Range = "20000-20001";
+        Api.Put(Services + "balancer", Manifests.Parse("spec: {ports: [{port: 1, targetPort: 20000}]}"));
+        Api.Put(Policies + "left", Manifests.Parse("spec: {ingress: [{ports: [{port: 20001}]}]}"));
+        _scene.Put("db");
+        await using var leader = _scene.Lead();
+        await _scene.UntilAsync("db", "Programmed False NoFreePort");
+
+        _scene.Range = "20000-20002";
+
+        Assert.Equal(20002, (int?)(await _scene.UntilAsync("db", Created))["targetPort"]);
+    }
+
+    [Fact]
     public async Task Tenant_GetsNeitherARemoteEndpointNorItsId()
     {
         Api.Put(Tenant + "older", Manifests.ForPods("db", "db"));

@@ -26,6 +26,8 @@ internal sealed class RemoteScene : IAsyncDisposable
 
     public FakeApiServer Api { get; } = new();
 
+    public string Range { get; set; } = "20000-29999";
+
     /// <summary>The agents that every endpoint has.</summary>
     public AnsweredAgent[] Agents { get; set; } = [];
 
@@ -74,7 +76,7 @@ internal sealed class RemoteScene : IAsyncDisposable
     private ServerAnswer Answer()
     {
         var agents = Agents;
-        return new("20000-29999", [.. Api.Objects(Endpoints).Select(e =>
+        return new(Range, [.. Api.Objects(Endpoints).Select(e =>
             new AnsweredPort((string)e["spec"]!["endpointId"]!, (int?)e["status"]?["targetPort"] ?? 0, "PicoEndpoint", "listening", null, agents.Length, agents))]);
     }
 }
