@@ -224,7 +224,7 @@ spec:
                       minimum: 1
                       maximum: 65535
                     from:
-                      description: Who may connect, as the peers of a NetworkPolicy. Needs networkPolicy.enabled in the chart. Default everybody.
+                      description: Who may connect to the Service, as the peers of a NetworkPolicy. It does not guard the proxy port. Needs networkPolicy.enabled in the chart. Default everybody.
                       type: array
                       minItems: 1
                       maxItems: 64

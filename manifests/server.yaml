@@ -165,7 +165,6 @@ data:
     admin:
       auth: {}
       bind-addr: :8003
-      controller-account: pico/pico-controller
     cluster:
       bind-addr: :8002
       join:
@@ -184,7 +183,6 @@ data:
     proxy:
       auth: {}
       bind-addr: :8000
-      service-ports: 20000-29999
     upstream:
       auth:
         issuers:
@@ -318,7 +316,7 @@ spec:
         pico.dev/service-ports: "true"
       annotations:
         # Another configuration is taken up by new servers, one at a time.
-        checksum/config: cc62317fcec3b2148680cadae3e059e73a074378a08a1ea27efd5ff7f7bc9088
+        checksum/config: 5047dd7b7283f52e57fdf78bf23ec2872cb658a474614987e70591a9ef8019c7
         kubectl.kubernetes.io/default-container: server
     spec:
       serviceAccountName: pico-server
@@ -377,6 +375,9 @@ spec:
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: PICO_CLUSTER_ADVERTISE_ADDR, value: "$(POD_IP)"}
             - {name: PICO_CLUSTER_KUBERNETES_POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+            # Not in the ConfigMap: an older server that restarts during an upgrade would refuse these options.
+            - {name: PICO_PROXY_SERVICE_PORTS, value: "20000-29999"}
+            - {name: PICO_ADMIN_CONTROLLER_ACCOUNT, value: "pico/pico-controller"}
           ports:
             - {name: proxy, containerPort: 8000}
             - {name: upstream, containerPort: 8001}

@@ -334,6 +334,8 @@ gateway:
     annotations: {}
 
 networkPolicy:
+  # -- Each Service of a remote endpoint has a policy of its own. When you switch this on or off, new connections to the servers can fail until the controller has
+  # written or deleted them all. To avoid that, apply a policy that admits everything to the servers for the time of the switch.
   enabled: false
   # -- Who may reach each port, as NetworkPolicy peers. Empty: everybody for proxy and upstream, nobody outside the release's namespace for admin.
   # With controller.hostNetwork, remote endpoints need the nodes' addresses in adminFrom.

@@ -42,8 +42,10 @@ kind: Role
 metadata:
   {{- include "pico.metadata" (dict "root" . "component" "cleanup" "name" (printf "%s-own" $name) "annotations" $hook) | nindent 2 }}
 rules:
+  {{- if has .Release.Namespace (default (list .Release.Namespace) $controller.watchNamespaces) }}
   - {apiGroups: [""], resources: [services], verbs: [list, delete]}
   - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list, delete]}
+  {{- end }}
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [{{ $fullname }}-controller], verbs: [list, delete]}
   - {apiGroups: [""], resources: [secrets], resourceNames: [{{ $fullname }}-webhook-certificate], verbs: [list, delete]}
   {{- if not .Values.cluster.gossipKey.existingSecret }}

@@ -48,13 +48,14 @@ internal sealed class EndpointIndex(string home = "")
         }
     }
 
-    /// <summary>The resource that has the ID; null if nobody claims it validly.</summary>
+    /// <summary>The resource that has the ID; null if nobody claims it. A remote one keeps its ID while it is invalid.</summary>
     public PicoEndpoint? Owner(string endpointId)
     {
         lock (_lock)
         {
             return _claims.TryGetValue(endpointId, out var claims)
-                ? claims.Where(IsValidClaim).MinBy(Age, ByAge)
+                ? claims.Where(c => c.IsRemote && IsValidClaim(c)).MinBy(Age, ByAge)
+                    ?? claims.Where(c => c is { IsRemote: true, Metadata.DeletionTimestamp: null } || IsValidClaim(c)).MinBy(Age, ByAge)
                 : null;
         }
     }
@@ -73,7 +74,7 @@ internal sealed class EndpointIndex(string home = "")
                 .Where(c => IsValidClaim(c) || (c.Spec.Access is not null && (owner is null || owner.Key.Namespace == c.Key.Namespace))).MinBy(Age, ByAge);
         }
 
-        if (oldest is null)
+        if (oldest is null || (owner is { IsRemote: true } && !oldest.IsRemote))
             return EndpointPolicy.None;
         // The rule of one that is being deleted is not that of its successor, and agents of both may be there.
         var isInDoubt = PicoEndpointRules.Problems(oldest.Spec).Count > 0 || (oldest.Metadata.DeletionTimestamp is not null && owner is not null);

@@ -19,6 +19,10 @@ internal sealed class RemoteObjects(RemoteOptions options, string release)
     public static string? OwnerOf(V1ObjectMeta service) =>
         service.OwnerReferences?.FirstOrDefault(o => o.Kind == ResourceTypes.PicoEndpoints.Kind && o.Name == service.Name)?.Uid;
 
+    /// <summary>True if a controller made the Service and it has lost its owner, as in a restored backup.</summary>
+    public static bool IsOrphan(V1ObjectMeta service) =>
+        service.OwnerReferences is not { Count: > 0 } && service.Labels?.ContainsKey(PicoNames.EndpointUid) == true;
+
     /// <summary>True if a controller made this NetworkPolicy.</summary>
     public static bool IsManagedPolicy(V1ObjectMeta policy) => policy.Name.StartsWith(PolicyPrefix, StringComparison.Ordinal) && Release.MarkOf(policy).Length > 0;
 

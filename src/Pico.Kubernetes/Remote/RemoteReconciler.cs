@@ -10,8 +10,9 @@ namespace Pico.Kubernetes.Remote;
 /// <summary>One remote PicoEndpoint: (1) remove what is no longer wanted, (2) check that it can be served, (3) keep its Service, (4) write the status if it differs.</summary>
 internal sealed class RemoteReconciler(KubeClient client, ClusterView view, ServiceReconciler services, EventRecorder events, ControllerOptions options, TimeProvider time)
 {
+    private const double ShortestRetrySeconds = 0.5;
+    private const double LongestRetrySeconds = 60;
     private static readonly TimeSpan UntilCached = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan BeforeNextTry = TimeSpan.FromSeconds(5);
 
     private static readonly Programming Disabled = new(
         false, "RemoteDisabled", "This installation serves no remote endpoints: set server.servicePorts, and cluster.kubernetesDiscovery or auth.serviceAccounts.enabled.");
@@ -36,7 +37,10 @@ internal sealed class RemoteReconciler(KubeClient client, ClusterView view, Serv
                 return UntilCached;
             status.Release = isHome ? view.Releases.Own : null;
             await WriteAsync(endpoint, status, stop); // 4.
-            return status.Conditions!.Any(c => c.Reason is Programming.Refused or Programming.NoFreePort) ? BeforeNextTry : null;
+            // Nothing tells when a permission or a quota changes. The pause grows with the age of the failure.
+            return status.Conditions!.First(c => c.Type == StatusWriter.Programmed) is { Reason: Programming.Refused or Programming.NoFreePort } failure
+                ? TimeSpan.FromSeconds(Math.Clamp((time.GetUtcNow() - new DateTimeOffset(failure.LastTransitionTime)).TotalSeconds, ShortestRetrySeconds, LongestRetrySeconds))
+                : null;
         }
         catch (KubeApiException e) when (e.IsConflict || e.IsMissingObject)
         {

@@ -113,7 +113,7 @@ internal sealed class RemoteView
     private void NoteService(string name, V1Service? service)
     {
         var ports = Numbers((service?.Spec?.Ports ?? []).Select(p => p.TargetPort));
-        var isOfEndpoint = service is not null && RemoteObjects.OwnerOf(service.Metadata) is not null;
+        var isOfEndpoint = service is not null && (RemoteObjects.OwnerOf(service.Metadata) is not null || RemoteObjects.IsOrphan(service.Metadata));
         NotePorts(name, PortRecord.Service, isOfEndpoint ? ports : []);
         Ports.Note(name, PortRecord.Other, isOfEndpoint ? [] : ports);
         Changed?.Invoke(name);

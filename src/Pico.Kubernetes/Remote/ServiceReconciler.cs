@@ -15,6 +15,8 @@ namespace Pico.Kubernetes.Remote;
 /// </summary>
 internal sealed partial class ServiceReconciler(KubeClient client, RemoteView view, string release, ILogger logger)
 {
+    private const int MaxServiceName = 63;
+
     private readonly RemoteObjects _objects = new(view.Options, release);
 
     /// <summary>Makes it so for an accepted resource. Gives the port that the servers are to open, if any.</summary>
@@ -26,7 +28,9 @@ internal sealed partial class ServiceReconciler(KubeClient client, RemoteView vi
 
         var (name, service, isolation) = (endpoint.Key.Name, view.Services.Get(endpoint.Key), view.ServersPolicy); // 1.
         var policy = view.Policies.Get(PolicyKey(endpoint.Key));
-        if (service is not null && RemoteObjects.OwnerOf(service.Metadata) != endpoint.Metadata.Uid)
+        if (name.Length > MaxServiceName || !char.IsAsciiLetter(name[0]) || name.Contains('.', StringComparison.Ordinal))
+            return (new(false, "InvalidName", $"A Service's name begins with a letter, has no dot and at most {MaxServiceName} characters: rename this resource."), null);
+        if (service?.Metadata is { } found && RemoteObjects.OwnerOf(found) != endpoint.Metadata.Uid && !(RemoteObjects.IsOrphan(found) && Release.MarkOf(found) == release))
             return (Taken($"Service {name}"), null);
         if (isolation is not null && policy is not null && !RemoteObjects.IsManagedPolicy(policy.Metadata))
             return (Taken($"NetworkPolicy {policy.Metadata.Name}"), null);
@@ -46,7 +50,8 @@ internal sealed partial class ServiceReconciler(KubeClient client, RemoteView vi
             return (refused, open);
         var who = wish.From is null ? "Every pod of the cluster may connect" : $"The NetworkPolicy {RemoteObjects.PolicyPrefix}{name} admits only spec.service.from";
         var rule = endpoint.Spec.Access is null ? "without a token" : "subject to spec.access";
-        return (new(true, "ServiceCreated", $"The Service {name} leads to port {port} of the servers. {who}, {rule}."), port);
+        var caveat = wish.From is null ? "" : " The proxy port reaches the endpoint too: guard it with networkPolicy.proxyFrom or auth.clients.";
+        return (new(true, "ServiceCreated", $"The Service {name} leads to port {port} of the servers. {who}, {rule}.{caveat}"), port);
     }
 
     /// <summary>Deletes what this release made under the name and no longer needs. True if it has deleted a Service.</summary>

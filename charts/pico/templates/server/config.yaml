@@ -24,10 +24,6 @@
 {{- with $server.tls.proxySecret }}{{- $_ := merge $proxy (dict "tls" (dict "certificate-file" "/etc/pico/tls/proxy/tls.crt" "key-file" "/etc/pico/tls/proxy/tls.key")) }}{{- end -}}
 {{- with $server.tls.upstreamSecret }}{{- $_ := merge $upstream (dict "tls" (dict "certificate-file" "/etc/pico/tls/upstream/tls.crt" "key-file" "/etc/pico/tls/upstream/tls.key")) }}{{- end -}}
 {{- with $server.tls.adminSecret }}{{- $_ := merge $admin (dict "tls" (dict "certificate-file" "/etc/pico/tls/admin/tls.crt" "key-file" "/etc/pico/tls/admin/tls.key")) }}{{- end -}}
-{{- with include "pico.servicePorts" . -}}
-{{- $_ := set $proxy "service-ports" . -}}
-{{- $_ := set $admin "controller-account" (printf "%s/%s" $.Release.Namespace (include "pico.controller.serviceAccount" $)) -}}
-{{- end -}}
 {{- $issuers := list -}}
 {{- if .Values.auth.serviceAccounts.enabled -}}
 {{- $issuers = append $issuers (dict "name" "cluster" "kubernetes-keys" true "audience" .Values.injector.agent.tokenAudience) -}}

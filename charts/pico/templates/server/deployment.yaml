@@ -68,6 +68,11 @@ spec:
             {{- if .Values.cluster.kubernetesDiscovery }}
             - {name: PICO_CLUSTER_KUBERNETES_POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
             {{- end }}
+            {{- with include "pico.servicePorts" . }}
+            # Not in the ConfigMap: an older server that restarts during an upgrade would refuse these options.
+            - {name: PICO_PROXY_SERVICE_PORTS, value: {{ quote . }}}
+            - {name: PICO_ADMIN_CONTROLLER_ACCOUNT, value: {{ printf "%s/%s" $.Release.Namespace (include "pico.controller.serviceAccount" $) | quote }}}
+            {{- end }}
             {{- with $server.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

@@ -141,6 +141,41 @@ public sealed class RemoteReconcileTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Service_FromABackup_IsAdoptedWithItsPort()
+    {
+        Api.Put(Services + "db", Manifests.Parse("metadata: {labels: {pico.dev/release: pico, pico.dev/endpoint-uid: old}}\nspec: {ports: [{port: 5432, targetPort: 20007}]}"));
+        _scene.Put("db");
+        await using var leader = _scene.Lead();
+
+        Assert.Equal(20007, (int?)(await _scene.UntilAsync("db", Created))["targetPort"]);
+        Assert.Equal("db", (string?)Api.Get(Services + "db")!["metadata"]!["ownerReferences"]![0]!["name"]);
+    }
+
+    [Fact]
+    public async Task Name_ThatNoServiceMayHave_IsACondition()
+    {
+        _scene.Put("1st");
+        await using var leader = _scene.Lead();
+
+        await _scene.UntilAsync("1st", "Programmed False InvalidName");
+        Assert.Empty(Api.Objects(Services));
+    }
+
+    [Fact]
+    public void Id_OfAnInvalidRemoteEndpoint_PassesOnlyToAnotherRemoteOne()
+    {
+        var index = new EndpointIndex("shop");
+        index.Note(null, Manifests.Resource("serviceRef: {name: a, port: 80}, hostHeader: tenant", "a"));
+        index.Note(null, Manifests.Resource("remote: {}, hostHeader: local", "b"));
+        Assert.Equal("b", index.Owner("web")!.Key.Name);
+        Assert.Null(index.Policy("web").Host);
+
+        index.Note(null, Manifests.Resource("remote: {}", "c"));
+
+        Assert.Equal("c", index.Owner("web")!.Key.Name);
+    }
+
+    [Fact]
     public async Task Tenant_GetsNeitherARemoteEndpointNorItsId()
     {
         Api.Put(Tenant + "older", Manifests.ForPods("db", "db"));
