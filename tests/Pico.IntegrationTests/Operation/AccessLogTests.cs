@@ -24,15 +24,21 @@ public sealed class AccessLogTests
         Assert.StartsWith("on, 100 % of requests until ", (await PicoProgram.RunAsync("access-log", "on", "--for", "10m", "--server", $"{pico.Server.Admin}")).Succeeded().Text, StringComparison.Ordinal);
 
         await CurlAsync("web", "/h1?a=1", "-d", "12345");
+        await EntriesAsync(1);
         await CurlAsync("web", "/h2?a=1", "-d", "12345", "--http2-prior-knowledge");
+        await EntriesAsync(2);
         await CurlAsync("rpc", "/rpc?a=1", "-d", "12345", "--http2-prior-knowledge");
+        await EntriesAsync(3);
         await CurlAsync("nobody", "/none");
+        await EntriesAsync(4);
         await using (var client = await RawConnection.ConnectAsync(pico.Proxy))
         {
             await client.SendAsync("GET /slow HTTP/1.1\r\nHost: x\r\nx-pico-endpoint: web\r\n\r\n");
             await client.ReadHeadAsync();
             client.Reset();
         }
+
+        await EntriesAsync(5);
 
         // Until the entries are there: to end the forwarder would end a connection that is just being closed.
         await using var forward = await ForwardProcess.StartAsync(pico.Proxy, "db");
@@ -42,9 +48,7 @@ public sealed class AccessLogTests
             Assert.Equal("got hello", await client.ReadToEndAsync());
         }
 
-        JsonElement[] entries = [];
-        await Deadline.UntilAsync("six entries", TimeSpan.FromSeconds(20), () =>
-            (entries = File.Exists(path) ? [.. File.ReadAllLines(path).Select(l => JsonDocument.Parse(l).RootElement)] : []).Length >= 6);
+        var entries = await EntriesAsync(6);
         Assert.Equal(
             [
                 "web POST /h1 a=*** HTTP/1.1 200 - 5 3 edge",
@@ -57,6 +61,15 @@ public sealed class AccessLogTests
             entries.Select(e => string.Join(' ', ((string[])["endpoint", "method", "path", "query", "protocol", "status", "error", "bytesIn", "bytesOut", "upstream"])
                 .Select(n => e.TryGetProperty(n, out var value) ? value.ToString() : "-"))));
         Assert.All(entries, e => Assert.Equal("127.0.0.1", e.GetProperty("client").GetString()));
+
+        // An entry is made after the client has its answer, so the next request's could overtake it.
+        async Task<JsonElement[]> EntriesAsync(int count)
+        {
+            JsonElement[] found = [];
+            await Deadline.UntilAsync($"{count} entries", TimeSpan.FromSeconds(20), () =>
+                (found = File.Exists(path) ? [.. File.ReadAllLines(path).Select(l => JsonDocument.Parse(l).RootElement)] : []).Length >= count);
+            return found;
+        }
 
         async Task<CurlResponse> CurlAsync(string endpoint, string target, params string[] options) =>
             await Curl.RunAsync([.. options, "-H", $"x-pico-endpoint: {endpoint}", pico.Proxy.GetLeftPart(UriPartial.Authority) + target]);

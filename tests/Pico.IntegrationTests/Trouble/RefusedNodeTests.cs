@@ -10,7 +10,7 @@ public sealed class RefusedNodeTests
     [Fact(Timeout = 180_000)]
     public async Task Node_ReplacedByAnotherWithItsId_ExitsWithOneAndSaysWhy()
     {
-        await using var first = Launch(Surroundings.Here, _first);
+        await using var first = Launch(Surroundings.Here, _first, "1s");
         await first.WaitUntilReadyAsync();
         await using var replaced = await ServerProcess.StartAsync("--node-id", "twin", "--cluster.join", _first);
         await using var later = await ServerProcess.StartAsync("--node-id", "twin", "--cluster.join", _first);
@@ -22,14 +22,15 @@ public sealed class RefusedNodeTests
     [Fact(Timeout = 600_000)]
     public async Task Node_WithAnotherKeyThanAReleasedNode_IsNotReady()
     {
-        await using var first = Launch(await ReleasedPrograms.GetAsync(), _first, "--cluster.key", BalancedCluster.NewKey());
+        await using var first = Launch(await ReleasedPrograms.GetAsync(), _first, "1s", "--cluster.key", BalancedCluster.NewKey());
         await first.WaitUntilReadyAsync();
-        await using var wrong = Launch(Surroundings.Here, "127.0.0.1:0", "--cluster.key", BalancedCluster.NewKey());
+        // Longer than a key check that times out, after which the node would serve alone.
+        await using var wrong = Launch(Surroundings.Here, "127.0.0.1:0", "8s", "--cluster.key", BalancedCluster.NewKey());
 
         await wrong.Process.WaitUntilAsync("it names the key", () => wrong.Process.Log.Contains("the same gossip key", StringComparison.Ordinal));
         Assert.False(await Readiness.IsOkAsync(new(wrong.Admin, "/ready"), TestContext.Current.CancellationToken));
     }
 
-    private ServerProcess Launch(Surroundings place, string gossip, params string[] options) => ServerProcess.Launch(
-        ServerAddresses.Free([]), place, ["--cluster.bind-addr", gossip, "--cluster.join", _first, "--cluster.join-timeout", "1s", .. options]);
+    private ServerProcess Launch(Surroundings place, string gossip, string joinTimeout, params string[] options) => ServerProcess.Launch(
+        ServerAddresses.Free([]), place, ["--cluster.bind-addr", gossip, "--cluster.join", _first, "--cluster.join-timeout", joinTimeout, .. options]);
 }

@@ -108,6 +108,7 @@ public sealed class DrainTests
         using var http = Client(agent);
         Assert.Equal(HttpStatusCode.OK, (await http.GetAsync("/ready", TestContext.Current.CancellationToken)).StatusCode);
 
+        await node.Tunnels.Reader.WaitToReadAsync(TestContext.Current.CancellationToken); // the node closes only the tunnels that it has listed
         await node.DisposeAsync();
         while (!(await http.GetStringAsync("/metrics", TestContext.Current.CancellationToken)).Contains("\npico_agent_tunnels 0\n", StringComparison.Ordinal))
             TestContext.Current.CancellationToken.ThrowIfCancellationRequested();

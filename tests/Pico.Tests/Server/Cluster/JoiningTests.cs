@@ -17,7 +17,8 @@ public sealed class JoiningTests
     public async Task Node_WhoseKeyDoesNotFit_IsNotReadyWhileTheOtherAnswers(string theirs, string own, string reason)
     {
         await using var cluster = await TestCluster.StartAsync(1, o => o.Cluster.Key = theirs);
-        await using var node = await StartAsync([cluster[0].Server.ClusterAddress.ToString()], key: own, joinSeconds: 0);
+        // Longer than a key check that times out, after which the node would serve alone.
+        await using var node = await StartAsync([cluster[0].Server.ClusterAddress.ToString()], key: own, joinSeconds: 6);
 
         await node.StatusAsync(s => s.Nodes[0].Reason?.Contains(reason, StringComparison.Ordinal) == true);
         using var ready = await node.AdminAsync("/ready");
