@@ -34,7 +34,7 @@ internal static class TcpPort
 
         return new ScaleResult(
             "`redis-benchmark` sets and gets values of 128 B, without pipelining. It goes in turn through `proxy.ports` and through nginx's `stream` proxy. "
-                + $"Pico's CPU is that of server and agent together. Medians of {plan.Repeat} runs.",
+                + $"Pico's CPU is that of server and agent together. With one connection no requests share a batch. Medians of {plan.Repeat} runs.",
             [.. await CompareAsync(Many, requests: 20_000 * plan.Seconds), .. await CompareAsync(connections: 1, requests: 5_000 * plan.Seconds)]);
 
         async Task<ScaleFigure[]> CompareAsync(int connections, int requests)
