@@ -44,7 +44,7 @@ public sealed class FirstNodeTests
             }
 
             // Its first address is none that the second node reaches: that one's greeting showed the right one.
-            Assert.Contains("This node advertises 198.18.1.11:8002", nodes[isFirstFirst ? 0 : 1].Process.Log, StringComparison.Ordinal);
+            await nodes[isFirstFirst ? 0 : 1].Process.WaitForLogAsync("This node advertises 198.18.1.11:8002");
         }
         finally
         {
@@ -60,7 +60,7 @@ public sealed class FirstNodeTests
         await using var first = await ServerProcess.StartAsync("--cluster.bind-addr", gossip);
         await using var second = await ServerProcess.StartAsync("--cluster.bind-addr", gossip);
 
-        Assert.Contains("another process listens there", second.Process.Log, StringComparison.Ordinal);
+        await second.Process.WaitForLogAsync("another process listens there");
         Assert.Equal(["ready"], await ClusterProcesses.StatesAsync(second));
     }
 

@@ -29,7 +29,7 @@ public sealed class BadTunnelPeerTests(ITestOutputHelper output)
         }
 
         Assert.False(pico.Server.Process.HasExited);
-        Assert.Contains("does not speak the tunnel protocol", pico.Server.Process.Log, StringComparison.Ordinal);
+        await pico.Server.Process.WaitForLogAsync("does not speak the tunnel protocol");
     }
 
     private static async Task SendNonsenseAsync(Uri upstream, byte[] nonsense)

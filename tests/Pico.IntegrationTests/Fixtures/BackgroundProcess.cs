@@ -90,6 +90,9 @@ internal sealed class BackgroundProcess : IAsyncDisposable
     /// <inheritdoc cref="WaitUntilAsync(string, Func{CancellationToken, Task{bool}})"/>
     public Task WaitUntilAsync(string what, Func<bool> condition) => WaitUntilAsync(what, _ => Task.FromResult(condition()));
 
+    /// <summary>Waits until the log has <paramref name="text"/>. A line arrives some time after its event.</summary>
+    public Task WaitForLogAsync(string text) => WaitUntilAsync($"the log says '{text}'", () => Log.Contains(text, StringComparison.Ordinal));
+
     /// <summary>Ends the program at once. Idempotent.</summary>
     public async ValueTask DisposeAsync()
     {

@@ -152,7 +152,7 @@ public sealed class TraceTests
             ("OTEL_TRACES_EXPORTER", "console"), ("OTEL_TRACES_SAMPLER", "xray"), ("OTEL_EXPORTER_OTLP_PROTOCOL", "http/json"), ("OTEL_EXPORTER_OTLP_ENDPOINT", receiver.HttpEndpoint));
         await server.WaitUntilReadyAsync();
         foreach (var variable in new[] { "OTEL_TRACES_EXPORTER is 'console'", "OTEL_TRACES_SAMPLER is 'xray'", "OTEL_EXPORTER_OTLP_PROTOCOL is 'http/json'" })
-            await server.Process.WaitUntilAsync($"the log says {variable}", () => server.Process.Log.Contains(variable, StringComparison.Ordinal));
+            await server.Process.WaitForLogAsync(variable);
 
         var trace = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(16));
         await SendAsync(server, "-H", $"traceparent: 00-{trace}-00f067aa0ba902b7-01");

@@ -27,7 +27,7 @@ public sealed class HttpProxyTests(SharedServer shared)
         Assert.Contains("\"GET\"", bench.Succeeded().Text, StringComparison.Ordinal);
         await Deadline.UntilAsync("the proxy has logged both", TimeSpan.FromSeconds(20), () =>
             proxy.Log.Contains($"CONNECT {server.Upstream.Authority}", StringComparison.Ordinal) && proxy.Log.Contains($"CONNECT {server.Proxy.Authority}", StringComparison.Ordinal));
-        Assert.Contains($"through the proxy http://127.0.0.1:{proxy.Port}", agent.Process.Log, StringComparison.Ordinal);
+        await agent.Process.WaitForLogAsync($"through the proxy http://127.0.0.1:{proxy.Port}");
         Assert.DoesNotContain(TinyProxyService.Password, agent.Process.Log, StringComparison.Ordinal);
         Assert.DoesNotContain(TinyProxyService.User, agent.Process.Log, StringComparison.Ordinal);
     }

@@ -43,7 +43,7 @@ public sealed class ExhaustionTests(ITestOutputHelper output)
 
         await WaitForRoomAsync(server.Process, server.Proxy);
         if (!isMemory)
-            Assert.Contains("Raise the limit: ulimit -n", server.Process.Log, StringComparison.Ordinal);
+            await server.Process.WaitForLogAsync("Raise the limit: ulimit -n");
     }
 
     [Fact(Timeout = 180_000)]

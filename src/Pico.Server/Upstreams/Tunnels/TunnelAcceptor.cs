@@ -52,12 +52,13 @@ internal sealed partial class TunnelAcceptor(
         var options = TryTakeBuffer() ? Options with { KeepsReceiveBuffer = true } : Options;
         try
         {
+            // Not ConnectionClosed: a read finds the end anyway, and the abort after a refusal would hide its reason.
             var tunnel = await TunnelConnection.AcceptAsync( // 4
-                transport, admission.Node.Hello(), Judge, handler, options, time, _logger, connection.ConnectionClosed);
+                transport, admission.Node.Hello(), Judge, handler, options, time, _logger, CancellationToken.None);
             connection.Features.Get<AgentHandshake>()?.Complete();
             await ServeAsync(tunnel, token, handler); // 5
         }
-        catch (Exception exception) when (exception is TunnelException or OperationCanceledException)
+        catch (TunnelException exception)
         {
             LogNotAdmitted(transport.RemoteAddress, exception.Message);
         }
