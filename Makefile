@@ -13,7 +13,7 @@ DOTNET_FLAGS := --nologo --verbosity quiet -consoleLoggerParameters:NoSummary
 export DOTNET_NOLOGO := 1
 export DOTNET_CLI_TELEMETRY_OPTOUT := 1
 
-.PHONY: run build test test-unit test-cluster benchmarks bench bench-scale soak simulate format lint publish publish-agent publish-server images released-images release docs manifests
+.PHONY: run build test test-unit test-cluster benchmarks bench bench-scale soak simulate format lint publish publish-agent publish-server images test-images released-images release docs manifests
 
 ## run: a server, an agent and a small service on this machine; Ctrl-C ends all of it
 ifeq ($(NATIVE),1)
@@ -45,7 +45,7 @@ test-unit:
 	@dotnet build tests/Pico.Tests --configuration $(CONFIGURATION) $(DOTNET_FLAGS)
 	@PROJECTS=Pico.Tests bash tests/run $(CONFIGURATION) --filter-namespace Pico.Tests $(QUICK:%='Pico.Tests.%*') --filter-not-class '*FuzzTests' $(ARGS)
 
-## test-cluster: on the Kubernetes that KUBECONFIG names (with `make images` there), else in K3s where Docker runs; needs helm and kubectl
+## test-cluster: on the Kubernetes that KUBECONFIG names (with `make test-images` there), else in K3s where Docker runs; needs helm and kubectl
 test-cluster: build
 	@PROJECTS=Pico.ClusterTests bash tests/run $(CONFIGURATION) $(ARGS)
 
@@ -99,6 +99,11 @@ images:
 	@$(BUILDER) --file Dockerfile.server --build-arg VERSION=$(VERSION) --tag pico-server:dev .
 	@$(BUILDER) --file Dockerfile.agent --build-arg VERSION=$(VERSION) --tag pico-agent:dev .
 	@$(BUILDER) --file tests/Pico.TestService/Dockerfile --tag pico-test-service:dev .
+
+## test-images: those, and pico-test-clients:dev with the programs that tests/tools has installed
+test-images: images
+	@tests/Pico.ClusterTests/Remote/Peers/pack
+	@$(BUILDER) --tag pico-test-clients:dev artifacts/test-clients
 
 ## released-images: pico-server:55c4bf5 and pico-agent:55c4bf5, the first release, for UpgradeTests
 released-images:

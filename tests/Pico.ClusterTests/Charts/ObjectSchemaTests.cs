@@ -23,6 +23,15 @@ public sealed class ObjectSchemaTests
     }
 
     [Fact]
+    public async Task Examples_ForRemoteServices_AreValid()
+    {
+        var files = Directory.GetFiles(Path.Combine(Repository.Root, "manifests", "examples", "remote"));
+
+        Assert.NotEmpty(files);
+        Assert.Equal("", await ValidateAsync(files.SelectMany(file => Rendering.Parse(File.ReadAllText(file)).Objects)));
+    }
+
+    [Fact]
     public async Task Validation_FindsANewerField_AndALabelThatIsNoString()
     {
         var faults = await ValidateAsync(Rendering.Parse("""

@@ -61,7 +61,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     [Fact]
     public void EveryCommandThatNeedsACluster_IsOnOneOfThesePages()
     {
-        var elsewhere = DocumentedCommand.Pages.Except([.. Pages, ReleasePage]).SelectMany(DocumentedCommand.Of).Where(c => NeedsCluster().IsMatch(c.Text));
+        var elsewhere = DocumentedCommand.Pages.Except([.. Pages, ReleasePage, Remote.Page.Name]).SelectMany(DocumentedCommand.Of).Where(c => NeedsCluster().IsMatch(c.Text));
         var all = Pages.SelectMany(DocumentedCommand.Of).ToArray();
 
         Assert.Empty(elsewhere);

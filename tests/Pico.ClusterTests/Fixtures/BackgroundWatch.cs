@@ -30,7 +30,13 @@ internal sealed class BackgroundWatch : IAsyncDisposable
     public async IAsyncEnumerable<JsonNode> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         while (await _process.StandardOutput.ReadLineAsync(cancellationToken) is { } line)
-            yield return JsonNode.Parse(line)!;
+        {
+            var change = JsonNode.Parse(line)!;
+            // The API server ends a watch that has fallen behind with a Status in place of an object.
+            if ((string?)change["type"] == "ERROR")
+                yield break;
+            yield return change;
+        }
     }
 
     public async ValueTask DisposeAsync()

@@ -14,7 +14,10 @@ internal static class Images
     /// <summary>The service behind endpoints (tests/Pico.TestService).</summary>
     public static string Service { get; } = Name("pico-test-service");
 
-    public static IReadOnlyList<string> All { get; } = [Server, Agent, Service];
+    /// <summary>psql, nginx and other real programs (Remote/Peers/pack).</summary>
+    public static string Clients { get; } = Name("pico-test-clients");
+
+    public static IReadOnlyList<string> All { get; } = [Server, Agent, Service, Clients];
 
     /// <summary>What tells the chart.</summary>
     public static IReadOnlyList<string> ChartValues { get; } = [$"images.registry={Registry}", $"images.server.tag={Tag}", $"images.agent.tag={Tag}"];

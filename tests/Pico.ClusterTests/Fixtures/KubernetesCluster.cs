@@ -50,12 +50,12 @@ internal sealed class KubernetesCluster : IAsyncDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    // `make images` has left them in Docker; K3s has a store of its own.
+    // `make test-images` has left them in Docker; K3s has a store of its own.
     private static async Task LoadAsync(K3sContainer container, CancellationToken cancellationToken)
     {
         const string Archive = "/tmp/pico-images.tar";
         var saved = await new Command(new("docker", "docker.io"), ["save", .. Images.All]) { Timeout = TimeSpan.FromMinutes(2) }.RunAsync();
-        Assert.True(saved.ExitCode == 0, $"The images are missing: run `make images` first.\n{saved.Error}");
+        Assert.True(saved.ExitCode == 0, $"The images are missing: run `make test-images` first.\n{saved.Error}");
         await container.CopyAsync(saved.Output, Archive, ct: cancellationToken);
         var imported = await container.ExecAsync([.. ContainerdImport, Archive], cancellationToken);
         Assert.True(imported.ExitCode == 0, $"K3s does not take the images: {imported.Stderr}");

@@ -58,6 +58,19 @@ internal static class Manifests
           port: {{{port}}}
         """;
 
+    /// <summary>A remote PicoEndpoint with a Service. Its name is its ID.</summary>
+    public static string RemoteEndpoint(string id, string protocol, int port) =>
+        $$$"""
+        apiVersion: pico.dev/v1alpha1
+        kind: PicoEndpoint
+        metadata: {name: {{{id}}}}
+        spec:
+          endpointId: {{{id}}}
+          protocol: {{{protocol}}}
+          remote: {}
+          service: {port: {{{port}}}}
+        """;
+
     /// <summary>A Secret with an agent's token.</summary>
     public static string Token(string name, string token) =>
         $$$"""

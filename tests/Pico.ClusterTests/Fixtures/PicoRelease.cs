@@ -100,9 +100,12 @@ public sealed class PicoRelease : IAsyncDisposable
 
     /// <summary>Installs the chart as the docs say, and waits until it is ready and a controller leads.</summary>
     /// <param name="values">More values, as for <c>--set</c>.</param>
-    internal async Task InstallAsync(params IEnumerable<string> values)
+    internal Task InstallAsync(params IEnumerable<string> values) => InstallFromAsync(null, values);
+
+    /// <summary>Like <see cref="InstallAsync"/>, on top of a file of values.</summary>
+    internal async Task InstallFromAsync(string? file, IEnumerable<string> values)
     {
-        var settings = Images.ChartValues.Concat(values).SelectMany(v => (string[])["--set", v]);
+        var settings = Images.ChartValues.Concat(values).SelectMany(v => (string[])["--set", v]).Concat(file is null ? [] : ["--values", file]);
         var result = await HelmAsync(
         [
             "upgrade", Name, Path.Combine(Repository.Root, "charts", "pico"), "--install", "--namespace", Namespace, "--create-namespace",

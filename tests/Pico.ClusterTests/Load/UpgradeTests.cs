@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Tests;
@@ -61,8 +62,44 @@ public sealed class UpgradeTests(PicoRelease pico)
         }
     }
 
+    [Fact]
+    public async Task RemoteEndpoint_DuringAnUpgradeAndAfterARollback_NeverLeadsToAnOldServer()
+    {
+        const string Home = PicoRelease.Namespace;
+        var kubectl = await pico.ClusterWithoutItAsync();
+        try
+        {
+            await InstallReleasedAsync();
+            await using var addresses = kubectl.Start(
+                "get", "endpoints", "--watch", "--namespace", Home, "--field-selector=metadata.name=db", "--output", """jsonpath={..targetRef.name}{"\n"}""");
+
+            // The new controllers meet only old servers.
+            await kubectl.RunAsync("rollout", "pause", "deployment/pico-server", "--namespace", Home);
+            (await pico.HelmAsync(["upgrade", PicoRelease.Name, Charts.Helm.Chart, "--namespace", Home, .. Images.ChartValues.SelectMany(v => (string[])["--set", v])])).Succeeded();
+            await kubectl.RunAsync("rollout", "status", "deployment/pico-controller", "--namespace", Home, "--timeout=2m");
+            await kubectl.ApplyAsync(Home, Manifests.RemoteEndpoint("db", "TCP", 5432));
+            await kubectl.UntilAsync("it waits for the servers", Home, "pep/db", Patience, pep => Conditions.IsFalse(pep, "Programmed", "WaitingForServers"));
+            Assert.Null(await kubectl.FindAsync(Home, "service/db"));
+
+            await kubectl.RunAsync("rollout", "resume", "deployment/pico-server", "--namespace", Home);
+            await pico.UntilServersAsync(3);
+            var upgraded = (await kubectl.ListAsync(Home, PicoRelease.ServerPods)).Select(pod => $"{pod["metadata"]!["name"]}").ToHashSet();
+            await addresses.WaitUntilAsync("the Service leads to the new servers", () => upgraded.IsSubsetOf(addresses.Log.Split()));
+
+            await pico.RollBackAsync();
+            await pico.UntilServersAsync(3);
+            await kubectl.UntilAsync("the Service leads nowhere", Home, "endpoints/db", Patience, (JsonNode endpoints) => endpoints["subsets"] is null);
+            Assert.Equal(upgraded, addresses.Log.Split().Where(word => word.StartsWith("pico-server-", StringComparison.Ordinal)).ToHashSet());
+        }
+        finally
+        {
+            await kubectl.TryAsync("delete", "pep/db", "--namespace", Home);
+            await pico.ClusterWithoutItAsync();
+        }
+    }
+
     private static Task UntilGatewayRunsAsync(TestNamespace scene, string image) =>
-        scene.Kubectl.UntilAsync($"the gateway runs {image}", scene.Name, "pods -l pico.dev/agent=gateway", Patience, (IReadOnlyList<System.Text.Json.Nodes.JsonNode> pods) =>
+        scene.Kubectl.UntilAsync($"the gateway runs {image}", scene.Name, "pods -l pico.dev/agent=gateway", Patience, (IReadOnlyList<JsonNode> pods) =>
             pods.Any(PicoRelease.IsReady) && pods.Where(PicoRelease.IsReady).All(pod => ((string)pod["spec"]!["containers"]![0]!["image"]!).EndsWith(image, StringComparison.Ordinal)));
 
     // The same objects with the same content: the resources, the application's pod, and the gossip key.

@@ -15,6 +15,7 @@ public sealed class DocumentedCommandsTests
     {
         ["docs/kubernetes.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/getting-started.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
+        ["docs/remote-services.md"] = "needs a cluster: RemoteServiceTests of Pico.ClusterTests",
         ["docs/install.md"] = "needs the files of a release",
         ["docs/development.md"] = "builds, and runs these tests",
         ["docs/benchmarks.md"] = "builds and measures for minutes: the benchmarks",
