@@ -13,7 +13,8 @@ internal sealed class BackgroundWatch : IAsyncDisposable
 
     public static BackgroundWatch Start(string kubectl, IReadOnlyDictionary<string, string> environment, IEnumerable<string> what)
     {
-        var start = new ProcessStartInfo(kubectl, ["get", .. what, "--watch", "--output-watch-events", "--output", "json"])
+        // Beyond 500 objects, kubectl would print whole pages as if they were objects.
+        var start = new ProcessStartInfo(kubectl, ["get", .. what, "--watch", "--chunk-size=0", "--output-watch-events", "--output", "json"])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
