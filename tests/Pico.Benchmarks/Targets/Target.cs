@@ -23,10 +23,14 @@ internal sealed record Target(string Name, string Description, bool NeedsPico, F
         new("nginx", "a second nginx as reverse proxy with kept-alive upstream connections, no tunnel", NeedsPico: false, StartNginx),
         new("nginx-twice", "two of these in a row, which are as many hops as a tunnel's server and agent, for orientation", NeedsPico: false, StartNginxTwice) { IsOrientation = true },
         new("yarp", "a bare YARP forwarder on Kestrel, no tunnel", NeedsPico: false, StartYarp),
-        new("pico", "Pico's native server and agent, as separate processes with their defaults", NeedsPico: true, StartPico),
+        new("pico", "Pico's native server and agent, as separate processes with their defaults", NeedsPico: true, context => StartPico("pico", context)),
         new("pico-observed", "the same with one node, and its access log, traces (sampled by default, sent to a receiver that throws them away) and metrics, which are read every second", NeedsPico: true, StartObserved),
         new("pico-2nodes", "the same with two nodes: requests go to the one, the agent's tunnels end at the other (relay), with TLS between them", NeedsPico: true, StartTwoNodes),
     ];
+
+    /// <summary>Another build of Pico, which takes turns with this one.</summary>
+    public static Target Baseline(PicoExecutables programs) =>
+        new("baseline", "as `pico`, with the programs of `--baseline`", NeedsPico: false, context => StartPico("baseline", context with { Pico = programs }));
 
     private static RunningTarget StartNginx(TargetContext context)
     {
@@ -54,11 +58,11 @@ internal sealed record Target(string Name, string Description, bool NeedsPico, F
         return new RunningTarget("yarp", port, [process]) { Metrics = new Dictionary<string, Uri> { ["yarp"] = Address(port, ForwarderVerb.MetricsPath) } };
     }
 
-    private static RunningTarget StartPico(TargetContext context)
+    private static RunningTarget StartPico(string name, TargetContext context)
     {
         var ports = FreePort.Take(4);
         var (proxy, upstream, admin, agentPort) = (ports[0], ports[1], ports[2], ports[3]);
-        return new RunningTarget("pico", proxy, [Server("server", context, proxy, upstream, admin), Agent("agent", context, upstream, agentPort)])
+        return new RunningTarget(name, proxy, [Server("server", context, proxy, upstream, admin), Agent("agent", context, upstream, agentPort)])
         {
             Metrics = Metrics(("server", admin), ("agent", agentPort)),
         };

@@ -23,6 +23,12 @@ internal static class RunVerb
     private static readonly Option<int> Seconds = new("--seconds") { Description = "Length of a measurement.", DefaultValueFactory = _ => 5 };
     private static readonly Option<int> Repeat = new("--repeat") { Description = "Repetitions; medians are reported.", DefaultValueFactory = _ => 3 };
     private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write docs/benchmarks.md, as a run without options does." };
+    private static readonly Option<FileInfo[]> Baseline = new Option<FileInfo[]>("--baseline")
+    {
+        Description = "`pico` and `pico-agent` of another build, to measure in turn with this one.",
+        Arity = new(2, 2),
+        AllowMultipleArgumentsPerToken = true,
+    }.AcceptExistingOnly();
 
     public static void AddTo(RootCommand root)
     {
@@ -35,7 +41,7 @@ internal static class RunVerb
             });
         }
 
-        foreach (var option in new Option[] { Quick, Targets, Scenarios, Connections, Seconds, Repeat, WriteDocs, CommonOptions.PicoServer, CommonOptions.PicoAgent })
+        foreach (var option in new Option[] { Quick, Targets, Scenarios, Connections, Seconds, Repeat, WriteDocs, Baseline, CommonOptions.PicoServer, CommonOptions.PicoAgent })
             root.Add(option);
         root.SetAction(RunAsync);
     }
@@ -91,6 +97,8 @@ internal static class RunVerb
         var targets = Chosen(Target.All, target => target.Name, parsed.GetValue(Targets));
         if (quick && parsed.GetResult(Targets) is null or { Implicit: true })
             targets.RemoveAll(target => target.IsOrientation);
+        if (parsed.GetValue(Baseline) is [var server, var agent])
+            targets.Add(Target.Baseline(new(server.FullName, agent.FullName)));
         return new RunPlan(
             targets, [.. loads],
             quick && parsed.GetResult(Seconds) is { Implicit: true } or null ? 1 : parsed.GetValue(Seconds),
