@@ -13,9 +13,9 @@ internal sealed record TlsFiles(byte[] Certificate, byte[] Key, byte[]? ClientCa
     public bool IsSameAs(TlsFiles other) =>
         Certificate.AsSpan().SequenceEqual(other.Certificate) && Key.AsSpan().SequenceEqual(other.Key) && ClientCa.AsSpan().SequenceEqual(other.ClientCa);
 
-    /// <summary>Throws <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>. <paramref name="clientCa"/> is the file of the clients' authorities for who looks at it again.</summary>
-    public static TlsFiles Read(TlsOptions options, KeyFile? clientCa = null) => new(
+    /// <summary>Throws <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>. <paramref name="clientCa"/> is the file of the clients' authorities.</summary>
+    public static TlsFiles Read(TlsOptions options, KeyFile clientCa) => new(
         InputFile.ReadBytes(options.CertificateFile),
         InputFile.ReadBytes(options.KeyFile),
-        options.EffectiveClientAuth == TlsClientAuth.Off ? null : (clientCa ?? new KeyFile(options.ClientCaFile)).Read());
+        options.EffectiveClientAuth == TlsClientAuth.Off ? null : clientCa.Read());
 }

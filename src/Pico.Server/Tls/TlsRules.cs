@@ -1,4 +1,5 @@
 using Pico.Options.Definitions;
+using Pico.Options.Files;
 
 namespace Pico.Server.Tls;
 
@@ -20,13 +21,24 @@ internal static class TlsRules
         if (errors.Count > before || !options.IsEnabled)
             return;
 
-        try
+        var files = new TlsFiles(
+            Read("certificate-file", options.CertificateFile),
+            Read("key-file", options.KeyFile),
+            options.EffectiveClientAuth == TlsClientAuth.Off ? null : Read("client-ca-file", options.ClientCaFile));
+        if (errors.Count == before)
+            TlsMaterial.Parse(options, files, prefix, errors);
+
+        byte[] Read(string option, string file)
         {
-            TlsMaterial.Parse(options, TlsFiles.Read(options), prefix, errors);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            errors.Add(new($"{prefix}.certificate-file", options.CertificateFile, $"files that can be read: {e.Message}"));
+            try
+            {
+                return InputFile.ReadBytes(file);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                errors.Add(new($"{prefix}.{option}", file, $"a file that can be read: {e.Message}"));
+                return [];
+            }
         }
     }
 }

@@ -31,7 +31,7 @@ public sealed class TlsRulesTests : IDisposable
 
         var errors = Assert.Throws<InvalidOptionsException>(() => new PicoServer(options)).Errors;
 
-        Assert.Equal(["proxy.tls.key-file", "upstream.tls.certificate-file", "upstream.tls.client-ca-file", "admin.tls.certificate-file"], errors.Select(e => e.Key));
+        Assert.Equal(["proxy.tls.key-file", "upstream.tls.certificate-file", "upstream.tls.client-ca-file", "admin.tls.key-file"], errors.Select(e => e.Key));
         Assert.Contains($"the private key (PEM, not encrypted) of the certificate in '{_folder.CertificateFile}'", errors[0].Allowed, StringComparison.Ordinal);
         Assert.Contains("missing.pem", errors[3].Allowed, StringComparison.Ordinal);
     }
