@@ -1,12 +1,11 @@
-using System.Net;
 using System.Net.Security;
-using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Tests.Certificates;
 using Pico.Tests.Server;
+using Pico.Tests.Server.Hosting.Ports;
 using Pico.Tunnel;
 
 namespace Pico.Tests.Agent;
@@ -66,7 +65,7 @@ public sealed class ServerRouteTests : IDisposable
     [InlineData("tls.key", "no certificate")]
     public async Task CaFile_ThatIsNone_IsNamed(string file, string expected)
     {
-        await using var node = new TestNode { Tls = new() { ServerCertificate = _certificate } };
+        await using var node = new TestNode { Tls = new() { ServerCertificateContext = TestTls.Context(_certificate) } };
         WriteKey(_certificate);
         var path = Path.Combine(_folder.Path, file);
 
@@ -83,8 +82,8 @@ public sealed class ServerRouteTests : IDisposable
     [InlineData("https", true)]
     public async Task Proxy_LeadsToAServerWhoseNameItAloneKnows(string proxyScheme, bool serverTls)
     {
-        await using var node = new TestNode { Tls = serverTls ? new() { ServerCertificate = _certificate } : null };
-        using var proxy = new TestProxy { Target = node.Port, Tls = proxyScheme == "https" ? new() { ServerCertificate = _certificate } : null };
+        await using var node = new TestNode { Tls = serverTls ? new() { ServerCertificateContext = TestTls.Context(_certificate) } : null };
+        using var proxy = new TestProxy { Target = node.Port, Tls = proxyScheme == "https" ? new() { ServerCertificateContext = TestTls.Context(_certificate) } : null };
         // Its name is reserved to resolve nowhere (RFC 2606).
         var server = new Uri(serverTls ? "wss://inner.invalid" : "ws://inner.invalid:8001");
         var dialer = Dialer(
@@ -123,10 +122,7 @@ public sealed class ServerRouteTests : IDisposable
     [Fact]
     public async Task Proxy_ThatIsNotThere_IsNamed()
     {
-        using var holder = new TcpListener(IPAddress.Loopback, 0);
-        holder.Start();
-        var port = ((IPEndPoint)holder.LocalEndpoint).Port;
-        holder.Stop();
+        using var holder = PortClients.Reserve(out var port);
 
         var failure = await Assert.ThrowsAsync<TunnelException>(
             () => Dialer(new Uri("ws://inner.invalid"), TlsSettings.Default, new() { Url = $"http://127.0.0.1:{port}" }).DialAsync(Cancel));
@@ -146,7 +142,7 @@ public sealed class ServerRouteTests : IDisposable
 
     private SslServerAuthenticationOptions ServerTls(List<string> seen) => new()
     {
-        ServerCertificate = _certificate,
+        ServerCertificateContext = TestTls.Context(_certificate),
         ClientCertificateRequired = true,
         RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
         {

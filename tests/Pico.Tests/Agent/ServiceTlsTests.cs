@@ -15,11 +15,13 @@ public sealed class ServiceTlsTests : IDisposable
     private readonly CancellationTokenSource _soon = new(TimeSpan.FromSeconds(20), TimeProvider.System);
     private readonly X509Certificate2 _certificate = CreateCertificate();
     private readonly string _caFile = Path.GetTempFileName();
+    private readonly SslServerAuthenticationOptions _tls;
     private readonly TestService _service;
 
     public ServiceTlsTests()
     {
         File.WriteAllText(_caFile, _certificate.ExportCertificatePem());
+        _tls = new() { ServerCertificateContext = TestTls.Context(_certificate) };
         _service = new TestService { Serve = EchoAsync };
     }
 
@@ -44,7 +46,7 @@ public sealed class ServiceTlsTests : IDisposable
         {
             Serve = async socket =>
             {
-                await using var tls = await TestTls.AcceptAsync(socket, new SslServerAuthenticationOptions { ServerCertificate = _certificate });
+                await using var tls = await TestTls.AcceptAsync(socket, _tls);
                 var bytes = new byte[5];
                 await tls.ReadExactlyAsync(bytes);
                 await tls.WriteAsync(bytes);
@@ -109,7 +111,7 @@ public sealed class ServiceTlsTests : IDisposable
         try
         {
             await using var tls = new SslStream(new NetworkStream(socket, ownsSocket: true));
-            await tls.AuthenticateAsServerAsync(_certificate);
+            await tls.AuthenticateAsServerAsync(_tls);
             var buffer = new byte[1024];
             while (await tls.ReadAsync(buffer) is > 0 and var received)
                 await tls.WriteAsync(buffer.AsMemory(0, received));

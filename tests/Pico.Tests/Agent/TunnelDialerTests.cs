@@ -1,9 +1,9 @@
-using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
+using Pico.Tests.Server.Hosting.Ports;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -114,10 +114,7 @@ public sealed class TunnelDialerTests
     public async Task DeadServer_IsFollowedByTheNext()
     {
         await using var node = new TestNode();
-        using var dead = new TcpListener(IPAddress.Loopback, 0);
-        dead.Start();
-        var port = ((IPEndPoint)dead.LocalEndpoint).Port;
-        dead.Stop();
+        using var dead = PortClients.Reserve(out var port);
         var dialer = Dialer($"ws://127.0.0.1:{port}", node.Url.ToString());
 
         var outcomes = new List<bool>();

@@ -1,8 +1,7 @@
-using System.Net;
-using System.Net.Sockets;
 using Pico.Server.Hosting;
 using Pico.Tests.Server;
 using Pico.Tests.Server.Auth;
+using Pico.Tests.Server.Hosting.Ports;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -27,10 +26,8 @@ public sealed class StatusCheckTests
     [Fact]
     public async Task Check_OfAServerThatDoesNotRun_FailsAtTheConnection()
     {
-        using var port = new TcpListener(IPAddress.Loopback, 0);
-        port.Start();
-        var address = port.LocalEndpoint;
-        port.Stop();
+        using var closed = PortClients.Reserve(out var port);
+        var address = $"127.0.0.1:{port}";
 
         Broken(await CommandLine.RunAsync("status", "check", "web", "--proxy", $"http://{address}", "--server", $"http://{address}"), "connection", "Start the server");
     }

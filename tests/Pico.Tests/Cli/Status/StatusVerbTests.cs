@@ -4,6 +4,7 @@ using System.Text.Json;
 using Pico.Tests.Server;
 using Pico.Tests.Server.Auth;
 using Pico.Tests.Server.Cluster;
+using Pico.Tests.Server.Hosting.Ports;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Cli.Status;
@@ -141,10 +142,8 @@ public sealed class StatusVerbTests
     [Fact]
     public async Task Server_ThatDoesNotRun_IsNamedWithItsOption()
     {
-        using var port = new TcpListener(IPAddress.Loopback, 0);
-        port.Start();
-        var address = port.LocalEndpoint;
-        port.Stop();
+        using var closed = PortClients.Reserve(out var port);
+        var address = $"127.0.0.1:{port}";
 
         var (exitCode, output, error) = await CommandLine.RunAsync("status", "--server", $"http://{address}");
 

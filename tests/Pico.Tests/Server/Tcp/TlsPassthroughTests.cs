@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Pico.Tests.Agent;
 using Pico.Tunnel;
 
 namespace Pico.Tests.Server.Tcp;
@@ -182,7 +183,7 @@ public sealed class TlsPassthroughTests
     private static async Task ServeTlsAsync(TunnelStream stream)
     {
         await using var tls = new SslStream(stream.AsStream());
-        await tls.AuthenticateAsServerAsync(Certificate);
+        await tls.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificateContext = TestTls.Context(Certificate) });
         await tls.CopyToAsync(tls);
         await tls.ShutdownAsync();
         stream.CompleteOutput();
