@@ -5,14 +5,14 @@ namespace Pico.SimulationTests;
 /// <summary>Who is found dead, how soon, and who is not.</summary>
 public sealed class FailureDetectionTests(ITestOutputHelper output)
 {
+    /// <summary>Each seed takes a core for about a minute, so only CI runs all five.</summary>
+    public static IEnumerable<TheoryDataRow<int, int, int>> ThousandNodes() =>
+        Enumerable.Range(1, Environment.GetEnvironmentVariable("CI") == "true" ? 5 : 1).Select(seed => new TheoryDataRow<int, int, int>(1000, seed, 1));
+
     [Theory]
     [InlineData(10, 1, 20)]
     [InlineData(100, 1, 10)]
-    [InlineData(1000, 1, 1)]
-    [InlineData(1000, 2, 1)]
-    [InlineData(1000, 3, 1)]
-    [InlineData(1000, 4, 1)]
-    [InlineData(1000, 5, 1)]
+    [MemberData(nameof(ThousandNodes))]
     public void Crash_OfAnyNode_IsKnownByAllWithinFiveSeconds(int nodes, int firstSeed, int seeds)
     {
         var worst = 0L;
