@@ -34,7 +34,7 @@ build:
 	@echo "Building everything …"
 	@dotnet build --configuration $(CONFIGURATION) $(DOTNET_FLAGS)
 
-## test: everything that can be tested on this machine
+## test: all tests that need no Kubernetes cluster
 test: build
 	@bash tests/tools --try
 	@status=0; bash tests/run $(CONFIGURATION) $(ARGS) || status=$$?; bash tests/tools --try; exit $$status
