@@ -21,7 +21,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     private const string ReleasePage = "docs/install.md";
 
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(6);
-    private static readonly TimeSpan InAMoment = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     /// <summary>In this order: the first ends where it began, the last looks at what the second has installed.</summary>
     private static readonly string[] Pages = ["docs/getting-started.md", "docs/kubernetes.md", "docs/observability.md"];
@@ -85,7 +85,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
         var result = await run.RunAsync();
         // Servers and agents take a moment to tell each other, less than a reader.
         var start = TimeProvider.System.GetTimestamp();
-        while (IsRequest(command) && !Gives(command, result.Text) && TimeProvider.System.GetElapsedTime(start) < InAMoment)
+        while (IsRequest(command) && !Gives(command, result.Text) && TimeProvider.System.GetElapsedTime(start) < Patience)
             result = await run.RunAsync();
 
         var what = $"{command.Where}: {command.Text}: exit code {result.ExitCode}\n{result.Error}{result.Text}";

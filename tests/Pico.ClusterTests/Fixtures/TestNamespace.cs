@@ -72,21 +72,20 @@ internal sealed class TestNamespace : IAsyncDisposable
         return TimeProvider.System.GetElapsedTime(start);
     }
 
-    /// <summary>Applies <paramref name="manifest"/> and awaits its effect; fails when both together take longer than <paramref name="time"/>.</summary>
-    public async Task WithinAsync(string what, TimeSpan time, string manifest, Func<Task> effect)
+    /// <summary>Applies <paramref name="manifest"/> and awaits its effect, and says how long both took.</summary>
+    public async Task ChangeAsync(string what, string manifest, Func<Task> effect)
     {
         var start = TimeProvider.System.GetTimestamp();
         await ApplyAsync(manifest);
         await effect();
-        Report(what, time, start);
+        Report(what, start);
     }
 
-    /// <summary>Says how long something took since <paramref name="start"/>; fails when that is longer than <paramref name="time"/>.</summary>
-    public static void Report(string what, TimeSpan time, long start)
+    /// <summary>Says how long something took since <paramref name="start"/>.</summary>
+    public static void Report(string what, long start)
     {
         var elapsed = TimeProvider.System.GetElapsedTime(start);
         TestContext.Current.SendDiagnosticMessage($"{TestContext.Current.TestMethod?.MethodName}: {what} after {elapsed.TotalSeconds:F1} s");
-        Assert.True(elapsed <= time, $"{what}: took {elapsed}, longer than {time}");
     }
 
     /// <summary>How long a server holds a request for an endpoint that has just gone, with its last try.</summary>

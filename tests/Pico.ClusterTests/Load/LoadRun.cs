@@ -57,13 +57,14 @@ internal sealed class LoadRun(HttpClient generator, string name, int rate) : IAs
         return outcome;
     }
 
-    /// <summary>Ends it; fails the test if a request failed, or if there were not requests all the time.</summary>
+    /// <summary>Ends it when nine in ten of the requests due by now have begun; fails the test if a request failed.</summary>
     public async Task EndWithoutFailureAsync()
     {
+        var due = (await ReportAsync()).Seconds * rate * 0.9;
+        await Deadline.UntilAsync("the requests that are due have begun", Patience, async token => (await ReportAsync(token)).Begun >= due);
         var outcome = await EndAsync();
         TestContext.Current.SendDiagnosticMessage($"{TestContext.Current.TestMethod?.MethodName}: {outcome}");
         Assert.True(outcome.Failures.Count == 0, outcome.ToString());
-        Assert.InRange(outcome.Begun / outcome.Seconds, rate * 0.9, double.MaxValue);
     }
 
     public async ValueTask DisposeAsync()

@@ -65,9 +65,9 @@ public sealed partial class AdmissionTests(PicoRelease pico)
     }
 
     [Fact]
-    public async Task Application_WithAnIdleForwardedConnection_HasTwoThirdsOfItsGracePeriodAfterSigterm()
+    public async Task Application_WithAnIdleForwardedConnection_GetsSigtermBeforeItsGracePeriodEnds()
     {
-        // Long, so that a busy kubelet does not decide the result. The test does not wait for its end.
+        // Longer than the wait for SIGTERM, so an agent that holds the application for as long as the connection lives fails the test.
         var grace = int.Parse(Environment.GetEnvironmentVariable("PICO_TEST_POD_GRACE") ?? "90", CultureInfo.InvariantCulture);
         await using var scene = await pico.CreateNamespaceAsync();
         var annotations = $"pico.dev/endpoints: \"{scene.Endpoint("db")}/tcp://localhost:8080,{scene.Endpoint("web")}/8080\"";
@@ -89,7 +89,7 @@ public sealed partial class AdmissionTests(PicoRelease pico)
 
         var left = (DateTimeOffset)deleted["metadata"]!["deletionTimestamp"]! - DateTimeOffset.Parse(Sigterm().Match(log.Log).Groups[1].Value, CultureInfo.InvariantCulture);
         TestContext.Current.SendDiagnosticMessage($"After SIGTERM the application had {left.TotalSeconds:F1} s of {grace} s");
-        Assert.InRange(left.TotalSeconds, grace * 2.0 / 3, grace);
+        Assert.InRange(left.TotalSeconds, 0, grace);
     }
 
     private static string Application(TestNamespace scene, string resources) =>

@@ -8,7 +8,7 @@ namespace Pico.ClusterTests.Scenarios;
 [Collection(nameof(Alone))]
 public sealed class ConflictTests(PicoRelease pico)
 {
-    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     [Fact]
     public async Task PicoEndpoint_WhoseIdAnotherNamespaceHas_IsRefusedUntilTheOwnerGoes()
@@ -20,19 +20,19 @@ public sealed class ConflictTests(PicoRelease pico)
             owner.DeployAsync(Manifests.Service("first", "pico.dev/inject: \"true\""), "first"),
             rival.DeployAsync(Manifests.Service("second", "pico.dev/inject: \"true\""), "second"));
         await owner.ApplyAsync(Manifests.Endpoint("orders", id, "first"));
-        await owner.UntilAllServeAsync(id, Soon);
+        await owner.UntilAllServeAsync(id, Patience);
         // A second later by the API server's clock, which counts whole seconds.
         var created = (await owner.Kubectl.FindAsync(owner.Name, "pep/orders"))!["metadata"]!["creationTimestamp"]!.GetValue<DateTime>();
-        await IntegrationTests.Fixtures.Deadline.UntilAsync("the next second", Soon, () => TimeProvider.System.GetUtcNow().UtcDateTime > created.AddSeconds(2));
+        await IntegrationTests.Fixtures.Deadline.UntilAsync("the next second", Patience, () => TimeProvider.System.GetUtcNow().UtcDateTime > created.AddSeconds(2));
 
         await rival.ApplyAsync(Manifests.Endpoint("orders", id, "second"));
-        var refused = await rival.Kubectl.UntilAsync("the rival is refused", rival.Name, "pep/orders", Soon, pep => Conditions.IsFalse(pep, "Accepted", "Conflict"));
+        var refused = await rival.Kubectl.UntilAsync("the rival is refused", rival.Name, "pep/orders", Patience, pep => Conditions.IsFalse(pep, "Accepted", "Conflict"));
         Assert.Contains("another namespace", Message(refused), StringComparison.Ordinal);
         Assert.DoesNotContain(owner.Name, Message(refused), StringComparison.Ordinal);
-        await owner.UntilAllAnswerAsync(id, Soon, (status, body) => status == HttpStatusCode.OK && body.StartsWith("first-", StringComparison.Ordinal));
+        await owner.UntilAllAnswerAsync(id, Patience, (status, body) => status == HttpStatusCode.OK && body.StartsWith("first-", StringComparison.Ordinal));
 
         await owner.Kubectl.RunAsync("delete", "pep/orders", "--namespace", owner.Name);
-        await rival.UntilAllAnswerAsync(id, Soon, (status, body) => status == HttpStatusCode.OK && body.StartsWith("second-", StringComparison.Ordinal));
+        await rival.UntilAllAnswerAsync(id, Patience, (status, body) => status == HttpStatusCode.OK && body.StartsWith("second-", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -42,18 +42,18 @@ public sealed class ConflictTests(PicoRelease pico)
         var id = scene.Endpoint("web");
         await scene.DeployAsync(Manifests.Service("web", "pico.dev/inject: \"true\""), "web");
         await scene.ApplyAsync(Manifests.Endpoint("web", id, "web"));
-        await scene.UntilAllServeAsync(id, Soon);
+        await scene.UntilAllServeAsync(id, Patience);
 
         // No schema can say that In needs values.
         await scene.ApplyAsync(Manifests.Endpoint("wrong", scene.Endpoint("wrong"), "web").Replace(
             "matchLabels: {app: web}", "matchExpressions: [{key: app, operator: In}]", StringComparison.Ordinal));
-        var wrong = await scene.Kubectl.UntilAsync("it is refused", scene.Name, "pep/wrong", Soon, pep => Conditions.IsFalse(pep, "Accepted", "Invalid"));
+        var wrong = await scene.Kubectl.UntilAsync("it is refused", scene.Name, "pep/wrong", Patience, pep => Conditions.IsFalse(pep, "Accepted", "Invalid"));
         Assert.Contains("spec.selector", Message(wrong), StringComparison.Ordinal);
         Assert.Contains("values", Message(wrong), StringComparison.Ordinal);
         await scene.Kubectl.UntilAsync(
-            "an Event says so", scene.Name, "events --field-selector involvedObject.name=wrong", Soon, events => events.Any(e => e["reason"]!.GetValue<string>() == "Invalid"));
+            "an Event says so", scene.Name, "events --field-selector involvedObject.name=wrong", Patience, events => events.Any(e => e["reason"]!.GetValue<string>() == "Invalid"));
 
-        await scene.UntilAllServeAsync(id, Soon);
+        await scene.UntilAllServeAsync(id, Patience);
         Assert.True(Conditions.IsTrue((await scene.Kubectl.FindAsync(scene.Name, "pep/web"))!, "Accepted"));
     }
 

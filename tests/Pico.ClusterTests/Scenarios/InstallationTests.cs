@@ -16,7 +16,7 @@ public sealed class InstallationTests(PicoRelease pico)
         ["events", "events.events.k8s.io", "pods", "replicasets.apps", "endpoints", "endpointslices.discovery.k8s.io", "componentstatuses", "nodes", "leases.coordination.k8s.io"];
 
     [Fact]
-    public async Task Chart_InstalledTestedUsedAndUninstalled_IsUpInAMinuteAndLeavesNothingButTheResourceDefinition()
+    public async Task Chart_InstalledTestedUsedAndUninstalled_LeavesNothingButTheResourceDefinition()
     {
         await using var scene = await pico.CreateNamespaceAsync();
         await pico.UninstallAsync();
@@ -29,7 +29,7 @@ public sealed class InstallationTests(PicoRelease pico)
         var start = TimeProvider.System.GetTimestamp();
         await pico.InstallAsync();
         await pico.UntilJoinedAsync(Servers, InAMinute);
-        TestNamespace.Report("three servers ready and joined", InAMinute, start);
+        TestNamespace.Report("three servers ready and joined", start);
         (await pico.HelmAsync("test", PicoRelease.Name, "--namespace", PicoRelease.Namespace)).Succeeded();
 
         await scene.UntilAllServeAsync(scene.Endpoint("service"), InAMinute);

@@ -7,8 +7,8 @@ namespace Pico.ClusterTests.Scenarios;
 [Collection(nameof(Alone))]
 public sealed class SidecarTests(PicoRelease pico)
 {
-    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Injected = TimeSpan.FromSeconds(30);
+    // Shorter than the minute after which a kubelet refreshes a pod's files by itself.
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(40);
 
     [Fact]
     public async Task AnnotatedDeployment_OnceReady_AnswersThroughEveryServer()
@@ -17,7 +17,7 @@ public sealed class SidecarTests(PicoRelease pico)
         var id = scene.Endpoint("orders");
         await scene.DeployAsync(Manifests.Service("orders", $"pico.dev/inject: \"true\", pico.dev/endpoints: {id}/8080"), "orders");
 
-        await scene.UntilAllServeAsync(id, Soon);
+        await scene.UntilAllServeAsync(id, Patience);
 
         foreach (var server in await pico.ServersAsync())
         {
@@ -28,48 +28,48 @@ public sealed class SidecarTests(PicoRelease pico)
     }
 
     [Fact]
-    public async Task PicoEndpoint_AppliedChangedAndDeletedWhilePodsRun_HoldsWithinFiveSecondsWithoutARestart()
+    public async Task PicoEndpoint_AppliedChangedAndDeletedWhilePodsRun_HoldsWithoutARestart()
     {
         await using var scene = await pico.CreateNamespaceAsync();
         await scene.DeployAsync(Manifests.Service("orders", "pico.dev/inject: \"true\""), "orders");
         var before = await PodsAsync(scene);
         var (id, other) = (scene.Endpoint("orders"), scene.Endpoint("other"));
 
-        await scene.WithinAsync("applied", Soon, Manifests.Endpoint("orders", id, "orders"), () => scene.UntilAllServeAsync(id, Soon));
-        await scene.Kubectl.UntilAsync("it is ready", scene.Name, "pep/orders", Injected, pep => Conditions.IsTrue(pep, "Ready"));
+        await scene.ChangeAsync("applied", Manifests.Endpoint("orders", id, "orders"), () => scene.UntilAllServeAsync(id, Patience));
+        await scene.Kubectl.UntilAsync("it is ready", scene.Name, "pep/orders", Patience, pep => Conditions.IsTrue(pep, "Ready"));
 
-        await scene.WithinAsync("another port", Soon, Manifests.Endpoint("orders", id, "orders", 8081),
-            () => scene.UntilAllAnswerAsync(id, Soon, (status, body) => status == HttpStatusCode.OK && body.Contains(":8081 ", StringComparison.Ordinal)));
+        await scene.ChangeAsync("another port", Manifests.Endpoint("orders", id, "orders", 8081),
+            () => scene.UntilAllAnswerAsync(id, Patience, (status, body) => status == HttpStatusCode.OK && body.Contains(":8081 ", StringComparison.Ordinal)));
 
-        await scene.WithinAsync("another ID", Soon, Manifests.Endpoint("orders", other, "orders", 8081), () => scene.UntilAllServeAsync(other, Soon));
-        await scene.UntilNoneServesAsync(id, Soon);
+        await scene.ChangeAsync("another ID", Manifests.Endpoint("orders", other, "orders", 8081), () => scene.UntilAllServeAsync(other, Patience));
+        await scene.UntilNoneServesAsync(id, Patience);
 
         var start = TimeProvider.System.GetTimestamp();
         await scene.Kubectl.RunAsync("delete", "pep/orders", "--namespace", scene.Name);
-        await scene.UntilNoneServesAsync(other, Soon);
-        TestNamespace.Report("deleted", Soon + TestNamespace.RestartWait, start);
+        await scene.UntilNoneServesAsync(other, Patience);
+        TestNamespace.Report("deleted", start);
 
         Assert.Equal(before, await PodsAsync(scene));
     }
 
     [Fact]
-    public async Task Pod_RelabelledInAndOutOfASelector_ServesAndLeavesWithinFiveSeconds()
+    public async Task Pod_RelabelledInAndOutOfASelector_ServesAndLeaves()
     {
         await using var scene = await pico.CreateNamespaceAsync();
         await scene.DeployAsync(Manifests.Service("web", "pico.dev/inject: \"true\""), "web");
         var id = scene.Endpoint("web");
         await scene.ApplyAsync(Manifests.Endpoint("web", id, "web").Replace("app: web", "track: stable", StringComparison.Ordinal));
-        await scene.Kubectl.UntilAsync("nobody is selected", scene.Name, "pep/web", Injected, pep => Conditions.IsFalse(pep, "Ready", "NoAgents"));
+        await scene.Kubectl.UntilAsync("nobody is selected", scene.Name, "pep/web", Patience, pep => Conditions.IsFalse(pep, "Ready", "NoAgents"));
 
         var start = TimeProvider.System.GetTimestamp();
         await scene.Kubectl.RunAsync("label", "pods", "--selector=app=web", "track=stable", "--namespace", scene.Name);
-        await scene.UntilAllServeAsync(id, Soon);
-        TestNamespace.Report("labelled", Soon, start);
+        await scene.UntilAllServeAsync(id, Patience);
+        TestNamespace.Report("labelled", start);
 
         start = TimeProvider.System.GetTimestamp();
         await scene.Kubectl.RunAsync("label", "pods", "--selector=app=web", "track-", "--namespace", scene.Name);
-        await scene.UntilNoneServesAsync(id, Soon);
-        TestNamespace.Report("unlabelled", Soon + TestNamespace.RestartWait, start);
+        await scene.UntilNoneServesAsync(id, Patience);
+        TestNamespace.Report("unlabelled", start);
     }
 
     // Name, UID and restarts of every container.

@@ -13,7 +13,7 @@ public sealed class StatusTests(PicoRelease pico)
         await using var scene = await pico.CreateNamespaceAsync();
         var id = scene.Endpoint("orders");
         await scene.DeployAsync(Manifests.Service("orders", $"pico.dev/endpoints: {id}/8080"), "orders");
-        await scene.UntilAllServeAsync(id, TimeSpan.FromSeconds(5));
+        await scene.UntilAllServeAsync(id, TimeSpan.FromSeconds(60));
         var agent = (await scene.Kubectl.ListAsync(scene.Name, "pods"))[0]["metadata"]!["name"]!.GetValue<string>();
         var nodes = (await scene.Kubectl.ListAsync(PicoRelease.Namespace, PicoRelease.ServerPods)).Where(PicoRelease.IsReady).Select(pod => pod["metadata"]!["name"]!.GetValue<string>()).ToList();
 

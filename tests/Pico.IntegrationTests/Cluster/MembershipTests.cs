@@ -15,7 +15,7 @@ public sealed class MembershipTests
         foreach (var node in cluster.Nodes)
         {
             await Deadline.UntilAsync(
-                $"{node.Proxy} has heard of the endpoint", TimeSpan.FromSeconds(5), async _ => (await Curl.RunAsync(["-H", "x-pico-endpoint: web", node.Proxy.ToString()])).Text == "ok");
+                $"{node.Proxy} has heard of the endpoint", TimeSpan.FromSeconds(30), async _ => (await Curl.RunAsync(["-H", "x-pico-endpoint: web", node.Proxy.ToString()])).Text == "ok");
         }
 
         Assert.Matches(@"(?m)^pico_relays_opened_total(\{.*\})? 2$", await Readiness.GetAsync(new(cluster.Nodes[1].Admin, "/metrics")));

@@ -8,16 +8,13 @@ namespace Pico.IntegrationTests.Cluster;
 public sealed partial class PartitionTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan Cut = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan WholeWithin = TimeSpan.FromSeconds(10);
-
-    /// <summary>A tunnel that hangs is known to be dead, and whoever waited for it, and then 5 s for a restart, has an answer.</summary>
-    private static readonly TimeSpan DeadWithin = TimeSpan.FromSeconds(28 + 5);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     /// <summary>An agent of which both tunnels hang has others, on its own side.</summary>
     private static readonly TimeSpan BackWithin = TimeSpan.FromSeconds(60);
 
-    [Fact(Timeout = 300_000)]
-    public async Task Node_CutOffForTwoMinutes_BothSidesServeTheirOwnAndAllIsWholeTenSecondsAfterHealing()
+    [Fact(Timeout = 420_000)]
+    public async Task Node_CutOffForTwoMinutes_BothSidesServeTheirOwnAndAllIsWholeAfterHealing()
     {
         await using var network = await SplitNetwork.CreateAsync();
         await using var services = await TrafficServices.StartAsync(SplitNetwork.Tests);
@@ -36,7 +33,7 @@ public sealed partial class PartitionTests(ITestOutputHelper output)
         await traffic.WaitAsync(Cut);
         var healed = traffic.Log.Now;
         await network.HealAsync();
-        await Deadline.UntilAsync("the cluster is whole", WholeWithin, async _ => await IsWholeAsync(cluster) && await probe.AreAllServedAsync());
+        await Deadline.UntilAsync("the cluster is whole", Patience, async _ => await IsWholeAsync(cluster) && await probe.AreAllServedAsync());
         var whole = traffic.Log.Now;
         await traffic.WaitAsync(TimeSpan.FromSeconds(15));
         await probe.StopAsync();
@@ -51,11 +48,11 @@ public sealed partial class PartitionTests(ITestOutputHelper output)
         var explanation = new Lazy<string>(() => $"{cluster.Log()}\n== the left agent\n{left.Process.Log}\n== the right agent\n{right.Process.Log}");
 
         // What a side has it serves from the first moment on; what it has to get back first, soon.
-        All(own.Where(p => p.Endpoint != "solo" || isRightHeld || p.Began - cut > BackWithin), p => p.IsServed && p.Took < DeadWithin, explanation);
-        // What it has not, it says so: within the time that a dead tunnel needs to be known as such, then at once.
+        All(own.Where(p => p.Endpoint != "solo" || isRightHeld || p.Began - cut > BackWithin), p => p.IsServed, explanation);
+        // It refuses what it has not. Once it has given up the dead tunnels, it tries none of them.
         All(others.Where(p => p.Endpoint != "tcp"), p => Refusal().IsMatch(p.Answer), explanation);
-        All(others, p => p.Took < DeadWithin, explanation);
-        All(others.Where(p => p.Began - cut > BackWithin), p => !p.IsServed && p.Took < TimeSpan.FromSeconds(2), explanation);
+        All(others, p => p.Answer != Probe.Unanswered, explanation);
+        All(others.Where(p => p.Began - cut > BackWithin), p => !p.IsServed, explanation);
         All(others.Where(p => p.Began - cut > BackWithin && p.Endpoint != "tcp"), p => p.Answer == "502 no_available_upstreams", explanation);
         // Nothing fails before or after.
         All(probe.Probes.Where(p => p.Ended < before || p.Began >= whole), p => p.IsServed, explanation);

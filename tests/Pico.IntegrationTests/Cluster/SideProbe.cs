@@ -12,6 +12,9 @@ internal sealed record Probe(int Node, string Endpoint, TimeSpan Began, TimeSpan
     /// <summary>What the service itself answers.</summary>
     public const string Served = "ok";
 
+    /// <summary>The probe gave up: the node neither answered nor closed the connection.</summary>
+    public const string Unanswered = "no answer";
+
     /// <summary>How long it took.</summary>
     public TimeSpan Took => Ended - Began;
 
@@ -29,7 +32,10 @@ internal sealed class SideProbe : IAsyncDisposable
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(35) };
+    // A hanging tunnel is given up after 25 s, and a request then waits 5 s for a restart.
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Patience };
     private readonly IReadOnlyList<ServerProcess> _nodes;
     private readonly ForwardProcess[] _forwards;
     private readonly TrafficLog _clock;
@@ -105,7 +111,7 @@ internal sealed class SideProbe : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or HttpRequestException or SocketException or OperationCanceledException)
         {
-            answer = e.Message;
+            answer = e is OperationCanceledException ? Probe.Unanswered : e.Message;
         }
 
         return new(node, endpoint, began, _clock.Now, answer);
@@ -122,7 +128,7 @@ internal sealed class SideProbe : IAsyncDisposable
 
     private static async Task<string> AskTcpAsync(int port)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(35), TimeProvider.System);
+        using var patience = new CancellationTokenSource(Patience, TimeProvider.System);
         using var client = new TcpClient { NoDelay = true };
         await client.ConnectAsync(IPAddress.Loopback, port, patience.Token);
         var stream = client.GetStream();

@@ -45,7 +45,7 @@ internal sealed class Traffic : IAsyncDisposable
             await ForwardProcess.StartAsync(cluster.Any.Proxy, "tcp", cluster.Surroundings),
         ];
         var nodes = new ReadyNodes(cluster.Nodes);
-        await Deadline.UntilAsync("a node is ready", TimeSpan.FromSeconds(10), () => nodes.HasAny);
+        await Deadline.UntilAsync("a node is ready", TimeSpan.FromSeconds(30), () => nodes.HasAny);
         var traffic = new Traffic(nodes, forwards);
         await traffic.WaitAsync(TimeSpan.FromSeconds(3));
         return traffic;

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.IntegrationTests.Fixtures;
 
@@ -11,48 +10,53 @@ public sealed class ReconnectTests(ITestOutputHelper output)
 {
     private const int Agents = 500;
 
-    private static readonly TimeSpan Outage = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
-    // The default of reconnect.max-delay, and what connecting and registering takes on a busy machine.
-    private static readonly TimeSpan BackOffCap = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan Slack = TimeSpan.FromSeconds(5);
-
-    [Fact(Timeout = 150_000)]
-    public async Task Server_GoneForThirtySeconds_IsServedAgainWithinTheBackOffCap()
+    [Fact(Timeout = 240_000)]
+    public async Task Server_GoneForFiftyTries_IsServedAgain()
     {
         await using var nginx = await NginxService.StartAsync("location / { return 200 ok; }");
-        await using var pico = await Deployment.StartAsync($"web/http://127.0.0.1:{nginx.Port}");
+        await using var pico = await Deployment.StartAsync(
+            $"web/http://127.0.0.1:{nginx.Port}", agent: ["--reconnect.min-delay", "50ms", "--reconnect.max-delay", "200ms", "--log.level", "debug"]);
         Assert.True(await IsServedAsync(pico));
 
         await pico.Server.Process.DisposeAsync();
-        await Task.Delay(Outage, TimeProvider.System, TestContext.Current.CancellationToken);
+        // Without the cap, a delay that doubles would need days for so many tries.
+        await Deadline.UntilAsync("the agent has tried fifty times", Patience, () => pico.Agent.Process.Log.AsSpan().Count("Next try in") >= 50);
         await pico.Server.RestartAsync();
         var start = TimeProvider.System.GetTimestamp();
 
-        await Deadline.UntilAsync("the agent is registered again", BackOffCap + Slack, async _ => await IsServedAsync(pico));
+        await Deadline.UntilAsync("the agent is registered again", Patience, async _ => await IsServedAsync(pico));
         output.WriteLine($"Registered again after {TimeProvider.System.GetElapsedTime(start).TotalSeconds:F1} s.");
     }
 
-    [Fact(Timeout = 180_000)]
+    [Fact(Timeout = 300_000)]
     public async Task Server_GoneForFiveHundredAgents_TheyComeBackSpread()
     {
         await using var server = await ServerProcess.StartAsync();
-        await using var door = CountingDoor.To(server.Upstream);
         using var stop = new CancellationTokenSource();
-        var agents = Enumerable.Range(0, Agents).Select(i => new PicoAgent(Options(i, door.Port), NullLoggerFactory.Instance, TimeProvider.System)).ToList();
+        var logs = Enumerable.Range(0, Agents).Select(_ => new ReconnectLog()).ToList();
+        var agents = logs.Select((log, i) => new PicoAgent(Options(i, server.Upstream.Port), log, TimeProvider.System)).ToList();
         var running = agents.Select(agent => agent.RunAsync(stop.Token)).ToList();
         try
         {
-            await Deadline.UntilAsync("all agents are registered", TimeSpan.FromSeconds(60), async _ => await CountUpstreamsAsync(server) == Agents);
-            await server.Process.DisposeAsync();
-            await Task.Delay(Outage, TimeProvider.System, TestContext.Current.CancellationToken);
-
+            await Deadline.UntilAsync("all agents are registered", Patience, async _ => await CountUpstreamsAsync(server) == Agents);
+            logs.ForEach(log => log.Delays.Clear());
             var start = TimeProvider.System.GetTimestamp();
-            await server.RestartAsync();
-            await Deadline.UntilAsync("all agents are registered again", BackOffCap + Slack, async _ => await CountUpstreamsAsync(server) == Agents);
+            await server.Process.DisposeAsync();
+            await Deadline.UntilAsync("every agent has chosen a delay", Patience, () => logs.TrueForAll(log => !log.Delays.IsEmpty));
 
-            output.WriteLine($"Connects in each second after the server's return: {string.Join(' ', door.Histogram(start, TimeSpan.FromSeconds(1)))}");
-            Assert.All(door.Histogram(start, TimeSpan.FromMilliseconds(100)), count => Assert.InRange(count, 0, Agents / 10));
+            await server.RestartAsync();
+            await Deadline.UntilAsync("all agents are registered again", Patience, async _ => await CountUpstreamsAsync(server) == Agents);
+
+            var took = TimeProvider.System.GetElapsedTime(start);
+            output.WriteLine($"All were back {took.TotalSeconds:F1} s after the kill.");
+            // A busy machine bunches the arrivals, but not the chosen delays. Ten of those are expected in each tenth of a second.
+            var delays = logs.ConvertAll(log => log.Delays.First());
+            Assert.All(delays, delay => Assert.InRange(delay, 0, MaxDelay.TotalSeconds));
+            Assert.All(delays.CountBy(delay => (int)(delay * 10)), tenth => Assert.InRange(tenth.Value, 0, Agents / 10));
+            Assert.True(took > MaxDelay / 2, "The agents did not wait for their delays.");
         }
         finally
         {
@@ -68,6 +72,8 @@ public sealed class ReconnectTests(ITestOutputHelper output)
         Endpoints = [new() { Id = $"agent-{number}", Host = "127.0.0.1", Port = 9 }],
         Servers = [new($"ws://127.0.0.1:{port}")],
         Connections = 1,
+        ReconnectMinDelay = MaxDelay,
+        ReconnectMaxDelay = MaxDelay,
         GracePeriod = TimeSpan.Zero,
     };
 

@@ -7,6 +7,7 @@ namespace Pico.IntegrationTests.Fixtures;
 internal sealed class BackgroundProcess : IAsyncDisposable
 {
     private const int MaxLines = 5_000;
+    private const int Sigstop = 19;
 
     private readonly Process _process;
     private readonly Queue<string> _lines = [];
@@ -59,6 +60,13 @@ internal sealed class BackgroundProcess : IAsyncDisposable
     {
         if (!_process.HasExited && Kill(_process.Id, signal) != 0)
             throw new InvalidOperationException($"kill({_process.Id}, {signal}): error {Marshal.GetLastPInvokeError()}");
+    }
+
+    /// <summary>Sends SIGSTOP and waits until every thread has stopped. Threads can run on for a moment after the signal.</summary>
+    public Task FreezeAsync()
+    {
+        Signal(Sigstop);
+        return WaitUntilAsync("all its threads have stopped", IsFrozen);
     }
 
     /// <summary>Waits until the program has ended and gives its exit code.</summary>
@@ -132,6 +140,18 @@ internal sealed class BackgroundProcess : IAsyncDisposable
         catch (IOException)
         {
             return true; // a thread has just ended, or the kernel does not tell
+        }
+    }
+
+    private bool IsFrozen()
+    {
+        try
+        {
+            return Directory.EnumerateDirectories($"/proc/{_process.Id}/task").All(thread => File.ReadAllText($"{thread}/status").Contains("State:\tT", StringComparison.Ordinal));
+        }
+        catch (IOException)
+        {
+            return false; // a thread has just ended
         }
     }
 

@@ -20,13 +20,14 @@ public sealed class SlowlorisTests(ITestOutputHelper output)
         await using var onProxy = await SlowClients.StartAsync(pico.Proxy, Clients);
         await using var onUpstream = await SlowClients.StartAsync(pico.Server.Upstream, Clients);
         var loaded = await RequestTimer.P99Async(pico.Proxy, "web", Rounds);
-        var connections = await ConnectionsAsync(pico.Server);
+        // Clients that were cut off need a moment to connect again.
+        var connections = 0;
+        await pico.Server.Process.WaitUntilAsync("it holds nine in ten slow connections", async _ => (connections = await ConnectionsAsync(pico.Server)) >= Clients * 9 / 10);
         await using var agent = await AgentProcess.StartAsync(pico.Server.Upstream, $"other/http://127.0.0.1:{service.Port}");
         var other = await RequestTimer.P99Async(pico.Proxy, "other", rounds: 1);
 
         output.WriteLine($"p99 without {unloaded.TotalMilliseconds:F2} ms, with {connections} slow connections {loaded.TotalMilliseconds:F2} ms, "
             + $"by an agent that came then {other.TotalMilliseconds:F2} ms; connects: {onProxy.Connects} and {onUpstream.Connects}");
-        Assert.InRange(connections, Clients * 9 / 10, int.MaxValue);
     }
 
     private static async Task<int> ConnectionsAsync(ServerProcess server)

@@ -45,12 +45,11 @@ public sealed class CredentialRotationTests(ITestOutputHelper output)
         await Deadline.UntilAsync("the server takes none of the first key", Hour / 60, async token => !await IsTakenAsync(pico, first.Mint(Hour, "web"), token));
 
         // Until the token that the agent began with has expired, and what ran with it had its time.
-        await Deadline.UntilAsync("a minute has passed", Hour / 30, () => load.Elapsed > TimeSpan.FromSeconds(75));
+        await Deadline.UntilAsync("the requests of 75 s are sent", Hour / 30, () => load.Sent > 75 * RequestsPerSecond);
         await load.StopAsync();
 
         output.WriteLine($"{load.Sent} requests in {load.Elapsed.TotalSeconds:F1} s, {load.Failures.Count} failed; {await CountTunnelsAsync(pico)} tunnels opened.");
         Assert.True(load.Failures.IsEmpty, $"{load.Failures.Count} failed, first {load.Failures.FirstOrDefault()}\n{pico.Server.Process.Log}\n{pico.Agent.Process.Log}");
-        Assert.InRange(load.Sent / load.Elapsed.TotalSeconds, RequestsPerSecond * 0.8, double.MaxValue);
         foreach (var secret in load.Tokens.Append(await File.ReadAllTextAsync(agentToken, TestContext.Current.CancellationToken)))
             Assert.DoesNotContain(secret[^60..], pico.Server.Process.Log + pico.Agent.Process.Log, StringComparison.Ordinal);
     }

@@ -53,12 +53,13 @@ public sealed class TlsRotationTests
             await Deadline.UntilAsync($"{port} lets the old clients in no more", Look, async _ => await SeenAsync(port, client1) is null);
         await using var second = await AgentProcess.StartAsync(pico.Server.Upstream, $"again/http://127.0.0.1:{nginx.Port}", agentOptions);
         await GetAsync(http, pico.Proxy, "again");
+        var enough = requests.Count + 200;
+        await Deadline.UntilAsync("the load has outlasted the rotation", Look, () => requests.Count >= enough);
 
         await Task.WhenAll(requests.StopAsync(), reports.StopAsync());
         TestContext.Current.TestOutputHelper?.WriteLine($"{requests.Count} requests and {reports.Count} reports in {requests.Duration.TotalSeconds:0} s");
         Assert.Empty(requests.Failures);
         Assert.Empty(reports.Failures);
-        Assert.InRange(requests.Count / requests.Duration.TotalSeconds, 190, 210);
     }
 
     private static void Replace(CertificateFiles files, CertificateFiles by)

@@ -54,7 +54,7 @@ public sealed class ManyEndpointsTests(Browser browser)
         for (var i = 0; i < 5; i++)
             await page.Page.ClickAsync(".pager button:has-text('Next') >> nth=0");
         await page.Page.FillAsync("#search", "endpoint-4321");
-        await page.ShowsAsync("#endpoints tbody tr:first-child:has-text('endpoint-4321')", TimeSpan.FromSeconds(2));
+        await page.ShowsAsync("#endpoints tbody tr:first-child:has-text('endpoint-4321')", Patience);
         await page.Page.FillAsync("#search", "");
         await page.ShowsAsync("#endpoints tbody tr:nth-child(50)", Patience);
 

@@ -5,15 +5,14 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Page;
 
-/// <summary>What changes is shown within two seconds.</summary>
+/// <summary>What changes is shown without a reload.</summary>
 [Collection(nameof(Alone))]
 public sealed class StatusPageTests(Browser browser)
 {
-    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     [Fact]
-    public async Task Cluster_ANodeJoins_IsShownWithinTwoSeconds()
+    public async Task Cluster_ANodeJoins_IsShownWithoutAReload()
     {
         var (gossip, other) = (Ports.Free(), Ports.Free());
         await using var first = await ServerProcess.StartAsync(Options("node-1", gossip, gossip));
@@ -23,15 +22,15 @@ public sealed class StatusPageTests(Browser browser)
         await using var second = await ServerProcess.StartAsync(Options("node-2", other, gossip));
         await first.Process.WaitUntilAsync("it knows the other", async token => (await Readiness.GetAsync(new(first.Admin, "/status/nodes"))).Contains("node-2", StringComparison.Ordinal));
 
-        await page.ShowsAsync("#zones .node:has-text('node-2') .tag[data-state=ready]", Soon);
-        await page.ShowsAsync("#events [data-kind=nodeJoined]", Soon);
+        await ShowsChangeAsync(page, "#zones .node:has-text('node-2') .tag[data-state=ready]");
+        await ShowsChangeAsync(page, "#events [data-kind=nodeJoined]");
         await page.Page.SelectOptionAsync("#node", "node-2"); // as the other sees it, over the peer link
         await page.ShowsAsync("#zones .node.self:has-text('node-2')", Patience);
         page.AssertIsClean();
     }
 
     [Fact]
-    public async Task Endpoint_FailsAndRecovers_IsShownWithinTwoSecondsEach()
+    public async Task Endpoint_FailsAndRecovers_IsShownWithoutAReload()
     {
         var (isBroken, answer) = (false, 0);
         await using var service = await WebService.StartAsync(app => app.MapGet("/", (HttpContext context) =>
@@ -54,17 +53,24 @@ public sealed class StatusPageTests(Browser browser)
 
         Volatile.Write(ref isBroken, true);
         await AnsweredAsync(502);
-        await page.ShowsAsync("#endpoints tr[data-state=failing]:has-text('orders')", Soon);
-        await page.ShowsAsync("#totals [data-level=bad]:has-text('Endpoints')", Soon);
+        await ShowsChangeAsync(page, "#endpoints tr[data-state=failing]:has-text('orders')");
+        await ShowsChangeAsync(page, "#totals [data-level=bad]:has-text('Endpoints')");
 
         Volatile.Write(ref isBroken, false);
         await AnsweredAsync(200);
-        await page.ShowsAsync("#endpoints tr:is([data-state=degraded], [data-state=healthy]):has-text('orders')", Soon);
+        await ShowsChangeAsync(page, "#endpoints tr:is([data-state=degraded], [data-state=healthy]):has-text('orders')");
         await page.ShowsAsync("#endpoints tr[data-state=healthy]:has-text('orders')", Patience);
         page.AssertIsClean();
 
         // The first client to see it is when it is so.
         Task AnsweredAsync(int status) => pico.Server.Process.WaitUntilAsync($"clients get {status}", () => Volatile.Read(ref answer) == status);
+    }
+
+    private static async Task ShowsChangeAsync(StatusPage page, string selector)
+    {
+        var start = TimeProvider.System.GetTimestamp();
+        await page.ShowsAsync(selector, Patience);
+        TestContext.Current.TestOutputHelper?.WriteLine($"Shown after {TimeProvider.System.GetElapsedTime(start).TotalSeconds:F1} s: {selector}");
     }
 
     internal static string[] Options(string id, int gossip, int? join) =>

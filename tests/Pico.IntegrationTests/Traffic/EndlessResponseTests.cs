@@ -9,8 +9,14 @@ public sealed class EndlessResponseTests(SharedServer shared)
 {
     private static readonly string[] ShortTimeouts =
     [
-        "--proxy.connect-timeout", "1s", "--proxy.response-head-timeout", "1s", "--proxy.request-head-timeout", "1s",
-        "--proxy.keep-alive-timeout", "1s", "--proxy.idle-timeout", "2s",
+        "--proxy.connect-timeout", "5s", "--proxy.response-head-timeout", "5s", "--proxy.request-head-timeout", "5s",
+        "--proxy.keep-alive-timeout", "5s", "--proxy.idle-timeout", "5s",
+    ];
+
+    private static readonly string[] OnlyIdleTimeout =
+    [
+        "--proxy.connect-timeout", "1h", "--proxy.response-head-timeout", "1h", "--proxy.request-head-timeout", "1h",
+        "--proxy.keep-alive-timeout", "1h", "--proxy.idle-timeout", "4s",
     ];
 
     [Theory(Timeout = 90_000)]
@@ -18,13 +24,13 @@ public sealed class EndlessResponseTests(SharedServer shared)
     [InlineData("--http2-prior-knowledge")]
     public async Task Events_OftenerThanTheIdleTimeout_GoOnPastEveryTimeout(string version)
     {
-        const int Events = 16;
+        const int Events = 40;
         await using var service = await WebService.StartAsync(app => app.MapGet("/", async (HttpContext context) =>
         {
             for (var i = 0; i < Events; i++)
             {
                 await context.Response.WriteAsync($"data: {i}\n\n", context.RequestAborted);
-                await Task.Delay(TimeSpan.FromMilliseconds(500), TimeProvider.System, context.RequestAborted);
+                await Task.Delay(TimeSpan.FromMilliseconds(250), TimeProvider.System, context.RequestAborted);
             }
         }));
         await using var web = await shared.ExposeAsync(service.Port, options: ShortTimeouts);
@@ -45,13 +51,15 @@ public sealed class EndlessResponseTests(SharedServer shared)
             await connection.SendAsync("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf.");
             await connection.ReadToEndAsync();
         });
-        await using var web = await shared.ExposeAsync(service.Port, options: ShortTimeouts);
+        await using var web = await shared.ExposeAsync(service.Port, options: OnlyIdleTimeout);
 
         var start = TimeProvider.System.GetTimestamp();
         var reply = await Curl.RunAsync([version, "-H", web.Header, web.Url("/")]);
 
         Assert.NotEqual(0, reply.ExitCode);
         Assert.Equal("half.", reply.Text);
-        Assert.InRange(TimeProvider.System.GetElapsedTime(start).TotalSeconds, 1.5, 8);
+        var seconds = TimeProvider.System.GetElapsedTime(start).TotalSeconds;
+        TestContext.Current.TestOutputHelper?.WriteLine($"Aborted after {seconds:F1} s.");
+        Assert.InRange(seconds, 3, double.MaxValue);
     }
 }

@@ -9,9 +9,9 @@ public sealed class ResponseTimeoutTests(SharedServer shared)
     [Fact]
     public async Task Endpoint_ThatAllowsMore_IsWaitedFor()
     {
-        await using var service = await WebService.StartAsync(app => app.MapGet("/", async () =>
+        await using var service = await WebService.StartAsync(app => app.MapGet("/", async (bool? hangs, CancellationToken aborted) =>
         {
-            await Task.Delay(TimeSpan.FromSeconds(4), TimeProvider.System, TestContext.Current.CancellationToken);
+            await Task.Delay(hangs is true ? Timeout.InfiniteTimeSpan : TimeSpan.FromSeconds(4), TimeProvider.System, aborted);
             return "late";
         }));
         var server = await shared.StartedAsync("--proxy.response-head-timeout", "1s");
@@ -19,7 +19,7 @@ public sealed class ResponseTimeoutTests(SharedServer shared)
 
         foreach (var version in new[] { "--http1.1", "--http2-prior-knowledge" })
         {
-            (await Curl.RunAsync([version, "-H", "x-pico-endpoint: hasty", server.Proxy.ToString()])).IsPicoError(504, "upstream_timeout");
+            (await Curl.RunAsync([version, "-H", "x-pico-endpoint: hasty", "--max-time", "30", $"{server.Proxy}?hangs=true"])).IsPicoError(504, "upstream_timeout");
             Assert.Equal("late", (await Curl.RunAsync([version, "-H", "x-pico-endpoint: patient", server.Proxy.ToString()])).Succeeded().Text);
         }
     }

@@ -9,6 +9,9 @@ internal sealed class BalancedCluster : IAsyncDisposable
 {
     private const int Sigterm = 15;
 
+    // HAProxy's checks need 6 s, and more on a busy machine.
+    private static readonly string DrainDelay = BalancedRestartTests.IsFullSize ? "7s" : "12s";
+
     private readonly TempFolder _folder = new();
     private readonly Stack<IAsyncDisposable> _parts = [];
     private readonly ServerAddresses _ports = ServerAddresses.Free([]);
@@ -56,7 +59,7 @@ internal sealed class BalancedCluster : IAsyncDisposable
             ServerAddresses.Of(host, _ports.Proxy.Port, _ports.Upstream.Port, _ports.Admin.Port),
             Surroundings.Here,
             "--node-id", $"node-{node}", "--cluster.bind-addr", $"{host}:{_gossip}", "--cluster.join", "127.0.0.1,127.0.0.2,127.0.0.3",
-            "--cluster.key-files", _folder.File($"{node}.key"), "--drain-delay", "7s"));
+            "--cluster.key-files", _folder.File($"{node}.key"), "--drain-delay", DrainDelay));
     }
 
     /// <summary>Lets a node drain, and waits for its end.</summary>

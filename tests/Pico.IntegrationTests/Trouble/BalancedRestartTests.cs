@@ -6,7 +6,8 @@ namespace Pico.IntegrationTests.Trouble;
 [Collection(nameof(Alone))]
 public sealed class BalancedRestartTests(ITestOutputHelper output)
 {
-    private static readonly bool IsFullSize = Environment.GetEnvironmentVariable("PICO_TEST_FULL_SIZE") is { Length: > 0 };
+    /// <summary>True in the long run, which is started by hand.</summary>
+    internal static bool IsFullSize { get; } = Environment.GetEnvironmentVariable("PICO_TEST_FULL_SIZE") is { Length: > 0 };
 
     /// <summary>Requests per second.</summary>
     internal static int Rate => IsFullSize ? 300 : 30;

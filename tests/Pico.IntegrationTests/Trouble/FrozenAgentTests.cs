@@ -7,7 +7,6 @@ namespace Pico.IntegrationTests.Trouble;
 public sealed class FrozenAgentTests(ITestOutputHelper output)
 {
     private const int Sigcont = 18;
-    private const int Sigstop = 19;
 
     [Fact(Timeout = 240_000)]
     public async Task OneOfTwoAgents_IsFrozen_LosesNoRequestAtAnyNodeAndComesBack()
@@ -23,7 +22,7 @@ public sealed class FrozenAgentTests(ITestOutputHelper output)
         // First before any stream is kept, so that the burst itself has to find out; then with kept streams.
         foreach (var hasKeptStreams in new[] { false, true })
         {
-            frozen.Process.Signal(Sigstop);
+            await frozen.Process.FreezeAsync();
             var began = TimeProvider.System.GetTimestamp();
             if (hasKeptStreams)
             {

@@ -18,7 +18,7 @@ public sealed class DrainPathTests
 
         Assert.Equal(HttpStatusCode.Accepted, await PostAsync(server));
 
-        await server.Server.DrainRequested.WaitAsync(TimeSpan.FromSeconds(5), TestContext.Current.CancellationToken);
+        await server.Server.DrainRequested.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
     }
 
     [Theory]

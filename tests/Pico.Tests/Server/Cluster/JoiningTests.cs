@@ -10,6 +10,9 @@ public sealed class JoiningTests
     private const string Key = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=";
     private const string OtherKey = "BBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBA=";
 
+    // For a node that binds its port again. On 127.0.0.1 another test or an outgoing connection could take the port in between.
+    private const string OwnAddress = "127.0.177.1:0";
+
     [Theory]
     [InlineData(Key, OtherKey, "has another gossip key")]
     [InlineData(Key, "", "has a gossip key, and this node has none")]
@@ -54,7 +57,7 @@ public sealed class JoiningTests
     [Fact]
     public async Task NodeWithoutJoinTargets_StartedAgainAfterACrash_KnowsTheRoutesWhenItIsReady()
     {
-        await using var crashed = await StartAsync([]);
+        await using var crashed = await StartAsync([], bind: OwnAddress);
         var address = crashed.Server.ClusterAddress.ToString();
         await using var other = await StartAsync([address], id: "other");
         await using var agent = await TestAgent.ConnectAsync(other.Server.UpstreamAddress);
@@ -72,7 +75,7 @@ public sealed class JoiningTests
     [InlineData(false)]
     public async Task Node_WhoseClockWasSetBackAfterACrash_IsAMemberAgain(bool hasJoinTargets)
     {
-        await using var crashed = await StartAsync([]);
+        await using var crashed = await StartAsync([], bind: OwnAddress);
         var address = crashed.Server.ClusterAddress.ToString();
         await using var other = await StartAsync([address], id: "other");
         await other.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == 2);

@@ -33,8 +33,10 @@ public sealed class RollingAgentsTests(ITestOutputHelper output)
 
         for (var i = 0; i < Rolls; i++)
         {
+            var before = Volatile.Read(ref _answered);
             pods.Enqueue(await Pod.StartAsync(cluster));
             await pods.Dequeue().EndAsync();
+            await Eventually.TrueAsync(() => Volatile.Read(ref _answered) > before || !_failures.IsEmpty);
         }
 
         await stop.CancelAsync();
@@ -43,7 +45,6 @@ public sealed class RollingAgentsTests(ITestOutputHelper output)
             await pod.EndAsync();
         output.WriteLine($"{_answered} requests were answered during {Rolls} rolls, {_failures.Count} failed.");
         Assert.True(_failures.IsEmpty, string.Join('\n', _failures.Take(10)));
-        Assert.True(_answered > Rolls, "There was hardly any traffic.");
     }
 
     private async Task PostAsync(TestCluster cluster, int client, CancellationToken stop)

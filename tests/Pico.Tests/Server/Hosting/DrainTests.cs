@@ -1,12 +1,17 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Microsoft.Extensions.Time.Testing;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Hosting;
 
 public sealed class DrainTests
 {
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
+    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(300);
+
     private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -15,16 +20,16 @@ public sealed class DrainTests
     [InlineData("2.0")]
     public async Task Stop_RequestInFlight_IsFinishedBeforeTheTunnelsClose(string version)
     {
-        await using var cluster = await Cluster.TestCluster.StartAsync(2);
+        await using var cluster = await Cluster.TestCluster.StartAsync(2, o => o.GracePeriod = Hour);
         var server = cluster[0];
         await using var agent = await AgentAsync(server);
         using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(20) };
         using var request = Request(server, Version.Parse(version));
         var response = http.SendAsync(request, TestContext.Current.CancellationToken);
-        await _asked.Task.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+        await _asked.Task.WaitAsync(Patience, TestContext.Current.CancellationToken);
 
         var stopping = server.Server.StopAsync(TestContext.Current.CancellationToken);
-        await agent.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+        await agent.Handler.GoneAway.Task.WaitAsync(Patience, TestContext.Current.CancellationToken);
         Assert.Equal("draining", (await server.StatusAsync()).Nodes[0].State);
         Assert.False(stopping.IsCompleted);
         await agent.Tunnel.DeregisterAsync(1, TestContext.Current.CancellationToken);
@@ -32,7 +37,7 @@ public sealed class DrainTests
 
         using var answered = await response;
         Assert.Equal("hello", await answered.Content.ReadAsStringAsync(TestContext.Current.CancellationToken));
-        await stopping.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+        await stopping.WaitAsync(Patience, TestContext.Current.CancellationToken);
         Assert.Equal(TunnelError.Draining, (await agent.Tunnel.Completion).Error);
     }
 
@@ -44,7 +49,7 @@ public sealed class DrainTests
         using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(20) };
         using var request = Request(server, HttpVersion.Version11);
         var response = http.SendAsync(request, TestContext.Current.CancellationToken);
-        await _asked.Task.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+        await _asked.Task.WaitAsync(Patience, TestContext.Current.CancellationToken);
 
         await server.Server.StopAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(15), TestContext.Current.CancellationToken);
 
@@ -52,9 +57,9 @@ public sealed class DrainTests
     }
 
     [Fact]
-    public async Task Stop_IdleKeptAliveConnection_IsClosedInAMoment()
+    public async Task Stop_IdleKeptAliveConnection_IsClosedWithoutATimeout()
     {
-        await using var server = await TestServer.StartAsync();
+        await using var server = await TestServer.StartAsync(o => (o.GracePeriod, o.Proxy.KeepAliveTimeout) = (Hour, Hour));
         _answer.SetResult();
         await using var agent = await AgentAsync(server);
         using var client = new TcpClient();
@@ -62,7 +67,7 @@ public sealed class DrainTests
         await AskAsync(client);
         using var reader = new StreamReader(client.GetStream());
 
-        await server.Server.StopAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+        await server.Server.StopAsync(TestContext.Current.CancellationToken).WaitAsync(Patience, TestContext.Current.CancellationToken);
 
         Assert.DoesNotContain("HTTP/1.1", await reader.ReadToEndAsync(TestContext.Current.CancellationToken), StringComparison.Ordinal);
     }
@@ -70,7 +75,7 @@ public sealed class DrainTests
     [Fact]
     public async Task Stop_DrainDelay_StillServesNewConnections()
     {
-        await using var server = await TestServer.StartAsync(o => o.DrainDelay = TimeSpan.FromSeconds(15));
+        await using var server = await TestServer.StartAsync(o => (o.DrainDelay, o.GracePeriod) = (Hour, 2 * Hour));
         _answer.SetResult();
         await using var agent = await AgentAsync(server);
         using var hurry = new CancellationTokenSource();
@@ -78,36 +83,42 @@ public sealed class DrainTests
         using (var ready = await server.AdminAsync("/ready"))
             Assert.Equal(HttpStatusCode.ServiceUnavailable, ready.StatusCode);
 
-        using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(10) };
+        using var http = new HttpClient { Timeout = Patience };
         using var request = Request(server, HttpVersion.Version11);
         using var response = await http.SendAsync(request, TestContext.Current.CancellationToken);
 
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         await hurry.CancelAsync();
-        await stopping.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+        await stopping.WaitAsync(Patience, TestContext.Current.CancellationToken);
     }
 
     [Fact]
     public async Task Stop_WhileClientsStillConnect_ClosesThePortAfterThreeDelays()
     {
-        await using var server = await TestServer.StartAsync(o => o.DrainDelay = TimeSpan.FromSeconds(1));
+        var time = new FakeTimeProvider();
+        await using var server = await TestServer.StartAsync(o => (o.DrainDelay, o.GracePeriod) = (TimeSpan.FromSeconds(1), Hour), time: time);
         _answer.SetResult();
         await using var agent = await AgentAsync(server);
-        var start = TimeProvider.System.GetTimestamp();
         var stopping = server.Server.StopAsync(TestContext.Current.CancellationToken);
 
-        var last = TimeSpan.Zero;
-        while (await IsAnsweredAsync(server))
-            last = TimeProvider.System.GetElapsedTime(start);
+        for (var passed = Step; passed < TimeSpan.FromSeconds(3); passed += Step)
+        {
+            Assert.True(await IsAnsweredAsync(server));
+            time.Advance(Step);
+        }
 
-        Assert.InRange(last, TimeSpan.FromSeconds(2.5), TimeSpan.FromSeconds(20));
-        await stopping.WaitAsync(TimeSpan.FromSeconds(20), TestContext.Current.CancellationToken);
+        Assert.True(await IsAnsweredAsync(server));
+        var refused = Eventually.TrueAsync(async () => !await IsAnsweredAsync(server));
+        var both = Task.WhenAll(refused, stopping);
+        await Eventually.DoneAsync(both, time, Step);
+        await both;
     }
 
     [Fact]
     public async Task Stop_WhileClientsStillAskOnConnectionsThatTheyKept_ClosesNone()
     {
-        await using var server = await TestServer.StartAsync(o => o.DrainDelay = TimeSpan.FromSeconds(1));
+        var time = new FakeTimeProvider();
+        await using var server = await TestServer.StartAsync(o => (o.DrainDelay, o.GracePeriod) = (TimeSpan.FromSeconds(1), Hour), time: time);
         _answer.SetResult();
         await using var agent = await AgentAsync(server);
         var kept = new List<TcpClient>();
@@ -120,14 +131,15 @@ public sealed class DrainTests
         }
 
         var stopping = server.Server.StopAsync(TestContext.Current.CancellationToken);
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(300), TimeProvider.System);
+        await server.StatusAsync(s => s.Nodes[0].State == "draining");
         foreach (var client in kept)
         {
-            await pace.WaitForNextTickAsync(TestContext.Current.CancellationToken);
+            time.Advance(Step);
             Assert.Contains("Connection: close", await AskAsync(client), StringComparison.OrdinalIgnoreCase);
         }
 
-        await stopping.WaitAsync(TimeSpan.FromSeconds(20), TestContext.Current.CancellationToken);
+        await Eventually.DoneAsync(stopping, time, Step);
+        await stopping;
         kept.ForEach(client => client.Dispose());
     }
 
@@ -142,7 +154,7 @@ public sealed class DrainTests
 
     private static async Task<bool> IsAnsweredAsync(TestServer server)
     {
-        using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(10) };
+        using var http = new HttpClient { Timeout = Patience };
         using var request = Request(server, HttpVersion.Version11);
         try
         {

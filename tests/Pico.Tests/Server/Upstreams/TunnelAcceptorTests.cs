@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Text;
+using Microsoft.Extensions.Time.Testing;
 using Pico.Server.Upstreams.Tunnels;
 using Pico.Tests.Agent;
 using Pico.Tunnel;
@@ -48,16 +49,13 @@ public sealed class TunnelAcceptorTests
     {
         const int Times = 200;
         using var log = new RecordingLogger();
-        await using var server = await TestServer.StartAsync(loggers: log);
+        await using var server = await TestServer.StartAsync(loggers: log, time: new FakeTimeProvider());
         await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
-        var start = TimeProvider.System.GetTimestamp();
 
         for (var i = 0; i < Times; i++)
             Assert.NotNull(await agent.RegisterAsync("no endpoint ID"));
 
-        var most = TunnelAdmission.RefusalsToldPerSecond * (int)(2 + TimeProvider.System.GetElapsedTime(start).TotalSeconds);
-        Assert.True(most < Times, "The machine is too slow to tell.");
-        Assert.InRange(log.Messages.Count(m => m.Message.Contains("may not register", StringComparison.Ordinal)), 1, most);
+        Assert.InRange(log.Messages.Count(m => m.Message.Contains("may not register", StringComparison.Ordinal)), 1, TunnelAdmission.RefusalsToldPerSecond);
     }
 
     [Fact]
