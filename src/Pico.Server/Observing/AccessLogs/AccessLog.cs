@@ -29,9 +29,6 @@ internal sealed partial class AccessLog : IDisposable
 
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(20);
 
-    // What a stopping server waits for an output that takes nothing.
-    private static readonly TimeSpan FlushDeadline = TimeSpan.FromSeconds(2);
-
     private readonly ObjectPool<AccessEntry> _pool = new DefaultObjectPool<AccessEntry>(new EntryPolicy(), MaxPooled);
     private readonly ConcurrentQueue<AccessEntry> _queue = new();
     private readonly ManualResetEventSlim _hasSome = new();
@@ -65,6 +62,9 @@ internal sealed partial class AccessLog : IDisposable
         meter.CreateObservableCounter("pico.access_log.dropped", () => Volatile.Read(ref _dropped), "{entry}", "Access log entries dropped because the output was slow or failed.");
         Reset();
     }
+
+    /// <summary>How long <see cref="Dispose"/> waits for an output that takes nothing.</summary>
+    public TimeSpan FlushDeadline { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>True if requests are logged.</summary>
     public bool IsEnabled => _isEnabled;
@@ -102,7 +102,7 @@ internal sealed partial class AccessLog : IDisposable
             else if (!_over.IsSet)
             {
                 Until = _time.GetUtcNow() + length;
-                _end = _time.CreateTimer(static log => ((AccessLog)log!).OnEnd(), this, length, Timeout.InfiniteTimeSpan);
+                _end = _time.CreateTimer(until => OnEnd((DateTimeOffset)until!), Until, length, Timeout.InfiniteTimeSpan);
             }
 
             Apply(isEnabled, sample);
@@ -163,11 +163,11 @@ internal sealed partial class AccessLog : IDisposable
         entry.Error != ProxyError.None || entry.Status >= FirstServerError || entry.EndedAt - entry.StartedAt >= _slow
         || Sample is var sample && (sample >= 1 || Random.Shared.NextDouble() < sample);
 
-    private void OnEnd()
+    private void OnEnd(DateTimeOffset until)
     {
         lock (_changing)
         {
-            if (Until is not { } until || _time.GetUtcNow() < until)
+            if (Until != until)
                 return; // something else was set meanwhile
             Until = null;
             Apply(_lasting.IsEnabled, _lasting.Sample);
@@ -193,8 +193,9 @@ internal sealed partial class AccessLog : IDisposable
         while (true)
         {
             _hasSome.Wait();
-            var isOver = _over.Wait(Pace);
+            _over.Wait(Pace);
             _hasSome.Reset();
+            var isOver = _over.IsSet; // after the reset, which may have erased the wake-up from Dispose
             var count = 0;
             while (_queue.TryDequeue(out var entry))
             {

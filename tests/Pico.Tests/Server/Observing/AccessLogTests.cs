@@ -126,6 +126,20 @@ public sealed class AccessLogTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Change_ForAWhile_EndsAlthoughTheClockWasSetBack()
+    {
+        var time = new Microsoft.Extensions.Time.Testing.FakeTimeProvider();
+        using var observed = Observed.Create(o => o.IsEnabled = false, time: time);
+        observed.Log.Change(isEnabled: true, sample: 1, TimeSpan.FromMinutes(1));
+
+        time.AdjustTime(time.GetUtcNow().AddSeconds(-1));
+        Assert.True(observed.Log.IsEnabled);
+        time.Advance(TimeSpan.FromMinutes(1));
+
+        Assert.False(observed.Log.IsEnabled);
+    }
+
+    [Fact]
     public void File_ThatWasMovedAway_IsMadeAnew()
     {
         var time = new Microsoft.Extensions.Time.Testing.FakeTimeProvider();

@@ -24,7 +24,7 @@ internal sealed class Observed : IDisposable
         LogPath = options.Output;
         var node = new ServerOptions { NodeId = "node-1" }.CreateIdentity();
         _tracer = new Tracer(node, time, new TracingOptions());
-        Log = new AccessLog(options, node, TestMetrics.Meters(), time, NullLogger<AccessLog>.Instance);
+        Log = new AccessLog(options, node, TestMetrics.Meters(), time, NullLogger<AccessLog>.Instance) { FlushDeadline = TimeSpan.FromMinutes(1) };
         Observer = new RequestObserver(TestMetrics.Create(time), _tracer, Log, time);
         if (traces is not { } sampling)
             return;
@@ -50,7 +50,7 @@ internal sealed class Observed : IDisposable
     public static RequestObserver Nobody(TimeProvider time)
     {
         var node = new ServerOptions().CreateIdentity();
-        var log = new AccessLog(new AccessLogOptions(), node, TestMetrics.Meters(), time, NullLogger<AccessLog>.Instance);
+        var log = new AccessLog(new AccessLogOptions(), node, TestMetrics.Meters(), time, NullLogger<AccessLog>.Instance) { FlushDeadline = TimeSpan.FromMinutes(1) };
         return new RequestObserver(TestMetrics.Create(time), new Tracer(node, time, new TracingOptions()), log, time);
     }
 
