@@ -20,7 +20,7 @@ public sealed class CheckTests(SharedServer shared)
     {
         var server = await shared.StartedAsync();
 
-        var check = await PicoProgram.RunAsync("check", "--server", $"ws://localhost:{Ports.Free()}", "--proxy", $"{server.Proxy}", "--timeout", "2s");
+        var check = await PicoProgram.RunAsync("check", "--server", $"ws://localhost:{Ports.Free()}", "--proxy", $"{server.Proxy}", "--timeout", "10s");
 
         Assert.Equal(1, check.ExitCode);
         Assert.Contains("did not pass 10 requests in a row", check.Error, StringComparison.Ordinal);

@@ -23,7 +23,7 @@ internal sealed class AgentProcess : IAsyncDisposable
         var agent = Launch(server, endpoints, options);
         var expected = endpoints.Split(',').Length;
         await agent.Process.WaitUntilAsync("every endpoint is registered", async token =>
-            await Readiness.IsOkAsync(new(agent.Admin, "/ready"), token) && await agent.CountRegistrationsAsync() >= expected);
+            await Readiness.IsOkAsync(new(agent.Admin, "/ready"), token) && await agent.CountRegistrationsAsync() >= expected, BackgroundProcess.StartPatience);
         return agent;
     }
 

@@ -15,6 +15,9 @@ internal sealed class BackgroundProcess : IAsyncDisposable
 
     private BackgroundProcess(Process process) => _process = process;
 
+    /// <summary>How long a start may take. Managed programs compile themselves first, and many tests start theirs at once.</summary>
+    public static TimeSpan StartPatience { get; } = TimeSpan.FromSeconds(90);
+
     /// <summary>True once the program has ended.</summary>
     public bool HasExited => _process.HasExited;
 
@@ -78,11 +81,11 @@ internal sealed class BackgroundProcess : IAsyncDisposable
     }
 
     /// <summary>Waits until <paramref name="condition"/> holds; fails with the log when the program ends or the time is over.</summary>
-    public async Task WaitUntilAsync(string what, Func<CancellationToken, Task<bool>> condition)
+    public async Task WaitUntilAsync(string what, Func<CancellationToken, Task<bool>> condition, TimeSpan? patience = null)
     {
         try
         {
-            await Deadline.UntilAsync(what, TimeSpan.FromSeconds(30), async token =>
+            await Deadline.UntilAsync(what, patience ?? TimeSpan.FromSeconds(30), async token =>
             {
                 if (HasExited)
                     throw new InvalidOperationException($"{_process.StartInfo.FileName} has ended with {ExitCode}.");
@@ -95,7 +98,7 @@ internal sealed class BackgroundProcess : IAsyncDisposable
         }
     }
 
-    /// <inheritdoc cref="WaitUntilAsync(string, Func{CancellationToken, Task{bool}})"/>
+    /// <inheritdoc cref="WaitUntilAsync(string, Func{CancellationToken, Task{bool}}, TimeSpan?)"/>
     public Task WaitUntilAsync(string what, Func<bool> condition) => WaitUntilAsync(what, _ => Task.FromResult(condition()));
 
     /// <summary>Waits until the log has <paramref name="text"/>. A line arrives some time after its event.</summary>

@@ -23,7 +23,7 @@ internal sealed class HAProxyService : IAsyncDisposable
     public Uri Admin { get; }
 
     /// <summary>
-    /// Starts HAProxy. Connections between requests, requests and responses may be idle for <paramref name="idle"/>, upgraded ones for
+    /// Starts HAProxy. Connections of clients may be idle for <paramref name="idle"/>, upgraded ones for
     /// <paramref name="tunnelIdle"/>. <paramref name="proxyOptions"/> are of the server line of the proxy port, such as <c>send-proxy-v2</c>, <paramref name="bindOptions"/> of
     /// its bind line, such as <c>ssl crt FILE</c>, and <paramref name="lines"/> are more lines for it.
     /// </summary>
@@ -43,7 +43,7 @@ internal sealed class HAProxyService : IAsyncDisposable
               mode http
               timeout connect 5s
               timeout client {idle.TotalMilliseconds}ms
-              timeout server {idle.TotalMilliseconds}ms
+              timeout server 5m
               timeout http-keep-alive {idle.TotalMilliseconds}ms
               timeout tunnel {tunnelIdle.TotalMilliseconds}ms
             {Way("proxy", proxy, servers.Select(s => s.Proxy), proxyOptions, bindOptions, lines)}

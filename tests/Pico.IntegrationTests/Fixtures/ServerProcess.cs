@@ -51,7 +51,7 @@ internal sealed class ServerProcess : IAsyncDisposable
     }
 
     /// <summary>Waits until the server is ready.</summary>
-    public Task WaitUntilReadyAsync() => Process.WaitUntilAsync("the server is ready", token => Readiness.IsOkAsync(new(Admin, "/ready"), token));
+    public Task WaitUntilReadyAsync() => Process.WaitUntilAsync("the server is ready", token => Readiness.IsOkAsync(new(Admin, "/ready"), token), BackgroundProcess.StartPatience);
 
     private void Launch() => Process = PicoProgram.Start(
         "server",

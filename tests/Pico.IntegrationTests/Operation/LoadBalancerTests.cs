@@ -7,7 +7,7 @@ namespace Pico.IntegrationTests.Operation;
 [Trait(Long.Trait, Long.Runs)]
 public sealed class LoadBalancerTests
 {
-    [Fact(Timeout = 120_000)]
+    [Fact(Timeout = 240_000)]
     public async Task HAProxy_ThatClosesIdleConnections_LeavesTunnelsAndLosesNoRequest()
     {
         await using var nginx = await NginxService.StartAsync("location / { return 200 ok; }");

@@ -85,7 +85,10 @@ public sealed class ForwardedTests(SharedServer shared)
         var reply = await Curl.RunAsync(["-k", "-H", web.Header, "--interface", "127.0.0.9", $"https://{balancer.Proxy.Authority}/"]);
 
         Assert.StartsWith(expected, reply.Succeeded().Text, StringComparison.Ordinal);
-        Assert.Equal(isHttpProxy == "false", web.Server.Process.Log.Contains("enable proxy.proxy-protocol-from-http-proxy", StringComparison.Ordinal));
+        const string Advice = "enable proxy.proxy-protocol-from-http-proxy";
+        if (isHttpProxy == "false")
+            await web.Server.Process.WaitForLogAsync(Advice);
+        Assert.Equal(isHttpProxy == "false", web.Server.Process.Log.Contains(Advice, StringComparison.Ordinal));
     }
 
     private static async Task<string> TlsAsync(TempFolder folder)

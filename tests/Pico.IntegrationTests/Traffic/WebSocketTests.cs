@@ -34,13 +34,13 @@ public sealed class WebSocketTests(SharedServer shared)
     }
 
     [Trait(Long.Trait, Long.Runs)]
-    [Fact(Timeout = 120_000)]
+    [Fact(Timeout = 240_000)]
     public async Task Silence_Of32Seconds_OutlivesTheIdleTimeoutsOfHttp()
     {
         await using var service = await PythonService.StartAsync("websocket_server.py");
         await using var pico = await Deployment.StartAsync(
             $"web/http://127.0.0.1:{service.Port}",
-            server: ["--proxy.idle-timeout", "2s", "--proxy.keep-alive-timeout", "2s", "--proxy.request-head-timeout", "2s", "--proxy.response-head-timeout", "2s"]);
+            server: ["--proxy.idle-timeout", "10s", "--proxy.keep-alive-timeout", "10s", "--proxy.request-head-timeout", "10s", "--proxy.response-head-timeout", "10s"]);
 
         await RunClientAsync(pico.Proxy, "web", "silent");
     }

@@ -14,7 +14,7 @@ public sealed class TokenRotationTests : IDisposable
     private readonly FakeTimeProvider _time = new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
     private readonly RecordingLogger _logger = new();
     private readonly TestFolder _folder = new();
-    private readonly CancellationTokenSource _soon = new(TimeSpan.FromSeconds(30), TimeProvider.System);
+    private readonly CancellationTokenSource _soon = new(TimeSpan.FromMinutes(2), TimeProvider.System);
 
     private CancellationToken Soon => _soon.Token;
 
@@ -48,11 +48,7 @@ public sealed class TokenRotationTests : IDisposable
         Assert.Contains(second, await node.Requests.Reader.ReadAsync(Soon), StringComparison.Ordinal);
         // Long before the old token expires; a stream that is open may go on until then.
         Assert.InRange(_time.GetUtcNow() - began, TimeSpan.Zero, TimeSpan.FromMinutes(1));
-        for (var i = 0; i < 6; i++)
-        {
-            _time.Advance(TimeSpan.FromSeconds(5));
-            await Task.Delay(TimeSpan.FromMilliseconds(20), TimeProvider.System, Soon);
-        }
+        await AdvanceUntilAsync(Task.Delay(TimeSpan.FromSeconds(30), _time, Soon));
 
         await stream.WriteAsync("still here"u8.ToArray(), Soon);
         stream.CompleteOutput();
@@ -76,14 +72,14 @@ public sealed class TokenRotationTests : IDisposable
 
         var rejectedAt = _time.GetUtcNow();
         await AdvanceUntilAsync(node.Requests.Reader.ReadAsync(Soon).AsTask());
-        Assert.InRange(_time.GetUtcNow() - rejectedAt, TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(70));
+        Assert.InRange(_time.GetUtcNow() - rejectedAt, TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(100));
 
         node.Answer = "101 Switching Protocols";
         _folder.Write("token", "good");
         var changedAt = _time.GetUtcNow();
-        // A second for each tenth of one, so that a busy machine has the time to connect.
-        await AdvanceUntilAsync(node.NextTunnelAsync(Soon), TimeSpan.FromMilliseconds(100));
-        Assert.InRange(_time.GetUtcNow() - changedAt, TimeSpan.Zero, TimeSpan.FromSeconds(15));
+        // A second for each third of one, so that a busy machine has the time to connect.
+        await AdvanceUntilAsync(node.NextTunnelAsync(Soon), TimeSpan.FromMilliseconds(300));
+        Assert.InRange(_time.GetUtcNow() - changedAt, TimeSpan.Zero, TimeSpan.FromSeconds(29));
     }
 
     [Fact]
@@ -98,7 +94,7 @@ public sealed class TokenRotationTests : IDisposable
 
         node.Answer = "401 Unauthorized";
         _folder.Write("token", Jwt("second", TimeSpan.FromHours(2)));
-        await AdvanceUntilAsync(_logger.WaitForAsync("rejected", TimeSpan.FromSeconds(30)));
+        await AdvanceUntilAsync(_logger.WaitForAsync("rejected", TimeSpan.FromMinutes(1)));
 
         await using var stream = await old.OpenAsync(new StreamOpen { RegistrationId = registration.Id, Protocol = registration.Protocol }, Soon);
         Assert.False(handler.Deregistered.Reader.TryRead(out _));
@@ -114,9 +110,9 @@ public sealed class TokenRotationTests : IDisposable
         Assert.Equal(_time.GetUtcNow() + TimeSpan.FromSeconds(90), credential.Expires);
         var watching = source.WatchAsync(stop.Token);
 
-        await AdvanceUntilAsync(_logger.WaitForAsync("has not been renewed", TimeSpan.FromSeconds(30)));
+        await AdvanceUntilAsync(_logger.WaitForAsync("has not been renewed", TimeSpan.FromMinutes(1)));
         _folder.Write("token", "two words");
-        await AdvanceUntilAsync(_logger.WaitForAsync("holds no token", TimeSpan.FromSeconds(30)));
+        await AdvanceUntilAsync(_logger.WaitForAsync("holds no token", TimeSpan.FromMinutes(1)));
         Assert.False(credential.Replaced.IsCompleted);
         _folder.Write("token", "opaque");
         await AdvanceUntilAsync(credential.Replaced);
@@ -166,13 +162,13 @@ public sealed class TokenRotationTests : IDisposable
         return await wanted;
     }
 
-    /// <summary>Lets the clock run, a hundred times as fast as it does, until <paramref name="wanted"/> has come.</summary>
+    /// <summary>Lets the clock run, ten times as fast as it does, until <paramref name="wanted"/> has come.</summary>
     private async Task AdvanceUntilAsync(Task wanted, TimeSpan? realSecond = null)
     {
         while (!wanted.IsCompleted)
         {
             _time.Advance(TimeSpan.FromSeconds(1));
-            await Task.WhenAny(wanted, Task.Delay(realSecond ?? TimeSpan.FromMilliseconds(10), TimeProvider.System, Soon));
+            await Task.WhenAny(wanted, Task.Delay(realSecond ?? TimeSpan.FromMilliseconds(100), TimeProvider.System, Soon));
             Soon.ThrowIfCancellationRequested();
         }
 

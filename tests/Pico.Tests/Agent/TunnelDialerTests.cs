@@ -12,7 +12,7 @@ namespace Pico.Tests.Agent;
 /// <summary>The dialer against servers that are not what they should be.</summary>
 public sealed class TunnelDialerTests
 {
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(30);
 
     [Theory]
     [InlineData("HTTP/1.1 401 Unauthorized\r\n\r\n", TunnelError.Unauthorized, "HTTP 401")]
@@ -104,8 +104,9 @@ public sealed class TunnelDialerTests
     public async Task SilentServer_IsGivenUp()
     {
         using var service = new TestService();
+        var hasty = new ServerConnector(TlsSettings.Default, new(), TimeSpan.FromSeconds(1), TimeProvider.System);
 
-        var failure = await Assert.ThrowsAsync<TunnelException>(() => Dialer($"ws://127.0.0.1:{service.Port}").DialAsync(TestContext.Current.CancellationToken));
+        var failure = await Assert.ThrowsAsync<TunnelException>(() => Dialer(hasty, $"ws://127.0.0.1:{service.Port}").DialAsync(TestContext.Current.CancellationToken));
 
         Assert.Contains("did not answer within 1 s", failure.Message, StringComparison.Ordinal);
     }

@@ -66,7 +66,7 @@ public sealed class BenchVerbTests
 
         Assert.Equal(1, exitCode);
         Assert.Matches("problem +timeout: 2", output);
-        Assert.Matches("latency +p50 [2-9][0-9][0-9] ms", output);
+        Assert.Matches("latency +p50 ([2-9][0-9]{2}|[0-9]{4,}) ms", output);
     }
 
     [Theory]

@@ -142,7 +142,7 @@ public sealed class StatusCheckTests
     {
         await using var set = await SetUp.StartAsync(stream => TestService.ReadHeadAsync(stream));
 
-        Broken(await set.CheckAsync("--timeout", "500ms"), "service", "does not answer: see its log");
+        Broken(await set.CheckAsync("--timeout", "5s"), "service", "does not answer: see its log");
     }
 
     [Fact]

@@ -169,7 +169,7 @@ public sealed class ClusterTests
         {
             options.Cluster.BindAddress = "127.0.0.1:0";
             options.Cluster.Join = ["127.0.0.1:9"];
-            options.Cluster.JoinTimeout = TimeSpan.FromSeconds(1);
+            options.Cluster.JoinTimeout = TimeSpan.FromSeconds(5);
         });
         using (var joining = await server.AdminAsync("/ready"))
             Assert.Equal(HttpStatusCode.ServiceUnavailable, joining.StatusCode);

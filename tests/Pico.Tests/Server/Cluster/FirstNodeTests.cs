@@ -137,7 +137,7 @@ public sealed class FirstNodeTests
         options =>
         {
             options.NodeId = id;
-            options.Cluster.BindAddress = "127.0.0.1:0";
+            options.Cluster.BindAddress = "127.0.178.1:0"; // only UDP holds the number, so another test could take its TCP port on 127.0.0.1
             options.Cluster.Join = join is null ? [] : [join];
             configure?.Invoke(options);
         },

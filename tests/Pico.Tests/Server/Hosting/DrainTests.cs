@@ -93,10 +93,11 @@ public sealed class DrainTests
     }
 
     [Fact]
-    public async Task Stop_WhileClientsStillConnect_ClosesThePortAfterThreeDelays()
+    public async Task Stop_WhileClientsStillConnect_KeepsThePortForThreeDelaysAndEnds()
     {
         var time = new FakeTimeProvider();
-        await using var server = await TestServer.StartAsync(o => (o.DrainDelay, o.GracePeriod) = (TimeSpan.FromSeconds(1), Hour), time: time);
+        // At this address no other test can take the port after it closes.
+        await using var server = await TestServer.StartAsync(o => (o.DrainDelay, o.GracePeriod, o.Proxy.BindAddress) = (TimeSpan.FromSeconds(1), Hour, "127.0.95.1:0"), time: time);
         _answer.SetResult();
         await using var agent = await AgentAsync(server);
         var stopping = server.Server.StopAsync(TestContext.Current.CancellationToken);

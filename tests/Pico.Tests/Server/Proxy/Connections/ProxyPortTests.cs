@@ -105,7 +105,7 @@ public sealed class ProxyPortTests
     [InlineData("\r\n\r\n\0\r\nQUIT\n\u0011")]
     public async Task ProxyProtocol_NoValidHeader_IsClosedAndOthersAreServed(string start)
     {
-        await using var server = await StartAsync(new ProxyOptions { ProxyProtocol = true, RequestHeadTimeout = TimeSpan.FromMilliseconds(500) });
+        await using var server = await StartAsync(new ProxyOptions { ProxyProtocol = true, RequestHeadTimeout = TimeSpan.FromSeconds(4) });
 
         Assert.Equal("", await SendRawAsync(server, Encoding.ASCII.GetBytes(start)));
         Assert.Contains(

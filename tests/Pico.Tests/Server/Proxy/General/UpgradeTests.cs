@@ -56,14 +56,14 @@ public sealed class UpgradeTests
     public async Task WebSocket_SilentForTooLong_Ends(string version)
     {
         await using var service = await TestService.StartAsync(HttpProtocols.Http1, EchoAsync);
-        await using var server = await ProxyTestServer.StartAsync(new ProxyOptions { StreamIdleTimeout = TimeSpan.FromMilliseconds(300) });
+        await using var server = await ProxyTestServer.StartAsync(new ProxyOptions { StreamIdleTimeout = TimeSpan.FromSeconds(3) });
         await server.AddAsync("ws", EndpointProtocol.Http, ProxyTestServer.To(service.Port));
         using var invoker = new HttpMessageInvoker(new SocketsHttpHandler());
         using var socket = Create("ws", version);
 
         await socket.ConnectAsync(new Uri($"ws://127.0.0.1:{server.Url.Port}/"), invoker, Cancel);
 
-        await Assert.ThrowsAsync<WebSocketException>(() => socket.ReceiveAsync(new byte[1], Cancel).WaitAsync(TimeSpan.FromSeconds(10), Cancel));
+        await Assert.ThrowsAsync<WebSocketException>(() => socket.ReceiveAsync(new byte[1], Cancel).WaitAsync(TimeSpan.FromSeconds(30), Cancel));
     }
 
     [Theory]
