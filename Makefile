@@ -4,7 +4,8 @@ RID ?= linux-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,x64)
 CONFIGURATION ?= Release
 ARGS ?=
 # 1: `make run` and `make test` use the native programs that ship. They need a C compiler, and minutes for their first build.
-NATIVE ?= $(if $(and $(filter Linux,$(shell uname -s)),$(shell command -v clang || command -v gcc)),1,0)
+NATIVE ?= $(if $(and $(filter Linux,$(shell uname -s)),$(or $(shell command -v clang || command -v gcc),$(INSTALLS_COMPILER))),1,0)
+INSTALLS_COMPILER = $(and $(filter test,$(MAKECMDGOALS)),$(filter 0,$(shell id -u)),$(shell command -v apt-get))
 VERSION := $(shell sed -n 's:.*<Version>\(.*\)</Version>.*:\1:p' Directory.Build.props)
 ARCHITECTURES ?= x64 arm64
 
@@ -13,7 +14,7 @@ DOTNET_FLAGS := --nologo --verbosity quiet -consoleLoggerParameters:NoSummary
 export DOTNET_NOLOGO := 1
 export DOTNET_CLI_TELEMETRY_OPTOUT := 1
 
-.PHONY: run build test test-unit test-cluster benchmarks bench bench-scale soak simulate format lint publish publish-agent publish-server images test-images released-images release docs manifests
+.PHONY: run build test test-tools test-unit test-cluster benchmarks bench bench-scale soak simulate format lint publish publish-agent publish-server images test-images released-images release docs manifests
 
 ## run: a server, an agent and a small service on this machine; Ctrl-C ends all of it
 ifeq ($(NATIVE),1)
@@ -34,9 +35,11 @@ build:
 	@echo "Building everything …"
 	@dotnet build --configuration $(CONFIGURATION) $(DOTNET_FLAGS)
 
-## test: all tests that need no Kubernetes cluster
-test: build
+test-tools:
 	@bash tests/tools --try
+
+## test: all tests that need no Kubernetes cluster
+test: test-tools build
 	@status=0; bash tests/run $(CONFIGURATION) $(ARGS) || status=$$?; bash tests/tools --try; exit $$status
 
 ## test-unit: the quick loop; the faster namespaces of Pico.Tests, without fuzzing
