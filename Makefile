@@ -110,7 +110,8 @@ test-images: images
 
 ## released-images: pico-server:55c4bf5 and pico-agent:55c4bf5, the first release, for UpgradeTests
 released-images:
-	@for image in server agent; do git archive 55c4bf5 | $(BUILDER) --file Dockerfile.$$image --tag pico-$$image:55c4bf5 - || exit; done
+	@folder=$$(mktemp -d) && trap 'rm -rf "$$folder"' EXIT && git archive 55c4bf5 | tar -x -C "$$folder" && cd "$$folder" && \
+	for image in server agent; do $(BUILDER) --file Dockerfile.$$image --tag pico-$$image:55c4bf5 . || exit; done
 
 ## docs: the pages that are generated from the code
 docs:
