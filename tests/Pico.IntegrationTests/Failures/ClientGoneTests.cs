@@ -10,24 +10,34 @@ public sealed class ClientGoneTests(SharedServer shared)
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     [Theory(Timeout = 60_000)]
-    [InlineData("--http1.1")]
-    [InlineData("--http2-prior-knowledge")]
-    public async Task Client_LeavesDuringTheResponse_TheServiceIsToldSoon(string version)
+    [InlineData("--http1.1", false)]
+    [InlineData("--http1.1", true)]
+    [InlineData("--http2-prior-knowledge", false)]
+    [InlineData("--http2-prior-knowledge", true)]
+    public async Task Client_LeavesDuringTheResponse_TheServiceIsToldSoon(string version, bool hasReadAll)
     {
-        var begun = new TaskCompletionSource();
+        var asked = new TaskCompletionSource<HttpResponse>();
         var told = new TaskCompletionSource();
         await using var service = await WebService.StartAsync(app => app.MapGet("/", async (HttpContext context) =>
         {
             context.RequestAborted.Register(() => told.TrySetResult());
-            await context.Response.WriteAsync("the beginning", context.RequestAborted);
-            begun.TrySetResult();
+            asked.TrySetResult(context.Response);
             await told.Task;
         }));
         await using var web = await shared.ExposeAsync(service.Port);
 
-        var curl = BackgroundProcess.Start(Tool.Curl.Require(), ["-sS", version, "-H", web.Header, web.Url("/")]);
-        await begun.Task.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        await using var curl = BackgroundProcess.Start(Tool.Curl.Require(), ["-sS", "--no-buffer", version, "-H", web.Header, web.Url("/")]);
+        var response = await asked.Task.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        if (!hasReadAll)
+            await curl.FreezeAsync();
+        await response.WriteAsync("the beginning\n", TestContext.Current.CancellationToken);
+        if (hasReadAll)
+            await curl.WaitForLogAsync("the beginning");
         await curl.DisposeAsync();
+
+        // Without unread bytes the kernel sends no reset. In HTTP/1.1 that looks like a half-close, until the service sends more.
+        if (hasReadAll && version == "--http1.1")
+            await response.WriteAsync("more", TestContext.Current.CancellationToken);
 
         await told.Task.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
     }
