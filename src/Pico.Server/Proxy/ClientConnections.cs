@@ -37,7 +37,7 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
                 return;
             }
 
-            var work = new ConnectionWork();
+            var work = new ConnectionWork(connection);
             connection.Features.Set(work);
             _open.TryAdd(connection, work);
             if (_draining)
@@ -78,8 +78,8 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
     public int CutLong()
     {
         var cut = _open.Where(c => !c.Value.EndsByItself).ToArray();
-        foreach (var (connection, _) in cut)
-            connection.Abort(new ConnectionAbortedException("The node stops."));
+        foreach (var (_, work) in cut)
+            work.Cut("The node stops.");
         return cut.Length;
     }
 

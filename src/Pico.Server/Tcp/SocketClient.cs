@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
+using Pico.Server.Proxy.Connections;
 using Pico.Server.Upstreams.Tunnels.Http;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
@@ -17,6 +18,7 @@ internal sealed class SocketClient(ConnectionContext connection, Socket socket, 
 {
     private readonly Lock _lock = new();
     private Task? _reset;
+    private volatile StreamError _error;
 
     /// <summary>True once the transport has closed the socket.</summary>
     public bool IsClosed => socket.SafeHandle.IsClosed;
@@ -49,17 +51,29 @@ internal sealed class SocketClient(ConnectionContext connection, Socket socket, 
     public override Task WhenTakenAsync(Task writing) => TcpState.WhenTakenAsync(socket, writing, time);
 
     /// <inheritdoc/>
-    /// <remarks>If the service reset the connection, the client receives the earlier data before the reset.</remarks>
+    public override StreamError Error => _error;
+
+    /// <inheritdoc/>
+    /// <remarks>Only a cut by this node is reported.</remarks>
+    public override void OnBroken(Action<object?> callback, object? state) => connection.Features.Get<ConnectionWork>()?.OnCut(() =>
+    {
+        _error = StreamError.Cancelled;
+        callback(state);
+    });
+
+    /// <inheritdoc/>
+    /// <remarks>If the service reset the connection, the client receives the earlier data before the reset. Only an idle time-out ends that wait early.</remarks>
     public override void Abort(StreamError error)
     {
-        if (error != StreamError.ServiceReset)
+        lock (_lock)
         {
-            Reset(error);
-            return;
+            if (error == StreamError.ServiceReset)
+                _reset ??= Task.Run(ResetWhenTakenAsync);
+            if (_reset is not null && error != StreamError.IdleTimeout)
+                return;
         }
 
-        lock (_lock)
-            _reset ??= Task.Run(ResetWhenTakenAsync);
+        Reset(error);
     }
 
     private async Task ResetWhenTakenAsync()

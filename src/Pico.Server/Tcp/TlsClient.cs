@@ -33,4 +33,10 @@ internal sealed class TlsClient(SocketClient socket, SslStream tls) : SpliceEnd
 
     /// <inheritdoc/>
     public override void Abort(StreamError error) => socket.Abort(error);
+
+    /// <inheritdoc/>
+    public override StreamError Error => socket.Error;
+
+    /// <inheritdoc/>
+    public override void OnBroken(Action<object?> callback, object? state) => socket.OnBroken(callback, state);
 }

@@ -3,8 +3,10 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http.Features;
 using Pico.Options;
 using Pico.Server.Admin.Status;
+using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Ports;
 using Pico.Server.Upstreams.Restarts;
 
@@ -120,7 +122,7 @@ internal sealed class EndpointPort(PortOptions options, string source, PortSocke
     {
         using var removed = _removed.Token.UnsafeRegister(
             static state => ((IConnectionLifetimeNotificationFeature?)state)?.RequestClose(), connection.Features.Get<IConnectionLifetimeNotificationFeature>());
-        using var cut = Cut.UnsafeRegister(static state => ((ConnectionContext)state!).Abort(new ConnectionAbortedException("The port was closed.")), connection);
+        using var cut = Cut.UnsafeRegister(static state => ((ConnectionWork)state!).Cut("The port was closed."), connection.Features.GetRequiredFeature<ConnectionWork>());
         Interlocked.Increment(ref _connections);
         try
         {

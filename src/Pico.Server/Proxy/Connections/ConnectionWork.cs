@@ -1,11 +1,14 @@
+using Microsoft.AspNetCore.Connections;
+
 namespace Pico.Server.Proxy.Connections;
 
 /// <summary>
 /// Tells a node that stops whether a client's connection will end by itself. Long streams do not: upgraded connections, event streams and TCP.
-/// A feature of the connection. Any thread.
+/// They have to be cut. A feature of the connection. Any thread.
 /// </summary>
-internal sealed class ConnectionWork
+internal sealed class ConnectionWork(ConnectionContext connection)
 {
+    private volatile Action? _onCut;
     private volatile bool _speaksHttp;
     private int _requests;
     private int _long;
@@ -21,4 +24,16 @@ internal sealed class ConnectionWork
 
     /// <summary>Counts it out.</summary>
     public void End(bool isLong) => Interlocked.Decrement(ref isLong ? ref _long : ref _requests);
+
+    /// <summary>
+    /// Names what <see cref="Cut"/> calls. A long stream needs it: after its client's half-close, or while it waits for its service, it does not notice an aborted socket.
+    /// </summary>
+    public void OnCut(Action end) => _onCut = end;
+
+    /// <summary>Resets the connection and ends its long stream. May be repeated.</summary>
+    public void Cut(string reason)
+    {
+        connection.Abort(new ConnectionAbortedException(reason));
+        _onCut?.Invoke();
+    }
 }

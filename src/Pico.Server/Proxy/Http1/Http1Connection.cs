@@ -250,8 +250,12 @@ internal sealed partial class Http1Connection
         var request = _intake.Request;
         _relay.Begin(new RequestTraits(request.Method == HttpMethod.Head, request.IsHttp10, request.KeepsAlive, request.IsUpgrade, _intake.Rewrite));
         _intake.Rewrite?.Session?.Chosen = _upstream!.AgentKey;
-        if (request.IsLong)
-            _connection.Features.Get<ConnectionWork>()?.Begin(isLong: true);
+        if (request.IsLong && _connection.Features.Get<ConnectionWork>() is { } work)
+        {
+            work.OnCut(OnClientGone);
+            work.Begin(isLong: true);
+        }
+
         _leftover = false;
         _writtenBefore = found.IsReused ? _stream!.Written : 0;
         _slot.Begin(_stream!);

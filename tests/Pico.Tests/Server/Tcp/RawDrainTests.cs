@@ -1,9 +1,13 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
 using Microsoft.Extensions.Time.Testing;
 using Pico.Server.Upstreams;
 using Pico.Tests.Server.Cluster;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
+using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
 namespace Pico.Tests.Server.Tcp;
 
@@ -60,5 +64,52 @@ public sealed class RawDrainTests
         Assert.NotEqual(StreamError.None, await late);
         finished.SetResult();
         await closing;
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Drain_AnswerStillInTheNodesSendBuffer_ArrivesWholeBeforeTheReset()
+    {
+        var answer = new string('a', 12_000);
+        await using var cluster = await TestCluster.StartAsync(2, o => o.Proxy.Ports = [Port("db")]);
+        await using var agent = await TestAgent.ConnectAsync(cluster[0].Server.UpstreamAddress);
+        Assert.Null(await agent.RegisterAsync("db"));
+        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 1024 };
+        await cluster.KnowAsync("db", 1);
+        await socket.ConnectAsync(IPAddress.Loopback, (await cluster[1].PortAsync("db")).Port, Stop);
+        await using var client = new NetworkStream(socket);
+        var (service, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        await service.WriteAsync(Encoding.ASCII.GetBytes(answer), Stop);
+
+        var stopping = cluster[1].Server.StopAsync(TestContext.Current.CancellationToken);
+        await Eventually.TrueAsync(() => service.Error != StreamError.None);
+
+        await client.ExpectAsync(answer);
+        await Assert.ThrowsAsync<IOException>(() => client.ExpectAsync("x"));
+        await stopping;
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(EndpointProtocol.Tcp)]
+    [InlineData(EndpointProtocol.Http)]
+    public async Task LoneNode_ClientHasHalfClosedAndTheServiceIsSilent_StopsWithoutItsGracePeriod(EndpointProtocol protocol)
+    {
+        const string Upgrade = "Connection: Upgrade\r\nUpgrade: tcp\r\n\r\n";
+        await using var server = await TestServer.StartAsync(o => (o.Proxy.Ports, o.GracePeriod) = ([Port("db")], TimeSpan.FromHours(1)));
+        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        Assert.Null(await agent.RegisterAsync("db", protocol));
+        await using var client = await ConnectAsync((await server.PortAsync("db")).Port);
+        await client.WriteAsync(Encoding.ASCII.GetBytes($"GET / HTTP/1.1\r\nHost: db\r\n{Upgrade}"), Stop);
+        var (service, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        var asked = await service.Input.ReadAsync(Stop);
+        service.Input.AdvanceTo(asked.Buffer.End);
+        await service.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 101 Switching Protocols\r\n{Upgrade}"), Stop);
+        await client.ExpectAsync("HTTP/1.1 101");
+        client.Socket.Shutdown(SocketShutdown.Send);
+        await service.Input.CopyToAsync(Stream.Null, Stop);
+
+        var stopping = server.Server.StopAsync(TestContext.Current.CancellationToken);
+
+        await Eventually.TrueAsync(() => stopping.IsCompleted);
+        await Eventually.TrueAsync(() => service.Error != StreamError.None);
     }
 }
