@@ -1,23 +1,25 @@
 namespace Pico.Tests;
 
 /// <summary>
-/// Asserts that warm code allocates nothing. The leanest of some rounds counts: the runtime itself allocates now and then, on whatever thread is there, and code that is not compiled to the end yet allocates
-/// what optimized code does not.
+/// Asserts that warm code allocates nothing, by waiting for a round without allocations. The runtime itself allocates now and then, on whatever thread is there.
+/// Code also allocates until it is optimized, which happens in the background and takes long on a busy machine.
 /// </summary>
 internal static class Allocations
 {
-    private const int Rounds = 20;
     private const int CallsOnThread = 1000;
     private const int Exchanges = 4000;
 
     // The smallest object has 24 bytes. The pools and caches of the runtime are shared by threads and refilled now and then.
     private const double LessThanAnObject = 16;
 
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
     /// <summary><paramref name="call"/> allocates nothing on this thread.</summary>
     public static void AssertNone(Action call)
     {
+        using var deadline = new CancellationTokenSource(Patience, TimeProvider.System);
         var allocated = long.MaxValue;
-        for (var round = 0; round < Rounds && allocated > 0; round++)
+        while (allocated > 0 && !deadline.IsCancellationRequested)
         {
             var before = GC.GetAllocatedBytesForCurrentThread();
             for (var i = 0; i < CallsOnThread; i++)
@@ -37,8 +39,9 @@ internal static class Allocations
 #if DEBUG
         Assert.Skip("Debug builds make objects of state machines: run the tests with -c Release.");
 #endif
+        using var deadline = new CancellationTokenSource(Patience, TimeProvider.System);
         var perExchange = double.MaxValue;
-        for (var round = 0; round < Rounds && perExchange > LessThanAnObject; round++)
+        while (perExchange > LessThanAnObject && !deadline.IsCancellationRequested)
         {
             var before = GC.GetTotalAllocatedBytes(precise: true);
             await exchange(Exchanges);

@@ -46,6 +46,9 @@ internal sealed partial class PodPort : IAsyncDisposable
         return forwarded;
     }
 
+    /// <summary>True if a request broke or timed out, as happens on the way through a busy API server and kubelet.</summary>
+    public static bool IsLostOnTheWay(Exception failure) => failure is HttpRequestException or TaskCanceledException;
+
     /// <summary>One request to an endpoint: status and body.</summary>
     public async Task<(HttpStatusCode Status, string Body)> GetAsync(string endpoint, string path = "/", CancellationToken cancellationToken = default)
     {

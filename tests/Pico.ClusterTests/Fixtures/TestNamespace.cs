@@ -59,9 +59,17 @@ internal sealed class TestNamespace : IAsyncDisposable
             {
                 await Deadline.UntilAsync($"{server.Target} answers for {endpoint}", time, async token =>
                 {
-                    var (status, body) = await server.GetAsync(endpoint, cancellationToken: token);
-                    last = $"{(int)status} {body}";
-                    return wish(status, body);
+                    try
+                    {
+                        var (status, body) = await server.GetAsync(endpoint, cancellationToken: token);
+                        last = $"{(int)status} {body}";
+                        return wish(status, body);
+                    }
+                    catch (Exception e) when (PodPort.IsLostOnTheWay(e) && !token.IsCancellationRequested)
+                    {
+                        last = e.Message;
+                        return false;
+                    }
                 });
             }
             catch (TimeoutException e)

@@ -1,4 +1,5 @@
 using System.Net.Http.Json;
+using Pico.ClusterTests.Fixtures;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Load;
@@ -31,9 +32,8 @@ internal sealed class LoadRun(HttpClient generator, string name, int rate) : IAs
             {
                 return (await generator.GetFromJsonAsync<LoadOutcome>($"/runs/{name}", cancellationToken))!;
             }
-            catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !cancellationToken.IsCancellationRequested && !patience.Token.IsCancellationRequested)
+            catch (Exception e) when (PodPort.IsLostOnTheWay(e) && !cancellationToken.IsCancellationRequested && !patience.Token.IsCancellationRequested)
             {
-                // By way of the API server and a kubelet, which are busy while much else starts and ends.
                 await Task.Delay(BeforeAnotherTry, TimeProvider.System, patience.Token);
             }
         }

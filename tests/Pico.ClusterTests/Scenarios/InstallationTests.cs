@@ -13,7 +13,10 @@ public sealed class InstallationTests(PicoRelease pico)
 
     // What comes and goes by itself, or is made by Kubernetes for what others make.
     private static readonly string[] Restless =
-        ["events", "events.events.k8s.io", "pods", "replicasets.apps", "endpoints", "endpointslices.discovery.k8s.io", "componentstatuses", "nodes", "leases.coordination.k8s.io"];
+    [
+        "events", "events.events.k8s.io", "pods", "replicasets.apps", "endpoints", "endpointslices.discovery.k8s.io", "componentstatuses", "nodes", "leases.coordination.k8s.io",
+        "ipaddresses.networking.k8s.io", "pods.metrics.k8s.io", "nodes.metrics.k8s.io",
+    ];
 
     [Fact]
     public async Task Chart_InstalledTestedUsedAndUninstalled_LeavesNothingButTheResourceDefinition()

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using System.Text.Json;
 using Pico.IntegrationTests.Fixtures;
 
@@ -48,7 +49,9 @@ public sealed class BenchTests(SharedServer shared)
         await using var deployment = await Deployment.StartAsync($"web/127.0.0.1:{nginx.Port}");
         await using var bench = PicoProgram.StartInForeground("bench", "web", "--server", Address(deployment.Proxy), "--duration", "1h", "--connections", "2");
         await bench.WaitUntilAsync("the run has begun", () => bench.Log.Contains("This is real load", StringComparison.Ordinal));
-        await bench.WaitUntilAsync("nginx was asked", async _ => (await Readiness.GetAsync(new(deployment.Server.Admin, "/metrics"))).Contains("pico_requests_total{", StringComparison.Ordinal));
+        // With two connections, a third request shows that the program has counted an answer.
+        await bench.WaitUntilAsync("nginx was asked three times", async _ =>
+            Regex.IsMatch(await Readiness.GetAsync(new(deployment.Server.Admin, "/metrics")), @"(?m)^pico_requests_total\{.*\} ([3-9]|\d\d)"));
 
         bench.Signal(Interrupt);
 
@@ -64,7 +67,7 @@ public sealed class BenchTests(SharedServer shared)
         await using var web = await shared.ExposeAsync(nginx.Port);
 
         // `script` gives the program a terminal.
-        var bench = await new Command(new Tool("script", "bsdutils"), "--quiet", "--return", "--command", $"{string.Join(' ', PicoProgram.Pico)} bench {web.EndpointId} --server {Address(web.Proxy)} --duration 2s --connections 1", "/dev/null")
+        var bench = await new Command(new Tool("script", "bsdutils"), "--quiet", "--return", "--command", $"{string.Join(' ', PicoProgram.Pico)} bench {web.EndpointId} --server {Address(web.Proxy)} --duration 8s --rate 20 --connections 1", "/dev/null")
         {
             Environment = new Dictionary<string, string> { ["TERM"] = "xterm", ["COLUMNS"] = "100" },
         }.RunAsync();

@@ -27,7 +27,7 @@ public sealed class StatusPageViewsTests(Browser browser, SharedServer shared)
 
         await page.AssertIsAccessibleAsync("endpoints");
         Assert.Equal(width, await page.Page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
-        await page.Page.ClickAsync("#endpoints .link >> nth=0");
+        await page.Page.ClickAsync($"#endpoints .link[title='{orders}']");
         await page.ShowsAsync("#details .figures", Patience);
         await page.AssertIsAccessibleAsync("details");
         await page.Page.Keyboard.PressAsync("Escape");

@@ -22,7 +22,7 @@ public sealed class HealthCheckTests
     {
         using var service = new TestService { Serve = socket => AnswerAsync(socket, answer) };
 
-        var failure = await CheckAsync(service.Port, new HealthCheckSettings { Path = "/ready" });
+        var failure = await CheckAsync(service.Port, new HealthCheckSettings { Path = "/ready", Timeout = Patience });
 
         if (expected is null)
             Assert.Null(failure);
@@ -44,7 +44,7 @@ public sealed class HealthCheckTests
     public async Task TcpCheck_WantsAConnect()
     {
         var service = new TestService();
-        var well = await CheckAsync(service.Port, new HealthCheckSettings());
+        var well = await CheckAsync(service.Port, new HealthCheckSettings { Timeout = Patience });
         service.Dispose();
 
         Assert.Null(well);

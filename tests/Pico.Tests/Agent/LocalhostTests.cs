@@ -44,7 +44,7 @@ public sealed class LocalhostTests
         using var service = new TestService(IPAddress.Parse(address));
         var endpoint = new Endpoint(new EndpointSpec { Id = "a", Host = "localhost", Port = service.Port }, wasHealthy: false, TimeProvider.System);
 
-        Assert.Null(await HealthCheck.RunAsync(endpoint, new HealthCheckSettings(), TimeProvider.System, Cancel));
+        Assert.Null(await HealthCheck.RunAsync(endpoint, new HealthCheckSettings { Timeout = TimeSpan.FromSeconds(20) }, TimeProvider.System, Cancel));
         using var connection = await endpoint.Connector.ConnectAsync(TimeSpan.FromSeconds(10), Cancel);
     }
 

@@ -3,6 +3,7 @@ using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Endpoints;
 using Pico.Tests.Server;
+using Pico.Tests.Server.Hosting.Ports;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -49,9 +50,8 @@ public sealed class PicoAgentTests
     public async Task Stream_ToAServiceThatIsNotThere_IsRefusedWithTheReason()
     {
         await using var node = new TestNode();
-        var service = new TestService();
-        var spec = service.Spec();
-        service.Dispose();
+        using var reserved = PortClients.Reserve(out var port);
+        var spec = new EndpointSpec { Id = "absent", Host = "127.0.0.1", Port = port };
         await using var agent = new RunningAgent(Options(node, spec));
         var (tunnel, handler) = await node.NextTunnelAsync(Soon);
         var registration = await handler.Registered.Reader.ReadAsync(Soon);
@@ -157,9 +157,7 @@ public sealed class PicoAgentTests
     public async Task GoAway_ToRebalance_MovesToAnotherNodeOnlyAndCutsNothing()
     {
         await using var node = new TestNode("node-1");
-        int port;
-        await using (var later = new TestNode("later"))
-            port = later.Port;
+        using var reserved = PortClients.Reserve(out var port);
         using var service = new TestService { Serve = TestService.EchoAsync };
         var options = Options(node, service.Spec());
         options.Servers = [node.Url, new($"ws://127.0.0.1:{port}")];

@@ -48,7 +48,7 @@ public sealed class TokenRotationTests : IDisposable
         Assert.Contains(second, await node.Requests.Reader.ReadAsync(Soon), StringComparison.Ordinal);
         // Long before the old token expires; a stream that is open may go on until then.
         Assert.InRange(_time.GetUtcNow() - began, TimeSpan.Zero, TimeSpan.FromMinutes(1));
-        await AdvanceUntilAsync(Task.Delay(TimeSpan.FromSeconds(30), _time, Soon));
+        await AdvanceUntilAsync(Task.Delay(TimeSpan.FromSeconds(30), _time, Soon), TimeSpan.FromMilliseconds(300));
 
         await stream.WriteAsync("still here"u8.ToArray(), Soon);
         stream.CompleteOutput();

@@ -194,7 +194,7 @@ public sealed class GossipNodeTests : IAsyncDisposable
         await Eventually.TrueAsync(() => a.Node.Counters.Dropped(PacketDrop.NotAdmitted) > 0);
 
         Assert.False(refused.Node.Joined.IsCompleted);
-        Assert.True(a.Knows("127.0.93.3"));
+        await a.UntilAsync(n => n.Knows("127.0.93.3"));
     }
 
     [Theory]

@@ -55,7 +55,8 @@ public sealed class ClientTokensOnPortsTests
     [InlineData("2.0")]
     public async Task WebSocket_IsJudgedWhenItOpens_AndOutlivesItsToken(string version)
     {
-        await using var server = await StartAsync(o => o.Proxy.Auth.ClockSkew = TimeSpan.Zero);
+        var date = new HeldDate();
+        await using var server = await StartAsync(o => o.Proxy.Auth.ClockSkew = TimeSpan.Zero, date);
         await using var service = await AddServiceAsync(server, "orders", []);
         using var invoker = new HttpMessageInvoker(new SocketsHttpHandler());
         var target = new Uri($"ws://{server.Server.ProxyAddress}/");
@@ -64,11 +65,11 @@ public sealed class ClientTokensOnPortsTests
         await Assert.ThrowsAsync<WebSocketException>(() => stranger.ConnectAsync(target, invoker, Cancel));
         Assert.Equal(HttpStatusCode.Unauthorized, stranger.HttpStatusCode);
 
-        var expires = Now + TimeSpan.FromSeconds(2);
-        using var socket = Socket(version, TokenMint.Create("ES256", Now, new { endpoints = new[] { "orders" } }, lifetime: TimeSpan.FromSeconds(2)));
+        using var socket = Socket(version, TokenMint.Create("ES256", date.GetUtcNow(), new { endpoints = new[] { "orders" } }, lifetime: TimeSpan.FromSeconds(2)));
         await socket.ConnectAsync(target, invoker, Cancel);
-        using var http = Client(server, version);
-        while (Now < expires + TimeSpan.FromSeconds(1))
+        date.Advance(TimeSpan.FromSeconds(3));
+        // Long enough for a timer that was set to the token's lifetime.
+        for (var end = Now + TimeSpan.FromSeconds(3); Now < end;)
             await EchoAsync(socket);
         await EchoAsync(socket);
     }
@@ -76,13 +77,14 @@ public sealed class ClientTokensOnPortsTests
     [Fact]
     public async Task ForwardClient_ReachesWhatItsTokenPermits_UntilItExpires()
     {
-        await using var server = await StartAsync();
+        var date = new HeldDate();
+        await using var server = await StartAsync(time: date);
         await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: TestAgent.EchoAsync);
         Assert.Null(await agent.RegisterAsync("db"));
         Assert.Null(await agent.RegisterAsync("cache"));
         await Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward"));
 
-        var token = TokenMint.Create("ES256", Now, new { endpoints = new[] { "db", "none" } }, lifetime: TimeSpan.FromSeconds(2));
+        var token = TokenMint.Create("ES256", date.GetUtcNow(), new { endpoints = new[] { "db", "none" } }, lifetime: TimeSpan.FromSeconds(2));
         await using var client = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward", token: token);
         await using var stream = await OpenAsync(client, "db");
         var refused = await Assert.ThrowsAsync<StreamException>(() => OpenAsync(client, "cache"));
@@ -92,6 +94,7 @@ public sealed class ClientTokensOnPortsTests
         Assert.DoesNotContain("endpoint_not_permitted", (await Assert.ThrowsAsync<StreamException>(() => OpenAsync(client, "none"))).Message, StringComparison.Ordinal);
 
         // The client is told to come with another token; what it has open lives on.
+        date.Advance(TimeSpan.FromSeconds(2));
         Assert.Equal(TunnelError.TokenExpired, (await client.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(20), Cancel)).Reason);
         await Assert.ThrowsAsync<StreamException>(() => OpenAsync(client, "db"));
         await stream.WriteAsync("ping"u8.ToArray(), Cancel);
@@ -109,11 +112,13 @@ public sealed class ClientTokensOnPortsTests
         Assert.Empty(ServerOptionsValidator.Validate(options));
     }
 
-    private static Task<TestServer> StartAsync(Action<ServerOptions>? configure = null) => TestServer.StartAsync(o =>
-    {
-        o.Proxy.Auth.PublicKey = TokenMint.PublicKeys;
-        configure?.Invoke(o);
-    });
+    private static Task<TestServer> StartAsync(Action<ServerOptions>? configure = null, TimeProvider? time = null) => TestServer.StartAsync(
+        o =>
+        {
+            o.Proxy.Auth.PublicKey = TokenMint.PublicKeys;
+            configure?.Invoke(o);
+        },
+        time: time);
 
     private static async Task<IAsyncDisposable> AddServiceAsync(TestServer server, string endpoint, ConcurrentQueue<(string?, string?)> seen)
     {

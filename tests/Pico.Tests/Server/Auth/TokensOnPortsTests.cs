@@ -43,18 +43,16 @@ public sealed class TokensOnPortsTests
     [Fact]
     public async Task Tunnel_WhoseTokenExpires_IsToldToGoAndFinishesWhatRuns()
     {
-        await using var server = await TestServer.StartAsync(o =>
-        {
-            o.Upstream.Auth.Secret = TokenMint.Secret;
-            o.Upstream.Auth.ClockSkew = TimeSpan.Zero;
-        });
+        var date = new HeldDate();
+        await using var server = await TestServer.StartAsync(o => (o.Upstream.Auth.Secret, o.Upstream.Auth.ClockSkew) = (TokenMint.Secret, TimeSpan.Zero), time: date);
         // A JWT's times are whole seconds.
         await using var agent = await TestAgent.ConnectAsync(
-            server.Server.UpstreamAddress, serve: TestAgent.EchoAsync, token: TokenMint.Create("HS512", Now, lifetime: TimeSpan.FromSeconds(3)));
+            server.Server.UpstreamAddress, serve: TestAgent.EchoAsync, token: TokenMint.Create("HS512", date.GetUtcNow(), lifetime: TimeSpan.FromSeconds(3)));
         Assert.Null(await agent.RegisterAsync("db"));
         await using var client = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
         await using var stream = await client.Tunnel.OpenAsync(new StreamOpen { EndpointId = "db", Protocol = EndpointProtocol.Tcp }, TestContext.Current.CancellationToken);
 
+        date.Advance(TimeSpan.FromSeconds(3));
         var (reason, _) = await agent.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(20), TimeProvider.System, TestContext.Current.CancellationToken);
         Assert.Equal(TunnelError.TokenExpired, reason);
 

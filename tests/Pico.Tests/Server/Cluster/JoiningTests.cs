@@ -65,7 +65,7 @@ public sealed class JoiningTests
         await crashed.StatusAsync(s => s.Endpoints.Count == 1);
         await crashed.DisposeAsync();
 
-        await using var again = await StartAsync([], bind: address, time: new SlowTimers());
+        await using var again = await StartAsync([], bind: address, time: new SlowClock());
 
         Assert.Single((await again.StatusAsync(s => s.Nodes[0].State == "ready")).Endpoints);
     }
@@ -95,13 +95,6 @@ public sealed class JoiningTests
     private static Task<TestServer> StartAsync(
         string[] join, string id = "node", string key = Key, string bind = "127.0.0.1:0", int joinSeconds = 60, RecordingLogger? log = null, TimeProvider? time = null) =>
         TestServer.StartAsync(o => (o.NodeId, o.Cluster) = (id, new() { BindAddress = bind, Join = join, Key = key, JoinTimeout = TimeSpan.FromSeconds(joinSeconds) }), log, time);
-
-    // Gives the other node time to speak on a busy machine.
-    private sealed class SlowTimers : TimeProvider
-    {
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            base.CreateTimer(callback, state, dueTime > TimeSpan.Zero ? 4 * dueTime : dueTime, period);
-    }
 
     private sealed class ClockBehind : TimeProvider
     {

@@ -11,7 +11,7 @@ public sealed class ClosingPortTests
     public async Task Stop_WhileClientsKeepConnecting_AnswersEveryConnectionThatWasEstablished()
     {
         // An address of its own: a dropped SYN comes again after a second, when another test may have the port.
-        await using var server = await TestServer.StartAsync(o => o.Proxy.BindAddress = "127.0.94.1:0");
+        await using var server = await TestServer.StartAsync(o => o.Proxy.BindAddress = "127.0.94.1:0", time: new SlowClock());
         var clients = Enumerable.Range(0, 32).Select(_ => Task.Run(() => AskUntilRefusedAsync(server.Server.ProxyAddress))).ToArray();
         await Eventually.TrueAsync(() => Volatile.Read(ref _answers) > 200);
 

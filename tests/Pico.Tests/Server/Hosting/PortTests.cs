@@ -29,12 +29,10 @@ public sealed class PortTests
     public async Task Localhost_WhoseOtherLoopbackAnotherPortIsMeantToHave_LeavesItToThat()
     {
         Assert.SkipUnless(Socket.OSSupportsIPv6, "The machine has no IPv6.");
-        int port;
-        using (var free = new TcpListener(IPAddress.IPv6Any, 0) { Server = { DualMode = true } })
-        {
-            free.Start();
-            port = ((IPEndPoint)free.LocalEndpoint).Port;
-        }
+        // A socket that does not listen keeps the number from other tests, but not from the server.
+        using var reserved = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        reserved.Bind(new IPEndPoint(IPAddress.IPv6Any, 0));
+        var port = ((IPEndPoint)reserved.LocalEndPoint!).Port;
 
         await using var server = await TestServer.StartAsync(o => (o.Proxy.BindAddress, o.Admin.BindAddress) = ($"localhost:{port}", $"[::1]:{port}"));
 

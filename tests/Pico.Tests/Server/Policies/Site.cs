@@ -47,7 +47,7 @@ internal sealed class Site(TestCluster cluster, int nodes, string way) : IAsyncD
     }
 
     /// <summary>Starts an agent for <paramref name="endpoint"/>, such as <c>web?session=cookie</c>, and waits until all nodes know so many <paramref name="upstreams"/>.</summary>
-    public async Task<RunningAgent> AddAgentAsync(string endpoint, int port, int upstreams = 1, int node = 0, string? scheme = null)
+    public async Task<RunningAgent> AddAgentAsync(string endpoint, int port, int upstreams = 1, int node = 0, string? scheme = null, TimeProvider? time = null)
     {
         var id = endpoint.Split('?')[0];
         List<string> errors = [];
@@ -59,7 +59,7 @@ internal sealed class Site(TestCluster cluster, int nodes, string way) : IAsyncD
             GracePeriod = 2 * Patience,
         };
         Assert.Empty(errors);
-        var agent = new RunningAgent(options, AgentLog);
+        var agent = new RunningAgent(options, AgentLog, time);
         _parts.Push(agent);
         await cluster.KnowAsync(id, upstreams);
         return agent;

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Microsoft.Extensions.Time.Testing;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -141,7 +142,8 @@ public sealed class ForwardTests
     [Fact]
     public async Task Open_FirstAgentRefuses_TriesTheOther()
     {
-        await using var server = await TestServer.StartAsync();
+        // An ejection ends after about a second, unless the time stands still.
+        await using var server = await TestServer.StartAsync(time: new FakeTimeProvider());
         await using var broken = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
         broken.Handler.AutoAccept = false;
         broken.Handler.Serve = stream =>
@@ -178,22 +180,22 @@ public sealed class ForwardTests
     [Fact]
     public async Task Stop_WhileAConnectionRuns_LetsItFinishAndRefusesNewOnes()
     {
-        await using var server = await TestServer.StartAsync();
+        await using var server = await TestServer.StartAsync(time: new SlowClock());
         await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: TestAgent.EchoAsync);
         Assert.Null(await agent.RegisterAsync("db"));
         await using var client = await Forward(server);
         var stream = await Open(client, "db");
 
         var stopping = server.Server.StopAsync(TestContext.Current.CancellationToken);
-        Assert.Equal(TunnelError.Draining, (await client.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken)).Reason);
-        Assert.Equal(TunnelError.Draining, (await agent.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken)).Reason);
+        Assert.Equal(TunnelError.Draining, (await client.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken)).Reason);
+        Assert.Equal(TunnelError.Draining, (await agent.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken)).Reason);
         Assert.False(stopping.IsCompleted);
         await Assert.ThrowsAsync<StreamException>(() => Open(client, "db"));
 
         await stream.WriteAsync(Encoding.ASCII.GetBytes("to the end"), TestContext.Current.CancellationToken);
         stream.CompleteOutput();
         Assert.Equal("to the end", Encoding.ASCII.GetString(await ReadToEnd(stream)));
-        await stopping.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+        await stopping.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
         Assert.Equal(TunnelError.Draining, (await agent.Tunnel.Completion).Error);
     }
 

@@ -100,7 +100,6 @@ public sealed class Http2FloodTests(Http2Target target) : IClassFixture<Http2Tar
     [Fact]
     public Task Requests_WithoutNumber_WaitBeforeTheService() => WhileOthersAreServedAsync("streams", async client =>
     {
-        var before = await InFlightAsync();
         for (var stream = 1; stream < 2 * 256; stream += 2)
             await client.SendHeadAsync(stream, Head("slow"), endStream: true);
 
@@ -118,14 +117,13 @@ public sealed class Http2FloodTests(Http2Target target) : IClassFixture<Http2Tar
             while (frame.Type != Http2Type.RstStream);
         }
 
-        Assert.InRange(await InFlightAsync() - before, 0, 256 + 1);
+        Assert.InRange(await InFlightAsync(), 0, 256 + 1);
     });
 
     /// <summary>Whether the server refuses what is too much or cuts the client off depends on who is faster; that the service is spared does not.</summary>
     [Fact]
     public Task Requests_WithoutNumberAtOnce_WaitBeforeTheService() => WhileOthersAreServedAsync("streams at once", async client =>
     {
-        var before = await InFlightAsync();
         var refused = 0;
         try
         {
@@ -140,7 +138,7 @@ public sealed class Http2FloodTests(Http2Target target) : IClassFixture<Http2Tar
         }
 
         TestContext.Current.TestOutputHelper?.WriteLine($"{refused} refused");
-        Assert.InRange(await InFlightAsync() - before, 0, 256 + 1);
+        Assert.InRange(await InFlightAsync(), 0, 256 + 1);
     });
 
     [Theory]
