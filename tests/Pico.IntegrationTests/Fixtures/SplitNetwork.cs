@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.RegularExpressions;
 
 namespace Pico.IntegrationTests.Fixtures;
 
@@ -10,7 +11,7 @@ namespace Pico.IntegrationTests.Fixtures;
 ///                                └── right 198.18.2.0/24
 /// </code>
 /// </summary>
-internal sealed class SplitNetwork : IAsyncDisposable
+internal sealed partial class SplitNetwork : IAsyncDisposable
 {
     // Of the addresses that are set aside for benchmarks: nobody's network.
     private const string TestsHost = "198.18.0.1";
@@ -45,6 +46,7 @@ internal sealed class SplitNetwork : IAsyncDisposable
         var network = new SplitNetwork();
         try
         {
+            await RemoveLeftoversAsync();
             await network.BuildAsync();
             return network;
         }
@@ -90,16 +92,35 @@ internal sealed class SplitNetwork : IAsyncDisposable
         // With a namespace go its interfaces, and the other ends of their pairs.
         try
         {
-            // The kernel takes a namespace down when it has time: the next network could find this one's interface and routes.
-            await new Command(Tool.Ip, "link", "del", Id).RunAsync();
-            foreach (var name in new[] { _left, _right, _router })
-                await new Command(Tool.Ip, "netns", "del", name).RunAsync();
+            await RemoveAsync(Id);
         }
         finally
         {
             OnlyOne.Release();
         }
     }
+
+    // A run that was interrupted leaves its network, and with it the addresses.
+    private static async Task RemoveLeftoversAsync()
+    {
+        var namespaces = (await Command.RunAsync(Tool.Ip, "netns", "list")).Succeeded().Text;
+        foreach (Match router in Router().Matches(namespaces))
+        {
+            if (!Directory.Exists($"/proc/{Convert.ToInt32(router.Groups["process"].Value, 16)}"))
+                await RemoveAsync(router.Groups["id"].Value);
+        }
+    }
+
+    private static async Task RemoveAsync(string id)
+    {
+        // The kernel takes a namespace down when it has time: the next network could find this one's interface and routes.
+        await new Command(Tool.Ip, "link", "del", id).RunAsync();
+        foreach (var part in new[] { "left", "right", "router" })
+            await new Command(Tool.Ip, "netns", "del", $"{id}-{part}").RunAsync();
+    }
+
+    [GeneratedRegex(@"^(?<id>pico(?<process>[0-9a-f]{1,7}))-router\b", RegexOptions.Multiline)]
+    private static partial Regex Router();
 
     private static string HostOf(string range, int place) => $"{range}.{10 + place}";
 
