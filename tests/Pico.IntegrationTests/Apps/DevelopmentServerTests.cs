@@ -112,11 +112,17 @@ public sealed class DevelopmentServerTests(HttpsServer pico, Browser browser) : 
         await tab.ShowsAsync("first draft");
         await tab.Page.EvaluateAsync("window.kept = true");
 
-        // In one step, or the program may build a file that is half written.
-        var source = await File.ReadAllTextAsync(_project.File(file));
-        File.Move(_project.Write("edited", source.Replace("first", "second", StringComparison.Ordinal)), _project.File(file), overwrite: true);
+        var source = (await File.ReadAllTextAsync(_project.File(file))).Replace("first", "second", StringComparison.Ordinal);
+        var shown = tab.ShowsAsync("second draft");
+        do
+        {
+            // In one step, or the program may build a file that is half written. Repeated, since Next can miss an edit soon after its start.
+            File.Move(_project.Write("edited", source += '\n'), _project.File(file), overwrite: true);
+            await shown.WaitAsync(TimeSpan.FromSeconds(10), TimeProvider.System).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+        while (!shown.IsCompleted);
 
-        await tab.ShowsAsync("second draft");
+        await shown;
         Assert.True(await tab.Page.EvaluateAsync<bool>("window.kept === true"), "The whole page was loaded again.");
     }
 

@@ -5,7 +5,7 @@ using Pico.IntegrationTests.Page;
 
 namespace Pico.IntegrationTests.Apps;
 
-/// <summary>A page in a browser, with cookies of its own. Tests with one run alone: Chromium drops its connections when another test adds a network interface.</summary>
+/// <summary>A page in a browser, with cookies of its own.</summary>
 internal sealed class Tab : IAsyncDisposable
 {
     private readonly ConcurrentQueue<string> _console = new();
