@@ -22,7 +22,7 @@ internal static class AgentResources
     public static SidecarSettings Fit(SidecarSettings settings, V1PodSpec? pod, NamespaceFacts facts)
     {
         // With pod-level resources the agent shares the pod's budget. Amounts of its own could exceed that, which the API server refuses.
-        if (pod?.Resources is { Limits.Count: > 0 } or { Requests.Count: > 0 })
+        if (pod is not null && HasOwnBudget(pod))
             return settings with { CpuRequest = "", CpuLimit = "", MemoryRequest = "", MemoryLimit = "" };
         var cpu = Fit(Cpu, settings.CpuRequest, settings.CpuLimit, pod, facts);
         var memory = Fit(Memory, settings.MemoryRequest, settings.MemoryLimit, pod, facts);
@@ -36,6 +36,12 @@ internal static class AgentResources
             [(Cpu, false, settings.CpuRequest), (Cpu, true, settings.CpuLimit), (Memory, false, settings.MemoryRequest), (Memory, true, settings.MemoryLimit)];
         foreach (var (resource, isLimit, amount) in needs)
         {
+            if (QuotaEntered(resource, isLimit, pod, facts) is { } quota)
+            {
+                return new(SkipReason.NoRoom, $"with an agent the pod is not BestEffort, and the ResourceQuota {quota} then asks every container for {QuotaNames(resource, isLimit)[0]}: "
+                    + "set it, then delete the pod");
+            }
+
             foreach (var (owner, room) in Rooms(resource, isLimit, pod, facts))
             {
                 if (room >= 0 && room < Quantity.Parse(amount))
@@ -100,6 +106,11 @@ internal static class AgentResources
             yield return ("the LimitRange's maximum for a pod", max - own);
     }
 
+    // The name of a quota that counts this amount, and that takes the pod only because of its agent.
+    private static string? QuotaEntered(string resource, bool isLimit, V1PodSpec pod, NamespaceFacts facts) => !IsBestEffort(pod) ? null : facts.Quotas.FirstOrDefault(q =>
+        q.Spec is { } spec && Applies(spec, pod) && Counts(spec, resource, isLimit)
+        && (spec.Scopes ?? []).Concat((spec.ScopeSelector?.MatchExpressions ?? []).Select(e => e.ScopeName)).Contains("NotBestEffort"))?.Metadata.Name;
+
     private static bool Applies(V1ResourceQuotaSpec quota, V1PodSpec pod) =>
         (quota.Scopes ?? []).All(scope => IsInScope(scope, "Exists", [], pod))
         && (quota.ScopeSelector?.MatchExpressions ?? []).All(e => IsInScope(e.ScopeName, e.OperatorProperty, e.Values ?? [], pod));
@@ -115,8 +126,9 @@ internal static class AgentResources
         _ => false,
     };
 
-    private static bool HasQuota(string resource, bool isLimit, NamespaceFacts facts) =>
-        facts.Quotas.Any(q => QuotaNames(resource, isLimit).Any(name => Amount(q.Spec?.Hard, name) is not null));
+    private static bool HasQuota(string resource, bool isLimit, NamespaceFacts facts) => facts.Quotas.Any(q => Counts(q.Spec, resource, isLimit));
+
+    private static bool Counts(V1ResourceQuotaSpec? quota, string resource, bool isLimit) => QuotaNames(resource, isLimit).Any(name => Amount(quota?.Hard, name) is not null);
 
     private static string[] QuotaNames(string resource, bool isLimit) => isLimit ? [$"limits.{resource}"] : [$"requests.{resource}", resource];
 

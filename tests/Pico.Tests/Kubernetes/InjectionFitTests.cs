@@ -63,6 +63,18 @@ public sealed class InjectionFitTests : IDisposable
         Assert.StartsWith(reason, InjectionWish.Of(KubernetesJson.Deserialize<V1Pod>(pod.ToJsonString())).Obstacle!.Text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("scopes: [NotBestEffort], hard: {requests.cpu: '4'}", true)]
+    [InlineData("scopeSelector: {matchExpressions: [{scopeName: NotBestEffort, operator: Exists}]}, hard: {limits.memory: 4Gi}", true)]
+    [InlineData("scopes: [NotBestEffort], hard: {pods: '4'}", false)]
+    [InlineData("scopes: [BestEffort], hard: {pods: '4'}", false)]
+    public async Task BestEffortPod_ThatAQuotaWouldRefuseWithAnAgent_RunsAlone(string quota, bool runsAlone)
+    {
+        Put("/api/v1/namespaces/shop/resourcequotas", $"spec: {{ {quota} }}");
+
+        Assert.Equal(runsAlone ? InjectionOutcome.Skipped : InjectionOutcome.Injected, (await InjectAsync(Asks, App)).Result.Outcome);
+    }
+
     [Fact]
     public async Task Namespace_ThatCannotBeRead_StillGetsAgents()
     {
