@@ -62,6 +62,13 @@ internal sealed class PortLedger(TimeProvider time)
             return _holders.TryGetValue(port, out var holders) ? [.. holders.Where(h => h.Record != PortRecord.Other).Select(h => h.Name).Distinct()] : [];
     }
 
+    /// <summary>True if the Service of this name leads to a port that another resource keeps.</summary>
+    public bool LeadsToAnother(string name)
+    {
+        lock (_lock)
+            return _ports.GetValueOrDefault((name, PortRecord.Service), []).Any(port => Keeper(port) != name);
+    }
+
     /// <summary>The port that the resource has, else a free one; null if there is none.</summary>
     /// <param name="name">The resource.</param>
     /// <param name="range">The servers' range; null if it is not known, and no new port is assigned then.</param>
@@ -70,7 +77,9 @@ internal sealed class PortLedger(TimeProvider time)
     {
         lock (_lock)
         {
-            var kept = ByWeight.SelectMany(record => _ports.GetValueOrDefault((name, record), [])).FirstOrDefault(p => range?.Contains(p) != false && Keeper(p) == name);
+            // Without the range, a Service that was edited to any other port of the servers would pass.
+            var records = range is null ? ByWeight.Prepend(PortRecord.Status) : ByWeight;
+            var kept = records.SelectMany(record => _ports.GetValueOrDefault((name, record), [])).FirstOrDefault(p => range?.Contains(p) != false && Keeper(p) == name);
             var port = kept > 0 ? kept : range is { } known ? FindFree(known, bound) : null;
             if (port is not null)
                 Note(name, PortRecord.Assigned, port.Value);

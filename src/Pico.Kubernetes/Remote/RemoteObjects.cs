@@ -35,6 +35,13 @@ internal sealed class RemoteObjects(RemoteOptions options, string release)
         return Patch(existing.Metadata, wanted.Metadata, new() { ["ports"] = have["ports"]?.DeepClone(), ["selector"] = have["selector"]?.DeepClone() }, want);
     }
 
+    /// <summary>The merge patch after which a Service selects no server; null if it selects none already. Without any selector it would keep its addresses.</summary>
+    public static JsonObject? Disconnection(V1Service service) => service.Spec.Selector?.Contains(new(PicoNames.ServicePorts, "false")) == true ? null : new()
+    {
+        ["metadata"] = new JsonObject { ["resourceVersion"] = service.Metadata.ResourceVersion },
+        ["spec"] = new JsonObject { ["selector"] = new JsonObject { [PicoNames.ServicePorts] = "false" } },
+    };
+
     /// <summary>The merge patch that corrects a NetworkPolicy; null if it is right.</summary>
     public static JsonObject? Patch(V1NetworkPolicy existing, V1NetworkPolicy wanted) => Patch(existing.Metadata, wanted.Metadata, Json(existing.Spec), Json(wanted.Spec));
 
@@ -98,7 +105,28 @@ internal sealed class RemoteObjects(RemoteOptions options, string release)
         }
     }
 
-    private static JsonObject Json(object part) => JsonNode.Parse(KubeJson.Serialize(part))!.AsObject();
+    private static JsonObject Json(object part)
+    {
+        var json = JsonNode.Parse(KubeJson.Serialize(part))!.AsObject();
+        RemoveEmpty(json);
+        return json;
+    }
+
+    // The API server drops empty lists and maps, so an object with one would never be as wanted. An empty selector stays: it selects everything.
+    private static void RemoveEmpty(JsonNode? node)
+    {
+        foreach (var item in node as JsonArray ?? [])
+            RemoveEmpty(item);
+        if (node is not JsonObject members)
+            return;
+        foreach (var (key, value) in members.ToArray())
+        {
+            if (value is JsonArray { Count: 0 } || (key == "matchLabels" && value is JsonObject { Count: 0 }))
+                members.Remove(key);
+            else
+                RemoveEmpty(value);
+        }
+    }
 
     private V1ObjectMeta Metadata(PicoEndpoint endpoint, string name, V1OwnerReference owner) => new()
     {

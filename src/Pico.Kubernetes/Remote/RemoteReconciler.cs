@@ -27,7 +27,7 @@ internal sealed class RemoteReconciler(KubeClient client, ClusterView view, Serv
         if (_written.TryGetValue(key, out var last) && last.Version != endpoint?.Metadata.ResourceVersion)
             _written.TryRemove(key, out _);
         var refusal = remote.Refusal;
-        if (isHome && refusal is null && (!remote.Synced.IsCompleted || await services.RemoveUnwantedAsync(key, endpoint, stop))) // 1.
+        if (isHome && refusal is null && (!remote.Synced.IsCompleted || await services.RemoveUnwantedAsync(key, endpoint, stop) || await services.DisconnectStrayAsync(key, stop))) // 1.
             return UntilCached;
         if (endpoint is not { IsRemote: true, Metadata.DeletionTimestamp: null } || !view.IsOurs(endpoint))
             return null;

@@ -71,6 +71,25 @@ internal sealed partial class ServiceReconciler(KubeClient client, RemoteView vi
         return await DeleteAsync(ResourceTypes.Services, service, stop);
     }
 
+    /// <summary>
+    /// Takes the servers from a Service of this release that leads to another resource's port, as after a restore. Its clients must not reach that endpoint,
+    /// also if the Service cannot get a port of its own. True if it has changed the Service.
+    /// </summary>
+    public async Task<bool> DisconnectStrayAsync(ObjectKey key, CancellationToken stop)
+    {
+        if (!view.Ports.LeadsToAnother(key.Name) || view.Services.Get(key) is not { } service || Release.MarkOf(service.Metadata) != release
+            || RemoteObjects.Disconnection(service) is not { } patch)
+        {
+            return false;
+        }
+
+        if (view.Policies.Get(PolicyKey(key)) is { } policy)
+            await DeleteAsync(ResourceTypes.NetworkPolicies, policy, stop);
+        await client.MergeAsync(ResourceTypes.Services, key, null, patch, stop);
+        LogDisconnected(key);
+        return true;
+    }
+
     private static ObjectKey PolicyKey(ObjectKey key) => key with { Name = RemoteObjects.PolicyPrefix + key.Name };
 
     private static Programming Taken(string what) => new(false, Programming.NameTaken, $"The {what} exists and is not this resource's: remove it, or rename this resource.");
@@ -116,4 +135,7 @@ internal sealed partial class ServiceReconciler(KubeClient client, RemoteView vi
 
     [LoggerMessage(6593, LogLevel.Information, "Removed the {Kind} {Key} of a remote endpoint")]
     private partial void LogRemoved(string kind, ObjectKey key);
+
+    [LoggerMessage(6594, LogLevel.Warning, "The Service {Key} led to the port of another endpoint. It selects no server until its PicoEndpoint has a port.")]
+    private partial void LogDisconnected(ObjectKey key);
 }

@@ -50,6 +50,15 @@ public sealed class PortLedgerTests
     }
 
     [Fact]
+    public void Service_EditedWhileTheRangeIsUnknown_DoesNotMoveThePort()
+    {
+        _ledger.Note("a", PortRecord.Status, 20000);
+        _ledger.Note("a", PortRecord.Service, 8003);
+
+        Assert.Equal(20000, _ledger.Assign("a", null, NoneBound));
+    }
+
+    [Fact]
     public void Port_MovesOnlyWhenTheRangeIsKnownToExcludeIt()
     {
         _ledger.Note("a", PortRecord.Service, 25000);

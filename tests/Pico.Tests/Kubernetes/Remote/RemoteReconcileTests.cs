@@ -1,7 +1,9 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using k8s.Models;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources;
 using static Pico.Tests.Kubernetes.Remote.RemoteScene;
 
@@ -149,6 +151,43 @@ public sealed class RemoteReconcileTests : IAsyncLifetime
 
         Assert.Equal(20007, (int?)(await _scene.UntilAsync("db", Created))["targetPort"]);
         Assert.Equal("db", (string?)Api.Get(Services + "db")!["metadata"]!["ownerReferences"]![0]!["name"]);
+    }
+
+    [Fact]
+    public async Task Service_FromABackupWithAPortThatAnotherHasNow_SelectsNoServerUntilItHasItsOwn()
+    {
+        _scene.Put("new");
+        await using var leader = _scene.Lead();
+        var port = (int)(await _scene.UntilAsync("new", Created))["targetPort"]!;
+
+        Api.Put(Services + "old", Manifests.Parse($$"""
+            metadata: {labels: {pico.dev/release: pico, pico.dev/endpoint-uid: old} }
+            spec: {selector: {app: pico, pico.dev/service-ports: 'true'}, ports: [{port: 5432, targetPort: {{port}} }]}
+            """));
+        await Api.WaitAsync(_ => Selects("old") == "false", "it selects no server");
+
+        _scene.Put("old");
+        await _scene.UntilAsync("old", Created);
+        Assert.NotEqual(port, _scene.TargetPort("old"));
+        Assert.Equal(("true", "true", port), (Selects("old"), Selects("new"), _scene.TargetPort("new")));
+
+        string? Selects(string name) => (string?)Api.Get(Services + name)!["spec"]!["selector"]!["pico.dev/service-ports"];
+    }
+
+    [Theory]
+    [InlineData("{namespaceSelector: {matchLabels: {}}}", "{namespaceSelector: {}}")]
+    [InlineData("{podSelector: {matchExpressions: []}}", "{podSelector: {}}")]
+    [InlineData("{podSelector: {matchExpressions: [{key: a, operator: Exists, values: []}]}}", "{podSelector: {matchExpressions: [{key: a, operator: Exists}]}}")]
+    [InlineData("{ipBlock: {cidr: 192.0.2.0/24, except: []}}", "{ipBlock: {cidr: 192.0.2.0/24}}")]
+    public void Policy_StoredWithoutItsEmptyLists_NeedsNoPatch(string written, string stored)
+    {
+        var objects = new RemoteObjects(new(), "pico");
+        var servers = new V1NetworkPolicy { Metadata = new() { Name = "pico-server", Uid = "servers" } };
+
+        Assert.Null(RemoteObjects.Patch(Policy(stored), Policy(written)));
+        Assert.NotNull(RemoteObjects.Patch(Policy("{}"), Policy(written)));
+
+        V1NetworkPolicy Policy(string peer) => objects.Policy(Manifests.Resource($"remote: {{}}, service: {{port: 80, from: [{peer}]}}"), 20000, servers);
     }
 
     [Fact]
