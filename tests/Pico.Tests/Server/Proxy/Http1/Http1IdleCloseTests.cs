@@ -90,5 +90,7 @@ public sealed class Http1IdleCloseTests
         var client = harness.Connect();
         await client.SendAsync(Get);
         await client.ReadToAsync("ok");
+        // The client has its answer a moment before the stream is kept.
+        await Eventually.TrueAsync(() => harness.Upstream.Idle.Count == 1);
     }
 }
