@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.Extensions.Time.Testing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Forwarding;
@@ -15,8 +16,10 @@ public sealed class AgentCheckTests
     {
         var refusal = "not yours";
         await using var node = new TestNode { Answer = "503 Service Unavailable", Judge = _ => refusal };
-        using var service = new TestService { Serve = TestService.EchoAsync };
-        await using var agent = Start(node, service.Spec("orders") with { Protocol = EndpointProtocol.Http });
+        // The port is released below. On an address of its own, no other test's listener takes its place.
+        const string Host = "127.0.0.77";
+        using var service = new TestService(IPAddress.Parse(Host)) { Serve = TestService.EchoAsync };
+        await using var agent = Start(node, service.Spec("orders") with { Protocol = EndpointProtocol.Http, Host = Host });
         using var api = Cluster(agent.Agent.LocalAddress!.Port);
         await using var leader = new RunningLeader(api, new());
 
@@ -28,7 +31,7 @@ public sealed class AgentCheckTests
         var port = service.Port;
         service.Dispose();
 
-        Assert.Contains($"127.0.0.1:{port}", await leader.EventAsync("orders", "ServiceUnreachable"), StringComparison.Ordinal);
+        Assert.Contains($"{Host}:{port}", await leader.EventAsync("orders", "ServiceUnreachable"), StringComparison.Ordinal);
         Assert.Equal("0/1", (string?)api.Get(RunningLeader.Orders)!["status"]!["agents"]);
     }
 

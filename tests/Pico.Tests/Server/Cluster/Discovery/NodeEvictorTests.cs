@@ -12,6 +12,9 @@ public sealed class NodeEvictorTests : IAsyncDisposable
 {
     // So long its time stands still at the most, for machines that answer to do so.
     private static readonly TimeSpan RealStep = TimeSpan.FromSeconds(1);
+
+    // Where the first verdict counts, a late answer on a busy machine would turn it.
+    private static readonly TimeSpan OnlyRealStep = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RealPatience = TimeSpan.FromSeconds(20);
 
     private readonly FakeTimeProvider _time = new();
@@ -212,15 +215,15 @@ public sealed class NodeEvictorTests : IAsyncDisposable
     private async Task<bool> SettleAsync(PeerNode peer)
     {
         var settling = Evictor.IsSettledAsync(_discovery, peer, "uid-b", Cancel);
-        await AdvanceUntilAsync(settling);
+        await AdvanceUntilAsync(settling, OnlyRealStep);
         return await settling;
     }
 
-    private async Task AdvanceUntilAsync(Task end)
+    private async Task AdvanceUntilAsync(Task end, TimeSpan? step = null)
     {
         for (var waited = TimeSpan.Zero; !end.IsCompleted && waited <= NodeEvictor.Patience; waited += MachineProbe.TimeToAnswer)
         {
-            if (await Task.WhenAny(end, Task.Delay(RealStep, TimeProvider.System, Cancel)) != end)
+            if (await Task.WhenAny(end, Task.Delay(step ?? RealStep, TimeProvider.System, Cancel)) != end)
                 _time.Advance(MachineProbe.TimeToAnswer);
         }
 
