@@ -18,7 +18,7 @@ internal readonly record struct RelayedStream(ConnectResult Connected, RequestPe
 /// <param name="Address">The address that access rules judge; null if it is not known.</param>
 /// <param name="Connection">Who is limited.</param>
 /// <param name="HasToken">It has a verified token that permits the endpoint.</param>
-/// <param name="HasWaited">It has waited for an agent already, and does not wait again.</param>
+/// <param name="HasWaited">Its port decides how long it waits for an agent. It has waited before the call, and the port cancels any further wait.</param>
 internal readonly record struct TcpCaller(IPEndPoint? Peer, IPAddress? Address, ConnectionClient? Connection, bool HasToken = false, bool HasWaited = false);
 
 /// <summary>
@@ -83,7 +83,7 @@ internal sealed partial class TcpRelay(
         if (!EndpointId.IsValid(endpointId))
             return Refused("", ProxyError.InvalidEndpoint, $"'{endpointId}' is no endpoint ID: {EndpointId.Rule}.");
         if (!routes.TryRoute(endpointId, out var endpoint) || (caller.HasWaited && endpoint.Upstreams.IsEmpty))
-            return Refused("", ProxyError.NoAvailableUpstreams, $"Nobody listens on the endpoint '{endpointId}'.");
+            return Refused("", ProxyError.NoAvailableUpstreams, NobodyListens(endpointId));
         var (client, address, connection, hasToken, _) = caller;
         var policy = endpoint.Policy;
         if (policy.Access.NeedsToken && !hasToken)
@@ -99,6 +99,8 @@ internal sealed partial class TcpRelay(
 
         watch?.BeginConnectionSpan(endpoint.EndpointId, "tcp " + endpoint.EndpointId, client?.Address);
         var result = await connector.ConnectAsync(endpoint, StreamReuse.None, client, watch?.Context ?? default, cancellationToken);
+        if (result.Error == ProxyError.ClientGone && caller.HasWaited && endpoint.Upstreams.IsEmpty)
+            result = ConnectResult.Failed(ProxyError.NoAvailableUpstreams, NobodyListens(endpointId));
         endpoint.Traffic.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, status: 0, result.Error);
         if (result.IsConnected)
         {
@@ -110,6 +112,8 @@ internal sealed partial class TcpRelay(
         permit.Exit();
         return Refused(endpoint.EndpointId, result.Error, result.Detail);
     }
+
+    private static string NobodyListens(string endpointId) => $"Nobody listens on the endpoint '{endpointId}'.";
 
     private RelayedStream Refused(string endpointId, ProxyError error, string detail)
     {

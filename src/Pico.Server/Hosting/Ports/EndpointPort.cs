@@ -21,6 +21,7 @@ internal sealed class EndpointPort(PortOptions options, string source, PortSocke
 {
     private readonly CancellationTokenSource _removed = new();
     private readonly CancellationTokenSource _cut = new();
+    private volatile CancellationTokenSource _waitOver = new();
     private List<Socket> _bound = [];
     private PortListener[] _listeners = [];
     private volatile PortState _state;
@@ -65,6 +66,9 @@ internal sealed class EndpointPort(PortOptions options, string source, PortSocke
     /// <summary>Fires when its connections have to end at once.</summary>
     public CancellationToken Cut => _cut.Token;
 
+    /// <summary>Fires when clients that still have no stream are to be reset: the port begins to refuse, or <see cref="Cut"/> fires.</summary>
+    public CancellationToken WaitOver => _waitOver.Token;
+
     /// <summary>The timestamp since which it listens without an agent; null if it does not.</summary>
     public long? AbsentSince { get; set; }
 
@@ -88,6 +92,11 @@ internal sealed class EndpointPort(PortOptions options, string source, PortSocke
             _bound = PortSockets.Bind(Address!);
             Address = Address! with { EndPoint = new(Address.EndPoint.Address, ((IPEndPoint)_bound[0].LocalEndPoint!).Port) };
         }
+
+        if (!listens)
+            _ = _waitOver.CancelAsync();
+        else if (_waitOver.IsCancellationRequested)
+            _waitOver = new();
 
         (_state, Error) = (wanted, null);
         foreach (var socket in listens ? _bound : [])
@@ -114,7 +123,7 @@ internal sealed class EndpointPort(PortOptions options, string source, PortSocke
     {
         await _removed.CancelAsync();
         await patience.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await _cut.CancelAsync();
+        await Task.WhenAll(_waitOver.CancelAsync(), _cut.CancelAsync());
     }
 
     /// <summary>Connection middleware: counts the connection, and ends it with the port.</summary>

@@ -50,8 +50,10 @@ internal static class PortServices
         });
         if (tls is not null)
             listening.UseTlsOfPort(tls); // 3
-        listening.Use(next => connection => IsTcp(connection) ? relay.ServeAsync(connection, PortOf(connection).Options.EndpointId, PortOf(connection).Cut) : next(connection)); // 4
+        listening.Use(next => connection => IsTcp(connection) ? RelayAsync(connection, PortOf(connection)) : next(connection)); // 4
         listening.UseSniffer();
+
+        Task RelayAsync(ConnectionContext connection, EndpointPort port) => relay.ServeAsync(connection, port.Options.EndpointId, port.WaitOver, port.Cut);
     });
 
     // Kestrel's TLS cannot be switched for each connection, so ports without it jump to the step behind it.

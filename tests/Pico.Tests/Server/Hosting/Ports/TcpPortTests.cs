@@ -110,6 +110,32 @@ public sealed class TcpPortTests
         }
     }
 
+    [Theory(Timeout = 120_000)]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task Connection_WhoseAgentEndsAsItArrives_WaitsOnlyUntilThePortRefuses(int node)
+    {
+        await using var cluster = await TestCluster.StartAsync(2, o => (o.Proxy.Ports, o.Proxy.RestartWait) = ([Port("db")], TimeSpan.FromSeconds(5)));
+        await using var ending = await cluster[0].ServeTcpAsync("db");
+        (ending.Handler.AutoAccept, ending.Handler.Serve) = (false, null);
+        await cluster.KnowAsync("db", 1);
+        var port = (await cluster[node].PortAsync("db")).Port;
+        await using var waiting = await ConnectAsync(port);
+        await ending.Handler.Opened.Reader.ReadAsync(TestContext.Current.CancellationToken);
+
+        await ending.DisposeAsync();
+        await cluster[node].PortAsync("db", "refusing");
+        await using var next = await cluster[0].ServeTcpAsync("db");
+
+        // The new agent would serve it if it were still waiting.
+        await Assert.ThrowsAsync<IOException>(() => waiting.ExpectAsync("db"));
+        await cluster[node].PortAsync("db");
+        await using var later = await ConnectAsync(port);
+        await later.ExpectAsync("db");
+        using var metrics = await cluster[node].AdminAsync("/metrics");
+        Assert.Matches("pico_tcp_connections_total{.*endpoint=\"db\",error=\"no_available_upstreams\"} 1", await metrics.Content.ReadAsStringAsync(Stop));
+    }
+
     [Fact(Timeout = 120_000)]
     public async Task Port_WithAccessRuleAndLimit_TurnsOthersAwayAndCountsThem()
     {
