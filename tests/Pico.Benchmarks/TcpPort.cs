@@ -13,20 +13,21 @@ internal static class TcpPort
 
     private const int Many = 64;
 
-    /// <summary>Measures nginx and Pico in turn, and reports the medians.</summary>
+    /// <summary>Measures nginx, two nginx in a row and Pico in turn, and reports the medians.</summary>
     public static async Task<ScaleResult> RunAsync(TargetContext context, RunPlan plan, CancellationToken cancellation)
     {
-        var ports = FreePort.Take(7);
+        var ports = FreePort.Take(9);
         var (service, stream, port, upstream) = (ports[0], ports[1], ports[2], ports[3]);
         await using var redis = new ManagedProcess(
             "redis", Tool.Find("redis-server"), ["--bind", "127.0.0.1", "--port", $"{service}", "--save", "", "--dir", context.Workspace.Temporary], context.Time);
-        await using var nginx = new RunningTarget("nginx", stream, [NginxProcess.StartStream(context.Workspace, stream, service, context.Time)]);
+        await using var nginx = new RunningTarget("nginx", stream, [Stream("nginx", stream, service)]);
+        await using var chain = new RunningTarget("two nginx", ports[7], [Stream("first", ports[7], ports[8]), Stream("second", ports[8], service)]);
         await using var pico = new RunningTarget("pico", port,
         [
             Target.Server("server", context, ports[4], upstream, ports[5], "--proxy.ports", $"{RunningTarget.EndpointId}=127.0.0.1:{port}"),
             Target.Agent("agent", context with { ServicePort = service }, upstream, ports[6], scheme: "tcp://"),
         ]);
-        foreach (var target in new[] { nginx, pico })
+        foreach (var target in new[] { nginx, chain, pico })
         {
             await target.WaitForAsync(
                 "PONG", "PING", async token => (await Tool.RunAsync(Tool.Find("redis-cli"), ["-p", $"{target.Port}", "ping"], token)).Output.Trim(), context.Time, cancellation);
@@ -34,17 +35,23 @@ internal static class TcpPort
 
         return new ScaleResult(
             "`redis-benchmark` sets and gets values of 128 B, without pipelining. It goes in turn through `proxy.ports` and through nginx's `stream` proxy. "
-                + $"Pico's CPU is that of server and agent together. With one connection no requests share a batch. Medians of {plan.Repeat} runs.",
+                + "Pico's CPU is that of server and agent together. Two nginx in a row show what a second hop costs without a tunnel. "
+                + $"With one connection no requests share a batch. Medians of {plan.Repeat} runs.",
             [.. await CompareAsync(Many, requests: 20_000 * plan.Seconds), .. await CompareAsync(connections: 1, requests: 5_000 * plan.Seconds)]);
+
+        ManagedProcess Stream(string name, int from, int to) => NginxProcess.StartStream(name, context.Workspace, from, to, context.Time);
 
         async Task<ScaleFigure[]> CompareAsync(int connections, int requests)
         {
-            List<(Sample Nginx, Sample Pico)> runs = [];
+            List<(Sample Nginx, Sample Chain, Sample Pico)> runs = [];
             for (var i = 0; i < plan.Repeat; i++)
-                runs.Add((await MeasureAsync(nginx, connections, requests, cancellation), await MeasureAsync(pico, connections, requests, cancellation)));
+                runs.Add((await SampleAsync(nginx), await SampleAsync(chain), await SampleAsync(pico)));
             var at = connections == 1 ? "one connection" : $"{connections} connections";
             var cost = ScaleFigure.AtMost($"{at}: CPU against nginx", Median.Of(runs.Select(run => run.Pico.Cpu / run.Nginx.Cpu)), 2, null, "0.00", " ×");
-            return [Figure("requests/s", s => s.PerSecond, "N0"), Figure("CPU µs per request", s => s.Cpu * 1e6, "0.0"), cost];
+            var secondHop = new ScaleFigure($"{at}: two nginx against one", Text(runs.Select(run => run.Chain.Cpu / run.Nginx.Cpu), "0.00") + " ×");
+            return [Figure("requests/s", s => s.PerSecond, "N0"), Figure("CPU µs per request", s => s.Cpu * 1e6, "0.0"), cost, secondHop];
+
+            Task<Sample> SampleAsync(RunningTarget target) => MeasureAsync(target, connections, requests, cancellation);
 
             ScaleFigure Figure(string what, Func<Sample, double> value, string format) =>
                 new($"{at}: {what}", $"{Text(runs.Select(run => value(run.Pico)), format)} (nginx {Text(runs.Select(run => value(run.Nginx)), format)})");

@@ -15,8 +15,8 @@ internal static class NginxProcess
         Start("proxy", name, workspace, time, ("@PORT@", Text(port)), ("@UPSTREAM@", Text(servicePort)));
 
     /// <summary>A TCP proxy in front of a service.</summary>
-    public static ManagedProcess StartStream(Workspace workspace, int port, int servicePort, TimeProvider time) =>
-        Start("stream", "nginx", workspace, time, ("@PORT@", Text(port)), ("@UPSTREAM@", Text(servicePort)));
+    public static ManagedProcess StartStream(string name, Workspace workspace, int port, int servicePort, TimeProvider time) =>
+        Start("stream", name, workspace, time, ("@PORT@", Text(port)), ("@UPSTREAM@", Text(servicePort)));
 
     private static ManagedProcess Start(string role, string name, Workspace workspace, TimeProvider time, params ReadOnlySpan<(string Key, string Value)> values)
     {
