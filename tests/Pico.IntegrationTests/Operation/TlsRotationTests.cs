@@ -8,10 +8,12 @@ using Pico.IntegrationTests.Fixtures;
 namespace Pico.IntegrationTests.Operation;
 
 /// <summary>Every certificate and authority of a deployment replaced by another, under load.</summary>
-/// <remarks>Its handshakes take a whole core. Beside other tests they fall behind, and then fill the thread pool that all tests share.</remarks>
+/// <remarks>Its handshakes block threads of the pool that all tests share.</remarks>
 [Collection(nameof(Alone))]
 public sealed class TlsRotationTests
 {
+    private const int Connections = 16;
+
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(40); // the files are looked at every 10 s
 
     [Fact(Timeout = 240_000)]
@@ -34,16 +36,18 @@ public sealed class TlsRotationTests
         await using var nginx = await NginxService.StartAsync("location / { return 200 ok; }");
         await using var pico = await Deployment.StartAsync($"web/http://127.0.0.1:{nginx.Port}", serverOptions, agentOptions);
         Uri[] ports = [pico.Proxy, pico.Server.Upstream, pico.Server.Admin];
-        var current = Load(client1);
-        using var http = Client(both, () => current);
-        await using var requests = SteadyLoad.Start(200, _ => GetAsync(http, pico.Proxy, "web"));
+        using var former = Client(both, client1);
+        using var latter = Client(both, client2);
+        using var room = new SemaphoreSlim(Connections);
+        var (http, answered) = (former, 0);
+        await using var requests = SteadyLoad.Start(200, _ => GetIfRoomAsync());
         await using var reports = SteadyLoad.Start(5, _ => GetAsync(http, new(pico.Server.Admin, "/status"), null));
 
         // Servers accept both authorities' clients, then the clients change, then the servers' certificate, then the old authority goes.
         await File.WriteAllTextAsync(clientCa, both, TestContext.Current.CancellationToken);
         foreach (var port in ports)
             await Deadline.UntilAsync($"{port} lets the new clients in", Look, async _ => await SeenAsync(port, client2) is not null);
-        current = Load(client2);
+        Volatile.Write(ref http, latter);
         Replace(agent, client2);
         Replace(server, server2);
         foreach (var port in ports)
@@ -53,13 +57,29 @@ public sealed class TlsRotationTests
             await Deadline.UntilAsync($"{port} lets the old clients in no more", Look, async _ => await SeenAsync(port, client1) is null);
         await using var second = await AgentProcess.StartAsync(pico.Server.Upstream, $"again/http://127.0.0.1:{nginx.Port}", agentOptions);
         await GetAsync(http, pico.Proxy, "again");
-        var enough = requests.Count + 200;
-        await Deadline.UntilAsync("the load has outlasted the rotation", Look, () => requests.Count >= enough);
+        var enough = Volatile.Read(ref answered) + 200;
+        await Deadline.UntilAsync("the load has outlasted the rotation", Look, () => Volatile.Read(ref answered) >= enough || !requests.Failures.IsEmpty);
 
         await Task.WhenAll(requests.StopAsync(), reports.StopAsync());
-        TestContext.Current.TestOutputHelper?.WriteLine($"{requests.Count} requests and {reports.Count} reports in {requests.Duration.TotalSeconds:0} s");
+        TestContext.Current.TestOutputHelper?.WriteLine($"{answered} requests and {reports.Count} reports in {requests.Duration.TotalSeconds:0} s");
         Assert.Empty(requests.Failures);
         Assert.Empty(reports.Failures);
+
+        // On a busy machine a handshake can outlast its connection's second. Each request then needs one, and a queue of them would never shrink.
+        async Task GetIfRoomAsync()
+        {
+            if (!await room.WaitAsync(TimeSpan.Zero, CancellationToken.None))
+                return;
+            try
+            {
+                await GetAsync(Volatile.Read(ref http), pico.Proxy, "web");
+                Interlocked.Increment(ref answered);
+            }
+            finally
+            {
+                room.Release();
+            }
+        }
     }
 
     private static void Replace(CertificateFiles files, CertificateFiles by)
@@ -71,7 +91,7 @@ public sealed class TlsRotationTests
     private static X509Certificate2 Load(CertificateFiles files) => X509Certificate2.CreateFromPemFile(files.Certificate, files.Key);
 
     /// <summary>A client whose connections live for a second, so that there are always handshakes; never many at once, which would be another test.</summary>
-    private static HttpClient Client(string authorities, Func<X509Certificate2> certificate)
+    private static HttpClient Client(string authorities, CertificateFiles files)
     {
         var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
         policy.CustomTrustStore.ImportFromPem(authorities);
@@ -79,8 +99,8 @@ public sealed class TlsRotationTests
         {
             UseProxy = false,
             PooledConnectionLifetime = TimeSpan.FromSeconds(1),
-            MaxConnectionsPerServer = 16,
-            SslOptions = { CertificateChainPolicy = policy, LocalCertificateSelectionCallback = (_, _, _, _, _) => certificate() },
+            MaxConnectionsPerServer = Connections,
+            SslOptions = { CertificateChainPolicy = policy, ClientCertificateContext = SslStreamCertificateContext.Create(Load(files), null, offline: true), AllowTlsResume = false },
         })
         { Timeout = TimeSpan.FromSeconds(30) };
     }
