@@ -15,13 +15,13 @@ namespace Pico.Server.Tcp;
 /// <summary>Serves the connections of a port that leads to a TCP endpoint. It waits for no byte of the client, so the service may speak first.</summary>
 internal sealed partial class PortRelay(TcpRelay relay, ProxyOptions options, TimeProvider time, ILogger<PortRelay> logger)
 {
-    /// <summary>Serves one connection. A client that cannot be served, or has no stream when <paramref name="waitOver"/> fires, gets a reset.</summary>
+    /// <summary>Serves one connection. A client that cannot be served, or still waits for an agent when <paramref name="waitOver"/> fires, gets a reset.</summary>
     public async Task ServeAsync(ConnectionContext connection, string endpointId, CancellationToken waitOver, CancellationToken cut)
     {
         var client = new SocketClient(connection, connection.Features.GetRequiredFeature<IConnectionSocketFeature>().Socket, time);
         var peer = connection.RemoteEndPoint as IPEndPoint;
-        var caller = new TcpCaller(peer, peer?.Address, connection.Features.Get<ConnectionClient>()) { HasWaited = true };
-        var relayed = await relay.ConnectAsync(endpointId, "TCP", caller, waitOver);
+        var caller = new TcpCaller(peer, peer?.Address, connection.Features.Get<ConnectionClient>()) { WaitOver = waitOver };
+        var relayed = await relay.ConnectAsync(endpointId, "TCP", caller, cut);
         if (relayed.Error != ProxyError.None)
         {
             LogRefused(peer, endpointId, relayed.Detail);

@@ -18,8 +18,8 @@ internal readonly record struct RelayedStream(ConnectResult Connected, RequestPe
 /// <param name="Address">The address that access rules judge; null if it is not known.</param>
 /// <param name="Connection">Who is limited.</param>
 /// <param name="HasToken">It has a verified token that permits the endpoint.</param>
-/// <param name="HasWaited">Its port decides how long it waits for an agent. It has waited before the call, and the port cancels any further wait.</param>
-internal readonly record struct TcpCaller(IPEndPoint? Peer, IPAddress? Address, ConnectionClient? Connection, bool HasToken = false, bool HasWaited = false);
+/// <param name="WaitOver">Set if it has waited for an agent at its port already. If it loses the one that it found, it waits again only until this fires.</param>
+internal readonly record struct TcpCaller(IPEndPoint? Peer, IPAddress? Address, ConnectionClient? Connection, bool HasToken = false, CancellationToken? WaitOver = null);
 
 /// <summary>
 /// Carries a client's byte connection to a TCP endpoint: finds the endpoint, gets a stream to one of its services
@@ -82,9 +82,9 @@ internal sealed partial class TcpRelay(
     {
         if (!EndpointId.IsValid(endpointId))
             return Refused("", ProxyError.InvalidEndpoint, $"'{endpointId}' is no endpoint ID: {EndpointId.Rule}.");
-        if (!routes.TryRoute(endpointId, out var endpoint) || (caller.HasWaited && endpoint.Upstreams.IsEmpty))
-            return Refused("", ProxyError.NoAvailableUpstreams, NobodyListens(endpointId));
-        var (client, address, connection, hasToken, _) = caller;
+        if (!routes.TryRoute(endpointId, out var endpoint) || (caller.WaitOver is not null && endpoint.Upstreams.IsEmpty))
+            return Refused("", ProxyError.NoAvailableUpstreams, $"Nobody listens on the endpoint '{endpointId}'.");
+        var (client, address, connection, hasToken, waitOver) = caller;
         var policy = endpoint.Policy;
         if (policy.Access.NeedsToken && !hasToken)
             return Refused(endpoint.EndpointId, ProxyError.Unauthorized, $"unauthorized: the endpoint '{endpoint.EndpointId}' asks for a token that permits it.");
@@ -98,9 +98,7 @@ internal sealed partial class TcpRelay(
             return Refused(endpoint.EndpointId, error, $"Too many connections to the endpoint '{endpoint.EndpointId}', of this client or of all.");
 
         watch?.BeginConnectionSpan(endpoint.EndpointId, "tcp " + endpoint.EndpointId, client?.Address);
-        var result = await connector.ConnectAsync(endpoint, StreamReuse.None, client, watch?.Context ?? default, cancellationToken);
-        if (result.Error == ProxyError.ClientGone && caller.HasWaited && endpoint.Upstreams.IsEmpty)
-            result = ConnectResult.Failed(ProxyError.NoAvailableUpstreams, NobodyListens(endpointId));
+        var result = await connector.ConnectRawAsync(endpoint, client, watch?.Context ?? default, waitOver ?? cancellationToken, cancellationToken);
         endpoint.Traffic.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, status: 0, result.Error);
         if (result.IsConnected)
         {
@@ -112,8 +110,6 @@ internal sealed partial class TcpRelay(
         permit.Exit();
         return Refused(endpoint.EndpointId, result.Error, result.Detail);
     }
-
-    private static string NobodyListens(string endpointId) => $"Nobody listens on the endpoint '{endpointId}'.";
 
     private RelayedStream Refused(string endpointId, ProxyError error, string detail)
     {

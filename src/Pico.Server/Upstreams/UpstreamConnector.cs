@@ -66,7 +66,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         var tried = new TriedUpstreams { Wanted = agent };
         var error = ProxyError.None;
         if (!endpoint.TryBegin(ref tried, out var upstream, ref error)) // 1
-            return OrWaitAsync(ValueTask.FromResult(NotBegun(endpoint, error)), new(endpoint, agent, client, trace, OnlyHere: false), cancellationToken);
+            return OrWaitAsync(ValueTask.FromResult(NotBegun(endpoint, error)), new(endpoint, agent, client, trace, OnlyHere: false), cancellationToken, cancellationToken);
 
         if (reuse != StreamReuse.None && upstream.Idle.TryRent(reuse, out var stream)) // 2
         {
@@ -75,7 +75,18 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         }
 
         var request = new OpenRequest(endpoint, agent, client, trace, OnlyHere: false);
-        return OrWaitAsync(OpenAsync(request, upstream, cancellationToken), request, cancellationToken);
+        return OrWaitAsync(OpenAsync(request, upstream, cancellationToken), request, cancellationToken, cancellationToken);
+    }
+
+    /// <summary>
+    /// Opens a new stream for one client's connection, as <see cref="ConnectAsync"/> does. <paramref name="waitOver"/> ends the wait for a restart early,
+    /// but no open that an agent may still accept. It must also fire with <paramref name="cancellationToken"/>.
+    /// </summary>
+    public ValueTask<ConnectResult> ConnectRawAsync(
+        EndpointUpstreams endpoint, IPEndPoint? client, ActivityContext trace, CancellationToken waitOver, CancellationToken cancellationToken)
+    {
+        var request = new OpenRequest(endpoint, Agent: 0, client, trace, OnlyHere: false);
+        return OrWaitAsync(OpenAsync(request, cancellationToken), request, waitOver, cancellationToken);
     }
 
     /// <summary>
@@ -116,7 +127,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         metrics.StreamRefused(error);
     }
 
-    private async ValueTask<ConnectResult> OrWaitAsync(ValueTask<ConnectResult> firstTry, OpenRequest request, CancellationToken cancellationToken)
+    private async ValueTask<ConnectResult> OrWaitAsync(ValueTask<ConnectResult> firstTry, OpenRequest request, CancellationToken waitOver, CancellationToken cancellationToken)
     {
         var admittedBy = request.Endpoint.Policy.Access;
         var result = await firstTry;
@@ -124,7 +135,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
             return result;
 
         using var wait = WaitFor(request.Endpoint, admittedBy);
-        while (RestartWait.Helps(result.Error) && await wait.NextTryAsync(cancellationToken))
+        while (RestartWait.Helps(result.Error) && await wait.NextTryAsync(waitOver))
             result = await OpenAsync(request, cancellationToken);
         return !result.IsConnected && cancellationToken.IsCancellationRequested ? ClientGone : result;
     }

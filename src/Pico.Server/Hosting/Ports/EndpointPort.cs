@@ -66,7 +66,7 @@ internal sealed class EndpointPort(PortOptions options, string source, PortSocke
     /// <summary>Fires when its connections have to end at once.</summary>
     public CancellationToken Cut => _cut.Token;
 
-    /// <summary>Fires when clients that still have no stream are to be reset: the port begins to refuse, or <see cref="Cut"/> fires.</summary>
+    /// <summary>Fires when clients that wait for an agent are to be reset: the port begins to refuse, or <see cref="Cut"/> fires.</summary>
     public CancellationToken WaitOver => _waitOver.Token;
 
     /// <summary>The timestamp since which it listens without an agent; null if it does not.</summary>

@@ -137,6 +137,24 @@ public sealed class TcpPortTests
     }
 
     [Fact(Timeout = 120_000)]
+    public async Task Connection_ThatALeavingAgentAcceptsLate_IsServedThoughThePortRefuses()
+    {
+        await using var server = await TestServer.StartAsync(o => (o.Proxy.Ports, o.Proxy.RestartWait) = ([Port("db")], TimeSpan.Zero));
+        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        agent.Handler.AutoAccept = false;
+        Assert.Null(await agent.RegisterAsync("db"));
+        await using var client = await ConnectAsync((await server.PortAsync("db")).Port);
+        var (stream, open) = await agent.Handler.Opened.Reader.ReadAsync(TestContext.Current.CancellationToken);
+
+        await agent.Tunnel.DeregisterAsync(open.RegistrationId, Stop);
+        await server.PortAsync("db", "refusing");
+        stream.Accept();
+        await stream.WriteAsync("late"u8.ToArray(), Stop);
+
+        await client.ExpectAsync("late");
+    }
+
+    [Fact(Timeout = 120_000)]
     public async Task Port_WithAccessRuleAndLimit_TurnsOthersAwayAndCountsThem()
     {
         const string Permitted = "PROXY TCP4 192.0.2.7 192.0.2.1 1234 5432\r\n";
