@@ -101,22 +101,30 @@ internal sealed partial class TunnelSet(
 
     /// <summary>
     /// The node asked to be left. What drains or failed may come back under the same name, and is welcome then; only a node that wants
-    /// the tunnel elsewhere stays held, so that it is elsewhere.
+    /// the tunnel elsewhere stays held until <see cref="Finish"/>, so that it is elsewhere.
     /// </summary>
     public void Leave(TunnelSession session, TunnelEnd reason)
     {
-        if (reason.Error != TunnelError.Rebalance && session.TryGiveUpNode())
-            _nodes.Release(session.Tunnel.Remote.Id);
+        if (reason.Error != TunnelError.Rebalance)
+            ReleaseNode(session);
     }
 
     /// <summary>Leaves the tunnel in order; <see cref="RunAsync"/> waits for it.</summary>
     public void Finish(TunnelSession session, string reason)
     {
+        // Its last streams may run for hours, and another slot may need the node meanwhile.
+        ReleaseNode(session);
         lock (_lock)
         {
             _finishing.RemoveAll(t => t.IsCompleted);
             _finishing.Add(FinishAsync(session, reason));
         }
+    }
+
+    private void ReleaseNode(TunnelSession session)
+    {
+        if (session.TryGiveUpNode())
+            _nodes.Release(session.Tunnel.Remote.Id);
     }
 
     private async Task FinishAsync(TunnelSession session, string reason)
@@ -150,8 +158,7 @@ internal sealed partial class TunnelSet(
         lock (_lock)
             _sessions.Remove(session);
         Statistics.CountEnded(session.Tunnel, end.Error);
-        if (session.TryGiveUpNode())
-            _nodes.Release(session.Tunnel.Remote.Id);
+        ReleaseNode(session);
         LogEnded(session.Tunnel.Remote.Id, end.Error, end.Message);
     }
 

@@ -185,6 +185,32 @@ public sealed class PicoAgentTests
     }
 
     [Fact]
+    public async Task GoAway_ToRebalance_WithAStreamLeftBehind_FreesTheNodeAfterTheMove()
+    {
+        await using var node = new TestNode("node-1");
+        using var reserved = PortClients.Reserve(out var port);
+        using var service = new TestService { Serve = TestService.EchoAsync };
+        var options = Options(node, service.Spec());
+        options.Servers = [node.Url, new($"ws://127.0.0.1:{port}")];
+        await using var agent = new RunningAgent(options);
+        var (old, handler) = await node.NextTunnelAsync(Soon);
+        var registration = await handler.Registered.Reader.ReadAsync(Soon);
+        await using var stream = await old.OpenAsync(new StreamOpen { RegistrationId = registration.Id, Protocol = registration.Protocol }, Soon);
+        var another = new TestNode("node-2", port);
+        old.GoAway(TunnelError.Rebalance, "even out");
+        var (moved, _) = await another.NextTunnelAsync(Soon);
+        await handler.GoneAway.Task.WaitAsync(Soon);
+        while (node.Hellos.Reader.TryRead(out _))
+            continue;
+
+        await another.DisposeAsync();
+        await moved.DisposeAsync();
+
+        Assert.DoesNotContain(node.Id, (await node.Hellos.Reader.ReadAsync(Soon)).HeldNodes);
+        Assert.False(old.Completion.IsCompleted);
+    }
+
+    [Fact]
     public async Task GoAway_ToDrain_WhileATunnelFindsNoOtherNodeToMoveTo_IsFollowedAtOnce()
     {
         await using var node = new TestNode();
