@@ -21,7 +21,7 @@ internal sealed class TunnelPair : IAsyncDisposable
     public static StreamOpen Tcp { get; } = new() { Protocol = EndpointProtocol.Tcp, RegistrationId = 1 };
 
     public static async Task<TunnelPair> CreateAsync(
-        TunnelOptions? options = null, TimeProvider? time = null, (TunnelTransport Client, TunnelTransport Server)? transports = null, bool start = true)
+        TunnelOptions? options = null, TimeProvider? time = null, (TunnelTransport Client, TunnelTransport Server)? transports = null, bool start = true, bool isMoving = false)
     {
         var (clientEnd, serverEnd) = transports ?? MemoryTransport.CreatePair();
         options ??= TunnelOptions.Default;
@@ -31,7 +31,7 @@ internal sealed class TunnelPair : IAsyncDisposable
         var accept = TunnelConnection.AcceptAsync(
             serverEnd, new TunnelHello { Id = "node-1", Name = "node-1" }, _ => null, serverHandler, options, time, NullLogger.Instance, CancellationToken.None);
         var client = await TunnelConnection.ConnectAsync(
-            clientEnd, new TunnelHello { Id = "agent-1", Name = "agent" }, clientHandler, options, time, NullLogger.Instance, CancellationToken.None);
+            clientEnd, new TunnelHello { Id = "agent-1", Name = "agent", IsMoving = isMoving }, clientHandler, options, time, NullLogger.Instance, CancellationToken.None);
         var server = await accept;
         if (start)
         {

@@ -56,7 +56,9 @@ internal sealed partial class Rebalancer(
 
         LogMoves(count, here, string.Join(", ", others));
         Random.Shared.Shuffle(CollectionsMarshal.AsSpan(movable));
-        foreach (var tunnel in movable.Take(count))
+
+        // A tunnel that was moved here may have had no better place: its agent can hold the emptiest node already.
+        foreach (var tunnel in movable.OrderBy(static t => t.Connection.Remote.IsMoving).Take(count))
         {
             tunnel.AskedToMoveAt = time.GetTimestamp();
             tunnel.Connection.GoAway(TunnelError.Rebalance, "The cluster evens out.");

@@ -57,6 +57,19 @@ public sealed class RebalancerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Look_WithTunnelsThatWereMovedHere_AsksTheOthersFirst()
+    {
+        await HoldAsync(8, wereMoved: true);
+        await HoldAsync(8);
+        Tell(0);
+        _rebalancer.Start();
+
+        Look(10);
+
+        Assert.Equal((8, 0), (AskedCount(), AskedCount(among: t => t.Connection.Remote.IsMoving)));
+    }
+
+    [Fact]
     public async Task Look_BeforeTheOtherNodesLoadIsHeard_AsksNobody()
     {
         await HoldAsync(4);
@@ -101,16 +114,16 @@ public sealed class RebalancerTests : IAsyncDisposable
 
     private void Tell(int tunnels) => _here.Observer.OnValueSet(_other.Member, ".load"u8, new NodeLoad(tunnels).Encode());
 
-    private async Task HoldAsync(int tunnels)
+    private async Task HoldAsync(int tunnels, bool wereMoved = false)
     {
         for (var i = 0; i < tunnels; i++)
         {
-            _tunnels.Add(await TunnelPair.CreateAsync());
+            _tunnels.Add(await TunnelPair.CreateAsync(isMoving: wereMoved));
             _here.Get<AgentTunnels>().Add(new TunnelRecord(_tunnels[^1].Server, VerifiedToken.Anonymous, 0, () => { }));
         }
     }
 
-    private int AskedCount() => _here.Get<AgentTunnels>().All.Count(t => t.AskedToMoveAt is not null);
+    private int AskedCount(Predicate<TunnelRecord>? among = null) => _here.Get<AgentTunnels>().All.Count(t => t.AskedToMoveAt is not null && among?.Invoke(t) != false);
 
     private IEnumerable<Task<(TunnelError Reason, string Message)>> Asked() => _tunnels.Select(t => t.ClientHandler.GoneAway.Task);
 }
