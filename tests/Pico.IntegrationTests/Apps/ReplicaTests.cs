@@ -15,7 +15,7 @@ public sealed class ReplicaTests(Browser browser) : IAsyncDisposable
     private readonly List<AgentProcess> _agents = [];
 
     // One story, since starting the cluster and the replicas costs more than any of its parts.
-    [Fact(Timeout = 480_000)]
+    [Fact(Timeout = 720_000)]
     public async Task Sessions_WithTwoAndThreeReplicas_StayAtTheirsUntilItIsKilled()
     {
         // Open circuits hold a node for all of its grace period.

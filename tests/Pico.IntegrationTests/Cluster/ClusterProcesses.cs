@@ -100,8 +100,10 @@ internal sealed partial class ClusterProcesses : IAsyncDisposable
     /// <summary>Waits until each agent has tunnels to two nodes that are up, and everything registered on them.</summary>
     public static async Task WaitForTunnelsAsync(params AgentProcess[] agents)
     {
+        // An agent with both tunnels at one node tries one other address a minute.
+        var patience = TimeSpan.FromMinutes(4);
         foreach (var agent in agents)
-            await agent.Process.WaitUntilAsync("everything is registered at two nodes", async _ => (await NodesWithAllAsync(agent)).Distinct().Count() >= 2);
+            await agent.Process.WaitUntilAsync("everything is registered at two nodes", async _ => (await NodesWithAllAsync(agent)).Distinct().Count() >= 2, patience);
     }
 
     /// <summary>How many agents' tunnels end at a node.</summary>

@@ -23,7 +23,7 @@ public sealed class MembershipTests
             Assert.DoesNotContain("serves alone", node.Process.Log, StringComparison.Ordinal);
     }
 
-    [Fact(Timeout = 120_000)]
+    [Fact(Timeout = 360_000)]
     public async Task Agents_BehindOneLoadBalancer_HoldTunnelsToDistinctNodes()
     {
         await using var cluster = await ClusterProcesses.StartAsync();

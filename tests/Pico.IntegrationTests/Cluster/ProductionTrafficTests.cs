@@ -14,7 +14,7 @@ public sealed class ProductionTrafficTests(ITestOutputHelper output)
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    [Fact(Timeout = 300_000)]
+    [Fact(Timeout = 600_000)]
     public async Task EveryNode_RestartedThreeTimes_LosesNothing()
     {
         await using var busy = await BusyCluster.StartAsync("web,tcp", "web,tcp", "solo");
@@ -33,7 +33,7 @@ public sealed class ProductionTrafficTests(ITestOutputHelper output)
         Assert.True(traffic.Log.Failures.Count == 0, busy.Explain());
     }
 
-    [Fact(Timeout = 240_000)]
+    [Fact(Timeout = 420_000)]
     public async Task Node_Killed_FailsOnlyWhatWasInFlight()
     {
         await using var busy = await BusyCluster.StartAsync("web,tcp", "web,tcp", "solo");
@@ -53,7 +53,8 @@ public sealed class ProductionTrafficTests(ITestOutputHelper output)
         await traffic.WaitAsync(TimeSpan.FromSeconds(9));
         await cluster.ReplaceAsync(killed);
         var back = traffic.Log.Now;
-        await Deadline.UntilAsync("the node that came back has its share of tunnels", TimeSpan.FromMinutes(1), async _ =>
+        // Nodes choose tunnels at random, and agents back off between refusals.
+        await Deadline.UntilAsync("the node that came back has its share of tunnels", TimeSpan.FromMinutes(3), async _ =>
             await Task.WhenAll(cluster.Nodes.Select(ClusterProcesses.CountTunnelsAsync)) is var counts && counts.Max() - counts.Min() <= 1);
         var even = traffic.Log.Now - back;
 

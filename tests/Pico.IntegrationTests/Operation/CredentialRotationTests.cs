@@ -33,7 +33,7 @@ public sealed class CredentialRotationTests(ITestOutputHelper output)
         folder.Write("jwks.json", TokenIssuer.Jwks(first, second));
         await pico.Server.Process.WaitUntilAsync("the server has both keys", () => pico.Server.Process.Log.Contains("2 keys are in use", StringComparison.Ordinal));
         folder.Write("agent.token", second.Mint(Hour, "web"));
-        await pico.Agent.Process.WaitUntilAsync("the agent has replaced both tunnels", async _ => await CountTunnelsAsync(pico) >= tunnels + 2);
+        await pico.Agent.Process.WaitUntilAsync("the agent has replaced both tunnels", async _ => await CountTunnelsAsync(pico) >= tunnels + 2, Hour / 30);
         folder.Write("jwks.json", TokenIssuer.Jwks(second));
 
         // The same for clients: keys, tokens, keys.

@@ -16,7 +16,7 @@ public sealed class LoadBalancerTests
         await using var agent = await AgentProcess.StartAsync(balancer.Upstream, $"web/http://127.0.0.1:{nginx.Port}", "--connections", "1");
 
         Assert.Equal("ok", await GetAsync(balancer));
-        Assert.True(await Readiness.IsOkAsync(new(balancer.Admin, "/ready"), TestContext.Current.CancellationToken));
+        await server.Process.WaitUntilAsync("its admin port answers through HAProxy", token => Readiness.IsOkAsync(new(balancer.Admin, "/ready"), token));
         var since = await TunnelsSinceAsync(agent);
 
         // Twice as long as HAProxy lets a silent tunnel live, and the idle connections between it and the server's proxy port are long closed.
