@@ -66,6 +66,8 @@ public sealed class DevelopmentServerTests(HttpsServer pico, Browser browser) : 
         await using var tab = await Tab.OpenAsync(browser, pico.Url("next"));
 
         await tab.ReceivesAsync("sync");
+        // After an edit that comes sooner, Next loads the whole page again.
+        await tab.SendsAsync("turbopack-subscribe");
         await tab.UntilAsync("window.hydrated");
         await AssertReloadsHotAsync(tab, "app/page.js");
         await tab.Page.ClickAsync("#act");
@@ -112,15 +114,16 @@ public sealed class DevelopmentServerTests(HttpsServer pico, Browser browser) : 
         await tab.ShowsAsync("first draft");
         await tab.Page.EvaluateAsync("window.kept = true");
 
-        var source = (await File.ReadAllTextAsync(_project.File(file))).Replace("first", "second", StringComparison.Ordinal);
+        var source = await File.ReadAllTextAsync(_project.File(file));
         var shown = tab.ShowsAsync("second draft");
-        do
+        // Next misses an edit that comes while the page subscribes. It sends a later one only if the compiled code differs, so each has its own text.
+        for (var edit = 1; !shown.IsCompleted; edit++)
         {
-            // In one step, or the program may build a file that is half written. Repeated, since Next can miss an edit soon after its start.
-            File.Move(_project.Write("edited", source += '\n'), _project.File(file), overwrite: true);
+            var edited = source.Replace("first draft", $"second draft {edit}", StringComparison.Ordinal);
+            // In one step, or the program may build a file that is half written.
+            File.Move(_project.Write("edited", edited), _project.File(file), overwrite: true);
             await shown.WaitAsync(TimeSpan.FromSeconds(10), TimeProvider.System).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
-        while (!shown.IsCompleted);
 
         await shown;
         Assert.True(await tab.Page.EvaluateAsync<bool>("window.kept === true"), "The whole page was loaded again.");

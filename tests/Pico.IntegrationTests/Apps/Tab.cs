@@ -9,7 +9,8 @@ namespace Pico.IntegrationTests.Apps;
 internal sealed class Tab : IAsyncDisposable
 {
     private readonly ConcurrentQueue<string> _console = new();
-    private readonly ConcurrentQueue<string> _messages = new();
+    private readonly ConcurrentQueue<string> _received = new();
+    private readonly ConcurrentQueue<string> _sent = new();
 
     private Tab(IPage page, Uri url)
     {
@@ -19,8 +20,10 @@ internal sealed class Tab : IAsyncDisposable
         page.WebSocket += (_, socket) =>
         {
             // On one machine a page could also reach its service past the tunnel, and Vite's tries to.
-            if (new Uri(socket.Url).Authority == url.Authority)
-                socket.FrameReceived += (_, frame) => _messages.Enqueue(frame.Text ?? "");
+            if (new Uri(socket.Url).Authority != url.Authority)
+                return;
+            socket.FrameReceived += (_, frame) => _received.Enqueue(frame.Text ?? "");
+            socket.FrameSent += (_, frame) => _sent.Enqueue(frame.Text ?? "");
         };
     }
 
@@ -40,11 +43,16 @@ internal sealed class Tab : IAsyncDisposable
     public Task ShowsAsync(string text) => ExplainAsync(text, Page.GetByText(text).First.WaitForAsync());
 
     /// <summary>Waits until a WebSocket through the tunnel has brought a message with <paramref name="text"/>.</summary>
-    public Task ReceivesAsync(string text = "") => ExplainAsync(
-        $"a WebSocket's message {text}",
-        Deadline.UntilAsync(text, TimeSpan.FromSeconds(90), () => _messages.Any(m => m.Contains(text, StringComparison.Ordinal))));
+    public Task ReceivesAsync(string text = "") => HoldsAsync(_received, text);
+
+    /// <summary>Waits until the page has sent a message with <paramref name="text"/> on a WebSocket through the tunnel.</summary>
+    public Task SendsAsync(string text) => HoldsAsync(_sent, text);
 
     public async ValueTask DisposeAsync() => await Page.Context.DisposeAsync();
+
+    private Task HoldsAsync(ConcurrentQueue<string> messages, string text) => ExplainAsync(
+        $"a WebSocket's message {text}",
+        Deadline.UntilAsync(text, TimeSpan.FromSeconds(90), () => messages.Any(m => m.Contains(text, StringComparison.Ordinal))));
 
     private async Task ExplainAsync(string what, Task wait)
     {
