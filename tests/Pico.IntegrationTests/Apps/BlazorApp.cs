@@ -13,6 +13,9 @@ namespace Pico.IntegrationTests.Apps;
 [Route("/")]
 public sealed class BlazorApp : ComponentBase
 {
+    // It names an icon, since the browser's request for one could bring another cookie.
+    private const string Head = """<!doctype html><base href="/"><link rel="icon" href="data:,"><body>""";
+
     // As in Blazor's template, a page whose circuit is gone is loaded anew.
     private const string Scripts = """
         <div id="components-reconnect-modal"></div>
@@ -31,6 +34,7 @@ public sealed class BlazorApp : ComponentBase
         app =>
         {
             app.UseAntiforgery();
+            app.MapGet("/blank", () => Results.Content(Head, "text/html"));
             app.MapGet("/replica", () => replica);
             app.MapGet("/blazor.web.js", () => Results.File(Path.Combine(AppContext.BaseDirectory, "Peers", "blazor.web.js"), "text/javascript"));
             app.MapRazorComponents<BlazorApp>().AddInteractiveServerRenderMode();
@@ -61,7 +65,7 @@ public sealed class BlazorApp : ComponentBase
 
     protected override void BuildRenderTree(RenderTreeBuilder builder)
     {
-        builder.AddMarkupContent(0, """<!doctype html><base href="/"><link rel="icon" href="data:,"><body>""");
+        builder.AddMarkupContent(0, Head);
         builder.OpenComponent<Counter>(1);
         builder.AddComponentRenderMode(new InteractiveServerRenderMode(prerender: false));
         builder.CloseComponent();

@@ -107,14 +107,14 @@ public sealed class ReplicaTests(Browser browser) : IAsyncDisposable
         var tabs = new List<(Tab, string)>();
         for (var replica = 0; replica < _agents.Count; replica++)
         {
-            var tab = Keep(await Tab.OpenAsync(browser, Url(front, "blazor")));
-            await BlazorApp.ClickAsync(tab); // from here on no request of the page is under way, which could bring another cookie
+            // Without a circuit yet. One counts as load, and with one on each of its tunnels a replica would get no new client.
+            var tab = Keep(await Tab.OpenAsync(browser, new(Url(front, "blazor"), "blank")));
             await Deadline.UntilAsync($"a new client gets replica {replica}", TimeSpan.FromSeconds(60), async _ =>
             {
                 await tab.Page.Context.ClearCookiesAsync();
                 return await tab.Page.EvaluateAsync<string>("fetch('/replica').then(r => r.text())") == $"{replica}";
             });
-            await tab.Page.ReloadAsync();
+            await tab.Page.GotoAsync(Url(front, "blazor").AbsoluteUri);
             var circuit = await BlazorApp.ClickAsync(tab);
             Assert.Equal($"{replica}", ReplicaOf(circuit));
             tabs.Add((tab, circuit));
