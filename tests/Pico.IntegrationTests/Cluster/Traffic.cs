@@ -3,12 +3,13 @@ using Pico.IntegrationTests.Fixtures;
 namespace Pico.IntegrationTests.Cluster;
 
 /// <summary>
-/// 500 exchanges a second, spread over the ready nodes, whether answers come or not: 400 HTTP requests (one in 80 of them takes a second, one in ten has a body), 5 new WebSockets and
+/// 500 exchanges a second, spread over the ready nodes, while fewer than 1,000 requests wait: 400 HTTP requests (one in 80 of them takes a second, one in ten has a body), 5 new WebSockets and
 /// 5 new TCP connections of ten exchanges each. The endpoints are <c>web</c>, <c>solo</c> (HTTP) and <c>tcp</c>.
 /// </summary>
 internal sealed class Traffic : IAsyncDisposable
 {
     private const int RequestsPerSecond = 400;
+    private const int MaxOpenRequests = 1_000;
     private const int SessionsPerSecond = 5;
     private const int OneInIsSlow = 80;
     private const int OneInHasABody = 10;
@@ -24,7 +25,7 @@ internal sealed class Traffic : IAsyncDisposable
         _clients = new Clients(nodes, forwards, Log);
         _loads =
         [
-            SteadyLoad.Start(RequestsPerSecond, RequestAsync),
+            SteadyLoad.Start(RequestsPerSecond, RequestAsync, MaxOpenRequests),
             SteadyLoad.Start(SessionsPerSecond, i => Log.TrackAsync("WebSockets", token => _clients.TalkAsync(Endpoint(i), token))),
             SteadyLoad.Start(SessionsPerSecond, _ => Log.TrackAsync("TCP connections", _clients.ExchangeLinesAsync)),
         ];

@@ -10,7 +10,7 @@ internal sealed class SteadyLoad : IAsyncDisposable
     private readonly Task _starting;
     private int _count;
 
-    private SteadyLoad(int perSecond, Func<int, Task> request) => _starting = RunAsync(perSecond, request);
+    private SteadyLoad(int perSecond, Func<int, Task> request, int maxOpen) => _starting = RunAsync(perSecond, request, maxOpen);
 
     /// <summary>Why requests failed.</summary>
     public ConcurrentQueue<string> Failures { get; } = [];
@@ -21,8 +21,14 @@ internal sealed class SteadyLoad : IAsyncDisposable
     /// <summary>How long it has run, once stopped.</summary>
     public TimeSpan Duration { get; private set; }
 
-    /// <summary>Starts it; <paramref name="request"/> gets the request's number, from 0.</summary>
-    public static SteadyLoad Start(int perSecond, Func<int, Task> request) => new(perSecond, request);
+    /// <summary>Starts it.</summary>
+    /// <param name="perSecond">The rate.</param>
+    /// <param name="request">Gets the request's number, from 0.</param>
+    /// <param name="maxOpen">
+    /// While so many requests are open, those that are due are left out. A high rate needs this on a busy machine: each late request takes a new
+    /// connection, which makes the next one later, until no test of the process gets an answer.
+    /// </param>
+    public static SteadyLoad Start(int perSecond, Func<int, Task> request, int maxOpen = int.MaxValue) => new(perSecond, request, maxOpen);
 
     /// <summary>Starts no more, and waits until the last request has ended. Idempotent.</summary>
     public async Task StopAsync()
@@ -38,15 +44,20 @@ internal sealed class SteadyLoad : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private async Task RunAsync(int perSecond, Func<int, Task> request)
+    private async Task RunAsync(int perSecond, Func<int, Task> request, int maxOpen)
     {
         var start = TimeProvider.System.GetTimestamp();
+        var turn = 0;
         while (!_stop.IsCancellationRequested)
         {
-            // What a busy machine made late is caught up.
-            for (var due = (int)(TimeProvider.System.GetElapsedTime(start).TotalSeconds * perSecond); _count < due; Interlocked.Increment(ref _count))
-                _running.Add(TryAsync(request, _count));
             _running.RemoveAll(r => r.IsCompleted);
+            // What a busy machine made late is caught up.
+            for (var due = (int)(TimeProvider.System.GetElapsedTime(start).TotalSeconds * perSecond); turn < due; turn++)
+            {
+                if (_running.Count < maxOpen)
+                    _running.Add(TryAsync(request, Interlocked.Increment(ref _count) - 1));
+            }
+
             await Task.Delay(TimeSpan.FromMilliseconds(5), TimeProvider.System, CancellationToken.None);
         }
 

@@ -38,9 +38,8 @@ public sealed class TlsRotationTests
         Uri[] ports = [pico.Proxy, pico.Server.Upstream, pico.Server.Admin];
         using var former = Client(both, client1);
         using var latter = Client(both, client2);
-        using var room = new SemaphoreSlim(Connections);
-        var (http, answered) = (former, 0);
-        await using var requests = SteadyLoad.Start(200, _ => GetIfRoomAsync());
+        var http = former;
+        await using var requests = SteadyLoad.Start(200, _ => GetAsync(Volatile.Read(ref http), pico.Proxy, "web"), maxOpen: Connections);
         await using var reports = SteadyLoad.Start(5, _ => GetAsync(http, new(pico.Server.Admin, "/status"), null));
 
         // Servers accept both authorities' clients, then the clients change, then the servers' certificate, then the old authority goes.
@@ -57,29 +56,13 @@ public sealed class TlsRotationTests
             await Deadline.UntilAsync($"{port} lets the old clients in no more", Look, async _ => await SeenAsync(port, client1) is null);
         await using var second = await AgentProcess.StartAsync(pico.Server.Upstream, $"again/http://127.0.0.1:{nginx.Port}", agentOptions);
         await GetAsync(http, pico.Proxy, "again");
-        var enough = Volatile.Read(ref answered) + 200;
-        await Deadline.UntilAsync("the load has outlasted the rotation", Look, () => Volatile.Read(ref answered) >= enough || !requests.Failures.IsEmpty);
+        var enough = requests.Count + 200;
+        await Deadline.UntilAsync("the load has outlasted the rotation", Look, () => requests.Count >= enough);
 
         await Task.WhenAll(requests.StopAsync(), reports.StopAsync());
-        TestContext.Current.TestOutputHelper?.WriteLine($"{answered} requests and {reports.Count} reports in {requests.Duration.TotalSeconds:0} s");
+        TestContext.Current.TestOutputHelper?.WriteLine($"{requests.Count} requests and {reports.Count} reports in {requests.Duration.TotalSeconds:0} s");
         Assert.Empty(requests.Failures);
         Assert.Empty(reports.Failures);
-
-        // On a busy machine a handshake can outlast its connection's second. Each request then needs one, and a queue of them would never shrink.
-        async Task GetIfRoomAsync()
-        {
-            if (!await room.WaitAsync(TimeSpan.Zero, CancellationToken.None))
-                return;
-            try
-            {
-                await GetAsync(Volatile.Read(ref http), pico.Proxy, "web");
-                Interlocked.Increment(ref answered);
-            }
-            finally
-            {
-                room.Release();
-            }
-        }
     }
 
     private static void Replace(CertificateFiles files, CertificateFiles by)
