@@ -3,7 +3,7 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Cluster;
 
-/// <summary>500 exchanges a second go on while nodes and agents come and go.</summary>
+/// <summary>Up to 500 exchanges a second go on while nodes and agents come and go.</summary>
 [Collection(nameof(Alone))]
 public sealed class ProductionTrafficTests(ITestOutputHelper output)
 {

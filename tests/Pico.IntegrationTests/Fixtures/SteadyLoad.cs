@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace Pico.IntegrationTests.Fixtures;
 
-/// <summary>Starts requests at a fixed rate, whether earlier ones have ended or not, until it is stopped; counts them and keeps every failure.</summary>
+/// <summary>Starts requests at a fixed rate, without waiting for earlier ones, up to a number of open ones. Counts them and keeps every failure.</summary>
 internal sealed class SteadyLoad : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stop = new();
@@ -51,7 +51,7 @@ internal sealed class SteadyLoad : IAsyncDisposable
         while (!_stop.IsCancellationRequested)
         {
             _running.RemoveAll(r => r.IsCompleted);
-            // What a busy machine made late is caught up.
+            // What a busy machine made late is caught up, as far as there is room.
             for (var due = (int)(TimeProvider.System.GetElapsedTime(start).TotalSeconds * perSecond); turn < due; turn++)
             {
                 if (_running.Count < maxOpen)

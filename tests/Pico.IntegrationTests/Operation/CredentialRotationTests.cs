@@ -29,6 +29,7 @@ public sealed class CredentialRotationTests(ITestOutputHelper output)
         string[] clientTokens = [first.Mint(Hour, "web"), second.Mint(Hour, "web")];
         var clientToken = clientTokens[0];
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(20) };
+        var began = TimeProvider.System.GetTimestamp();
         await using var load = SteadyLoad.Start(RequestsPerSecond, _ => AskAsync(http, pico.Proxy, Volatile.Read(ref clientToken)), maxOpen: RequestsPerSecond);
 
         // The key set learns of the second key; then the agent's token is one of the second; then the first key goes.
@@ -44,12 +45,12 @@ public sealed class CredentialRotationTests(ITestOutputHelper output)
         await Deadline.UntilAsync("the server takes clients' tokens of the second key", Hour / 60, async token => await IsTakenAsync(pico, second.Mint(Hour, "web"), token));
         Volatile.Write(ref clientToken, clientTokens[1]);
         var enough = load.Count + RequestsPerSecond;
-        await Deadline.UntilAsync("requests are sent", TimeSpan.FromSeconds(30), () => load.Count >= enough);
+        await Deadline.UntilAsync("requests are sent", TimeSpan.FromSeconds(30), () => load.Count >= enough || !load.Failures.IsEmpty);
         folder.Write("clients.pem", TokenIssuer.Pem(second));
         await Deadline.UntilAsync("the server takes none of the first key", Hour / 60, async token => !await IsTakenAsync(pico, first.Mint(Hour, "web"), token));
 
         // Until the token that the agent began with has expired, and what ran with it had its time.
-        await Deadline.UntilAsync("the requests of 75 s are sent", Hour / 30, () => load.Count > 75 * RequestsPerSecond);
+        await Deadline.UntilAsync("requests have run for 75 s", Hour / 30, () => TimeProvider.System.GetElapsedTime(began) > TimeSpan.FromSeconds(75));
         await load.StopAsync();
 
         output.WriteLine($"{load.Count} requests in {load.Duration.TotalSeconds:F1} s, {load.Failures.Count} failed; {await CountTunnelsAsync(pico)} tunnels opened.");
@@ -68,7 +69,7 @@ public sealed class CredentialRotationTests(ITestOutputHelper output)
         using var request = Request(proxy, token);
         using var response = await http.SendAsync(request);
         if (response.StatusCode != HttpStatusCode.OK)
-            throw new IOException($"{response.StatusCode} {await response.Content.ReadAsStringAsync()}");
+            throw new IOException($"{TimeProvider.System.GetUtcNow():O}: {response.StatusCode} {await response.Content.ReadAsStringAsync()}");
     }
 
     private static async Task<bool> IsTakenAsync(Deployment pico, string token, CancellationToken cancellationToken)

@@ -57,7 +57,7 @@ public sealed class TlsRotationTests
         await using var second = await AgentProcess.StartAsync(pico.Server.Upstream, $"again/http://127.0.0.1:{nginx.Port}", agentOptions);
         await GetAsync(http, pico.Proxy, "again");
         var enough = requests.Count + 200;
-        await Deadline.UntilAsync("the load has outlasted the rotation", Look, () => requests.Count >= enough);
+        await Deadline.UntilAsync("the load has outlasted the rotation", Look, () => requests.Count >= enough || !requests.Failures.IsEmpty);
 
         await Task.WhenAll(requests.StopAsync(), reports.StopAsync());
         TestContext.Current.TestOutputHelper?.WriteLine($"{requests.Count} requests and {reports.Count} reports in {requests.Duration.TotalSeconds:0} s");

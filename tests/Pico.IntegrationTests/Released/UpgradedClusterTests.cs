@@ -3,7 +3,7 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Released;
 
-/// <summary>A cluster of the first release becomes one of today's, node by node, while 500 exchanges a second go on.</summary>
+/// <summary>A cluster of the first release becomes one of today's, node by node, while up to 500 exchanges a second go on.</summary>
 [Collection(nameof(Alone))]
 public sealed class UpgradedClusterTests(ITestOutputHelper output)
 {
