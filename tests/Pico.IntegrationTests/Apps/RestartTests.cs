@@ -126,16 +126,10 @@ public sealed class RestartTests(Browser browser) : IDisposable
 
     private static async Task AssertNoneFailsAsync(SteadyLoad load)
     {
-        await RunOnAsync(load);
+        await load.RunOnAsync(PerSecond, Patience);
         await load.StopAsync();
         Assert.True(load.Failures.IsEmpty, $"{load.Failures.Count} of {load.Count} requests failed. {load.Failures.FirstOrDefault()}");
         TestContext.Current.TestOutputHelper?.WriteLine($"0 of {load.Count} requests failed.");
-    }
-
-    private static Task RunOnAsync(SteadyLoad load)
-    {
-        var count = load.Count + PerSecond;
-        return Deadline.UntilAsync("more requests are sent", Patience, () => load.Count >= count);
     }
 
     private async Task<Tab> OpenAsync(Uri url)
@@ -156,7 +150,7 @@ public sealed class RestartTests(Browser browser) : IDisposable
             var answer = await response.Content.ReadAsStringAsync();
             Assert.True(response.IsSuccessStatusCode && answer == (body ?? ""), $"{method} {number}: {response.StatusCode} {answer}");
         });
-        await RunOnAsync(load);
+        await load.RunOnAsync(PerSecond, Patience);
         return load;
     }
 

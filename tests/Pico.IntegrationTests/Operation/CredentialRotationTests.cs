@@ -29,7 +29,6 @@ public sealed class CredentialRotationTests(ITestOutputHelper output)
         string[] clientTokens = [first.Mint(Hour, "web"), second.Mint(Hour, "web")];
         var clientToken = clientTokens[0];
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(20) };
-        var began = TimeProvider.System.GetTimestamp();
         await using var load = SteadyLoad.Start(RequestsPerSecond, _ => AskAsync(http, pico.Proxy, Volatile.Read(ref clientToken)), maxOpen: RequestsPerSecond);
 
         // The key set learns of the second key; then the agent's token is one of the second; then the first key goes.
@@ -44,13 +43,12 @@ public sealed class CredentialRotationTests(ITestOutputHelper output)
         folder.Write("clients.pem", TokenIssuer.Pem(first, second));
         await Deadline.UntilAsync("the server takes clients' tokens of the second key", Hour / 60, async token => await IsTakenAsync(pico, second.Mint(Hour, "web"), token));
         Volatile.Write(ref clientToken, clientTokens[1]);
-        var enough = load.Count + RequestsPerSecond;
-        await Deadline.UntilAsync("requests are sent", TimeSpan.FromSeconds(30), () => load.Count >= enough || !load.Failures.IsEmpty);
+        await load.RunOnAsync(RequestsPerSecond, TimeSpan.FromSeconds(30));
         folder.Write("clients.pem", TokenIssuer.Pem(second));
         await Deadline.UntilAsync("the server takes none of the first key", Hour / 60, async token => !await IsTakenAsync(pico, first.Mint(Hour, "web"), token));
 
         // Until the token that the agent began with has expired, and what ran with it had its time.
-        await Deadline.UntilAsync("requests have run for 75 s", Hour / 30, () => TimeProvider.System.GetElapsedTime(began) > TimeSpan.FromSeconds(75));
+        await Deadline.UntilAsync("the requests of 75 s are sent", Hour / 20, () => load.Count > 75 * RequestsPerSecond || !load.Failures.IsEmpty);
         await load.StopAsync();
 
         output.WriteLine($"{load.Count} requests in {load.Duration.TotalSeconds:F1} s, {load.Failures.Count} failed; {await CountTunnelsAsync(pico)} tunnels opened.");

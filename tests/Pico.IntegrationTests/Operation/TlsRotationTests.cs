@@ -56,8 +56,7 @@ public sealed class TlsRotationTests
             await Deadline.UntilAsync($"{port} lets the old clients in no more", Look, async _ => await SeenAsync(port, client1) is null);
         await using var second = await AgentProcess.StartAsync(pico.Server.Upstream, $"again/http://127.0.0.1:{nginx.Port}", agentOptions);
         await GetAsync(http, pico.Proxy, "again");
-        var enough = requests.Count + 200;
-        await Deadline.UntilAsync("the load has outlasted the rotation", Look, () => requests.Count >= enough || !requests.Failures.IsEmpty);
+        await requests.RunOnAsync(200, Look);
 
         await Task.WhenAll(requests.StopAsync(), reports.StopAsync());
         TestContext.Current.TestOutputHelper?.WriteLine($"{requests.Count} requests and {reports.Count} reports in {requests.Duration.TotalSeconds:0} s");
