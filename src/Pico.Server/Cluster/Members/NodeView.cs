@@ -13,13 +13,17 @@ internal readonly record struct NodeView(Member Member, PeerNode? Peer)
     /// <summary>How many endpoints it has.</summary>
     public int Endpoints => Peer is null ? 0 : Math.Max(0, Member.Count - OwnKeys - Peer.AgentRoutes);
 
-    /// <summary><c>ready</c>, <c>draining</c>, <c>suspect</c> (it did not answer lately), <c>left</c> or <c>failed</c>.</summary>
+    /// <summary>
+    /// <c>starting</c> (its metadata has not arrived, so no link can be made), <c>ready</c>, <c>draining</c>, <c>suspect</c> (it did not answer lately), <c>left</c> or
+    /// <c>failed</c>.
+    /// </summary>
     public string State => Member.State switch
     {
         MemberState.Suspect => "suspect",
         MemberState.Left => "left",
         MemberState.Dead => "failed",
-        _ => Peer is null || !Peer.IsDraining ? "ready" : "draining",
+        _ when Peer?.Facts is null => "starting",
+        _ => Peer.IsDraining ? "draining" : "ready",
     };
 
     /// <summary><c>up</c>, <c>down</c> (no connection could be made, or the last is lost), or <c>none</c> while none was needed.</summary>

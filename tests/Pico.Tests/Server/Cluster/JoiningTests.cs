@@ -1,5 +1,7 @@
 using System.Net;
+using Pico.Server.Cluster.Members;
 using Pico.Tests.Agent;
+using Pico.Tests.Gossip;
 using Pico.Tests.Server.Policies;
 
 namespace Pico.Tests.Server.Cluster;
@@ -40,6 +42,19 @@ public sealed class JoiningTests
         await using var node = await StartAsync(["127.0.0.2", $"127.0.0.1:{proxy.Port}"], bind: "0.0.0.0:0", joinSeconds: 0);
 
         Assert.Single((await node.StatusAsync(s => s.Nodes[0].State == "ready")).Nodes);
+    }
+
+    [Fact]
+    public async Task Member_WhoseMetadataHasNotArrived_IsShownAsStarting()
+    {
+        await using var cluster = await TestCluster.StartAsync(1, o => o.Cluster.Key = "");
+        await using var member = await LiveNode.StartAsync("new", "127.0.178.1", 0, o => o with { Join = [cluster[0].Server.ClusterAddress.ToString()] });
+
+        var status = await cluster[0].StatusAsync(s => s.Nodes is [_, { State: not "suspect" }]);
+        Assert.Equal("starting", status.Nodes[1].State);
+
+        member.Node.Set(NodeFacts.Key, new NodeFacts("00", "test", "", Draining: false, "", null).Encode());
+        await cluster[0].StatusAsync(s => s.Nodes is [_, { State: "ready", Software: "test" }]);
     }
 
     [Fact]
