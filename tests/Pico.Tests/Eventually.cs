@@ -34,5 +34,7 @@ internal static class Eventually
             await Task.WhenAny(end, Task.Delay(Step, TimeProvider.System, deadline.Token));
             deadline.Token.ThrowIfCancellationRequested();
         }
+
+        await end; // a wait that failed or timed out has ended too
     }
 }

@@ -48,9 +48,9 @@ public sealed class JoiningTests
     public async Task Member_WhoseMetadataHasNotArrived_IsShownAsStarting()
     {
         await using var cluster = await TestCluster.StartAsync(1, o => o.Cluster.Key = "");
-        await using var member = await LiveNode.StartAsync("new", "127.0.178.1", 0, o => o with { Join = [cluster[0].Server.ClusterAddress.ToString()] });
+        await using var member = await LiveNode.StartAsync("new", "127.0.179.1", 0, o => o with { Join = [cluster[0].Server.ClusterAddress.ToString()] });
 
-        var status = await cluster[0].StatusAsync(s => s.Nodes is [_, { State: not "suspect" }]);
+        var status = await cluster[0].StatusAsync(s => s.Nodes is [_, { State: "starting" or "ready" }]);
         Assert.Equal("starting", status.Nodes[1].State);
 
         member.Node.Set(NodeFacts.Key, new NodeFacts("00", "test", "", Draining: false, "", null).Encode());
