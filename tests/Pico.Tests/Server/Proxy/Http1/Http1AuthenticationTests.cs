@@ -126,13 +126,10 @@ public sealed class Http1AuthenticationTests
         await using var harness = await Http1Harness.StartAsync(async stream => await stream.WriteAsync(new WindowsLogin().Answer(await stream.ReadHeadAsync())), time: time);
         var alice = harness.Connect();
         await alice.SendAsync($"POST / HTTP/1.1\r\nHost: orders.test\r\nContent-Length: 10000000\r\nAuthorization: {WindowsLogin.Begin}\r\n\r\n");
-        var sending = Task.Run(async () =>
-        {
-            for (var i = 0; i < 100; i++)
-                await alice.SendAsync(new string('x', 100_000));
-        });
-        await Eventually.DoneAsync(sending, time, Heartbeat.Tick);
+        // In one piece: while the clock runs, a short pause between two pieces would look like a client that has stopped.
+        var sending = alice.SendAsync(new string('x', 10_000_000));
         Assert.StartsWith("HTTP/1.1 401 ", await alice.ReadHeadAsync(), StringComparison.Ordinal);
+        await Eventually.DoneAsync(sending, time, Heartbeat.Tick / 2);
 
         await alice.SendAsync(Request(WindowsLogin.Finish("alice")));
 

@@ -113,12 +113,10 @@ public sealed class Http1LifetimeTests
         var client = harness.Connect();
         await client.SendAsync("POST / HTTP/1.1\r\nHost: orders.test\r\nContent-Length: 40000000\r\n\r\n");
 
-        var sending = Task.Run(async () =>
-        {
-            for (var i = 0; i < 400; i++)
-                await client.SendAsync(new string('x', 100_000));
-        });
-        await Eventually.DoneAsync(sending, time, Heartbeat.Tick / 10); // slowly: the client needs the machine for what it sends
+        // The clock runs only until the node gives up on the service. Later, a short pause of the client would look like its end.
+        await Eventually.DoneAsync(client.SendAsync(new string('x', 20_000_000)), time, Heartbeat.Tick / 10);
+        for (var i = 0; i < 200; i++)
+            await client.SendAsync(new string('x', 100_000)).WaitAsync(Patience);
 
         Assert.Equal(Response, await client.ReadHeadAsync());
         await client.SendAsync(Get);
