@@ -76,7 +76,7 @@ public sealed class UploadTests
             await server.AddAsync("early", EndpointProtocol.Http, ProxyTestServer.Script("HTTP/1.1 413 Content Too Large\r\nContent-Length: 0\r\n\r\n"));
 
             var asking = server.AskAsync($"POST / HTTP/1.1\r\nHost: early.example.com\r\nConnection: close\r\nContent-Length: {Length}\r\n\r\n{new string('x', Length)}");
-            await Eventually.DoneAsync(asking, time, TimeSpan.FromSeconds(1));
+            await Eventually.DoneAsync(asking, time, TimeSpan.FromMilliseconds(100)); // slowly: the whole body has 30 s of this clock
 
             Assert.StartsWith("HTTP/1.1 413 ", await asking, StringComparison.Ordinal);
         }
