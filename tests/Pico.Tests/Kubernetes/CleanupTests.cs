@@ -159,7 +159,7 @@ public sealed class CleanupTests
         using var cleanup = new ControllerCleanup(
             new ControllerOptions { Namespace = "pico", WatchNamespaces = namespaces }, "pico-controller", api.Connect(TimeProvider.System), time, NullLogger.Instance);
         var running = cleanup.RunAsync(TestContext.Current.CancellationToken);
-        await Eventually.DoneAsync(running, time, TimeSpan.FromSeconds(5));
+        await Eventually.DoneAsync(running, time, TimeSpan.FromMilliseconds(200)); // slowly: the cleanup's real requests count against its time
         return await running;
     }
 }

@@ -44,7 +44,6 @@ public sealed class EndlessRetryTests
                 TestContext.Current.CancellationToken).AsTask();
             await Eventually.DoneAsync(running, _time, TimeSpan.FromMilliseconds(50));
 
-            await running;
             Assert.True(tries[1] - tries[0] >= Retry.First / 2);
             Assert.True(tries[2] - tries[1] >= Retry.First);
         }

@@ -112,7 +112,6 @@ public sealed class DrainTests
         var refused = Eventually.TrueAsync(async () => !await IsAnsweredAsync(server));
         var both = Task.WhenAll(refused, stopping);
         await Eventually.DoneAsync(both, time, Step);
-        await both;
     }
 
     [Fact]
@@ -140,7 +139,6 @@ public sealed class DrainTests
         }
 
         await Eventually.DoneAsync(stopping, time, Step);
-        await stopping;
         kept.ForEach(client => client.Dispose());
     }
 

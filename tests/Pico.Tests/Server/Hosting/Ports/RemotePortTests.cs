@@ -125,13 +125,15 @@ public sealed class RemotePortTests : IAsyncDisposable
         _answer = HttpStatusCode.Forbidden;
         var time = new FakeTimeProvider();
         await using var server = await StartAsync(hasAccounts: false, time: time);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: Token("*"));
         await _log.WaitForAsync("is not permitted", TimeSpan.FromMinutes(1));
-        Assert.Contains("not known yet", await agent.RegisterAsync("db"), StringComparison.Ordinal);
+        await using (var early = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: Token("*")))
+            Assert.Contains("not known yet", await early.RegisterAsync("db"), StringComparison.Ordinal);
         Assert.NotEqual("ready", (await server.StatusAsync()).Nodes[0].State);
 
         await Eventually.DoneAsync(server.StatusAsync(s => s.Nodes[0].State == "ready"), time, TimeSpan.FromSeconds(10));
 
+        // A new tunnel: the clock has run faster than an agent answers pings.
+        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: Token("*"));
         await Eventually.TrueAsync(async () => await agent.RegisterAsync("db") is null);
         Assert.Null((await server.PortsAsync()).ServicePorts);
     }

@@ -121,9 +121,11 @@ public sealed class UploadTests
     {
         var time = new FakeTimeProvider();
         var ended = new TaskCompletionSource();
+        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var service = await StartAsync(protocol, async context =>
         {
             using var aborted = context.RequestAborted.Register(ended.SetResult);
+            asked.SetResult();
             while (!context.RequestAborted.IsCancellationRequested)
                 await context.Response.Body.WriteAsync(new byte[64 * 1024], context.RequestAborted);
         });
@@ -133,6 +135,7 @@ public sealed class UploadTests
             await server.AddAsync("orders", protocol, ProxyTestServer.To(service.Port));
             using var client = await BeginAsync(server, "orders");
             await client.GetStream().WriteAsync("second"u8.ToArray(), Cancel);
+            await asked.Task.WaitAsync(Patience, Cancel);
 
             await Eventually.DoneAsync(ended.Task, time, TimeSpan.FromSeconds(1));
         }

@@ -186,15 +186,17 @@ public sealed class Http1AuthenticationTests
     public async Task LastStep_ThatTheServiceDoesNotAnswerInTime_Is504()
     {
         var time = new FakeTimeProvider();
-        await using var harness = await Http1Harness.StartAsync(stream => ChallengeAsync(stream, new TaskCompletionSource()), time: time);
+        var options = new ProxyOptions();
+        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var harness = await Http1Harness.StartAsync(stream => ChallengeAsync(stream, asked), options, time);
         var alice = harness.Connect();
         await AskAsync(alice, WindowsLogin.Begin);
 
         await alice.SendAsync(Request(WindowsLogin.Finish("alice")));
-        var head = alice.ReadHeadAsync();
-        await Eventually.DoneAsync(head, time, TimeSpan.FromSeconds(5));
+        await asked.Task.WaitAsync(TimeSpan.FromSeconds(20));
+        time.Advance(options.ResponseHeadTimeout + (2 * Heartbeat.Tick));
 
-        Assert.StartsWith("HTTP/1.1 504 ", await head, StringComparison.Ordinal);
+        Assert.StartsWith("HTTP/1.1 504 ", await alice.ReadHeadAsync(), StringComparison.Ordinal);
     }
 
     [Fact]

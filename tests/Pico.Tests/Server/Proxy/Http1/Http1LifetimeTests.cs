@@ -60,15 +60,23 @@ public sealed class Http1LifetimeTests
         var time = new FakeTimeProvider();
         var options = new ProxyOptions { IdleTimeout = TimeSpan.FromMinutes(1) };
         using var observed = Observed.Create(time: time);
-        await using (var harness = await Http1Harness.StartAsync(_ => $"HTTP/1.1 200 OK\r\nContent-Length: 500000\r\n\r\n{new string('x', 500_000)}", options, time, observed.Observer))
+        var asked = Signal();
+        await using (var harness = await Http1Harness.StartAsync(Answer, options, time, observed.Observer))
         {
             var client = harness.Connect();
             await client.SendAsync(Get);
+            await asked.Task.WaitAsync(Patience);
 
             await Eventually.DoneAsync(client.Served, time, Heartbeat.Tick);
         }
 
         Assert.Equal("client_gone", Assert.Single(observed.Entries()).GetProperty("error").GetString());
+
+        string Answer(string head)
+        {
+            asked.SetResult();
+            return $"HTTP/1.1 200 OK\r\nContent-Length: 500000\r\n\r\n{new string('x', 500_000)}";
+        }
     }
 
     [Fact]
