@@ -9,6 +9,9 @@ internal static class Allocations
     private const int CallsOnThread = 1000;
     private const int Exchanges = 4000;
 
+    // Timers and the test runner allocate as time passes. On a busy machine only a short round fits between them.
+    private const int Round = 100;
+
     // The smallest object has 24 bytes. The pools and caches of the runtime are shared by threads and refilled now and then.
     private const double LessThanAnObject = 16;
 
@@ -40,15 +43,20 @@ internal static class Allocations
         Assert.Skip("Debug builds make objects of state machines: run the tests with -c Release.");
 #endif
         using var deadline = new CancellationTokenSource(Patience, TimeProvider.System);
-        var perExchange = double.MaxValue;
-        while (perExchange > LessThanAnObject && !deadline.IsCancellationRequested)
+        var (perExchange, rounds, shown) = (double.MaxValue, 0, 0);
+        while (shown < Exchanges && (perExchange <= LessThanAnObject || !deadline.IsCancellationRequested))
         {
             var before = GC.GetTotalAllocatedBytes(precise: true);
-            await exchange(Exchanges);
-            perExchange = (double)(GC.GetTotalAllocatedBytes(precise: true) - before) / Exchanges;
+            await exchange(Round);
+            perExchange = (double)(GC.GetTotalAllocatedBytes(precise: true) - before) / Round;
+            rounds++;
+            if (perExchange > LessThanAnObject)
+                continue;
+            shown += Round;
+            deadline.CancelAfter(Patience);
         }
 
-        output.WriteLine($"{perExchange:0.000} bytes allocated per exchange");
+        output.WriteLine($"{perExchange:0.000} bytes allocated per exchange in the last of {rounds} rounds");
         Assert.InRange(perExchange, 0, LessThanAnObject);
     }
 }

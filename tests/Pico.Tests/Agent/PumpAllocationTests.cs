@@ -27,7 +27,7 @@ public sealed class PumpAllocationTests(ITestOutputHelper output)
         await Allocations.AssertNoneAsync(n => ExchangeAsync(client, n), output);
 
         client.CompleteOutput();
-        await pump.WaitAsync(token);
+        await pump.WaitAsync(TimeSpan.FromMinutes(1));
     }
 
     private static TunnelTransport Transport(Socket socket) => new StreamTransport(new NetworkStream(socket, ownsSocket: true), "socket");
