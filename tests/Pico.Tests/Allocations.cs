@@ -8,14 +8,15 @@ internal static class Allocations
 {
     private const int CallsOnThread = 1000;
     private const int Exchanges = 4000;
-
-    // Timers and the test runner allocate as time passes. On a busy machine only a short round fits between them.
-    private const int Round = 100;
+    private const int Batch = 100;
 
     // The smallest object has 24 bytes. The pools and caches of the runtime are shared by threads and refilled now and then.
     private const double LessThanAnObject = 16;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
+    // What else is in the process allocates as time passes, so a busy machine gets rounds of fewer exchanges.
+    private static readonly TimeSpan LongestRound = TimeSpan.FromMilliseconds(500);
 
     /// <summary><paramref name="call"/> allocates nothing on this thread.</summary>
     public static void AssertNone(Action call)
@@ -42,21 +43,22 @@ internal static class Allocations
 #if DEBUG
         Assert.Skip("Debug builds make objects of state machines: run the tests with -c Release.");
 #endif
-        using var deadline = new CancellationTokenSource(Patience, TimeProvider.System);
-        var (perExchange, rounds, shown) = (double.MaxValue, 0, 0);
-        while (shown < Exchanges && (perExchange <= LessThanAnObject || !deadline.IsCancellationRequested))
+        var time = TimeProvider.System;
+        var (perExchange, least, rounds, shown, lastShown) = (double.MaxValue, double.MaxValue, 0, 0, time.GetTimestamp());
+        do
         {
-            var before = GC.GetTotalAllocatedBytes(precise: true);
-            await exchange(Round);
-            perExchange = (double)(GC.GetTotalAllocatedBytes(precise: true) - before) / Round;
+            var (start, before, count) = (time.GetTimestamp(), GC.GetTotalAllocatedBytes(precise: true), 0);
+            for (; count == 0 || (count < Exchanges && time.GetElapsedTime(start) < LongestRound); count += Batch)
+                await exchange(Batch);
+            perExchange = (double)(GC.GetTotalAllocatedBytes(precise: true) - before) / count;
+            least = Math.Min(least, perExchange);
             rounds++;
-            if (perExchange > LessThanAnObject)
-                continue;
-            shown += Round;
-            deadline.CancelAfter(Patience);
+            if (perExchange <= LessThanAnObject)
+                (shown, lastShown) = (shown + count, time.GetTimestamp());
         }
+        while (shown < Exchanges && (perExchange <= LessThanAnObject || time.GetElapsedTime(lastShown) < Patience));
 
-        output.WriteLine($"{perExchange:0.000} bytes allocated per exchange in the last of {rounds} rounds");
+        output.WriteLine($"{perExchange:0.000} bytes allocated per exchange in the last of {rounds} rounds, {least:0.000} in the best; {shown} exchanges were in rounds below the limit");
         Assert.InRange(perExchange, 0, LessThanAnObject);
     }
 }
