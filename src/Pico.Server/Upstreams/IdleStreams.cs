@@ -27,6 +27,7 @@ internal sealed class IdleStreams(TimeProvider time)
     private int _count;            // under _access
     private HashSet<TunnelStream>? _held; // under _access; those of ClientStreams
     private bool _closed;          // under _access
+    private TimeSpan _usualLifetime = MaxAge; // under _access; for streams whose response named none
 
     /// <summary>How many are idle now.</summary>
     public int Count => Volatile.Read(ref _count);
@@ -46,10 +47,11 @@ internal sealed class IdleStreams(TimeProvider time)
 
     /// <summary>
     /// Keeps a stream whose last response was read to its end, for <paramref name="lifetime"/> at most; disposes of it when there are enough, or when it was closed.
+    /// <see cref="TimeSpan.MaxValue"/> means that the response named no lifetime. The last one that the service named then applies.
     /// </summary>
     public void Return(TunnelStream stream, TimeSpan lifetime)
     {
-        if (stream.IsInputClosed || lifetime <= TimeSpan.Zero || !TryPush(stream, lifetime < MaxAge ? lifetime : MaxAge))
+        if (stream.IsInputClosed || lifetime <= TimeSpan.Zero || !TryPush(stream, lifetime))
             Dispose(stream);
     }
 
@@ -104,7 +106,7 @@ internal sealed class IdleStreams(TimeProvider time)
             for (var i = 0; i < _count; i++)
             {
                 var entry = _entries[i];
-                if (time.GetElapsedTime(entry.Since) >= entry.Lifetime || entry.Stream.IsInputClosed)
+                if (time.GetElapsedTime(entry.Since) >= LifetimeOf(entry) || entry.Stream.IsInputClosed)
                     (dropped ??= []).Add(entry.Stream);
                 else
                     _entries[kept++] = entry;
@@ -165,7 +167,7 @@ internal sealed class IdleStreams(TimeProvider time)
                 var age = reuse == StreamReuse.None ? default : time.GetElapsedTime(entry.Since);
                 if (reuse == StreamReuse.Recent && age >= RecentAge)
                     break;
-                if (age >= entry.Lifetime)
+                if (age >= LifetimeOf(entry))
                     (expired ??= []).Add(entry.Stream);
                 else
                     stream = entry.Stream;
@@ -182,6 +184,9 @@ internal sealed class IdleStreams(TimeProvider time)
     {
         lock (_access)
         {
+            // Node.js leaves Keep-Alive out when the application sets Connection itself, as MCP servers do. It closes such a connection just as soon.
+            if (lifetime != TimeSpan.MaxValue)
+                _usualLifetime = lifetime = lifetime < MaxAge ? lifetime : MaxAge;
             if (_closed || _count == MaxCount)
                 return false;
             if (_count == _entries.Length)
@@ -191,6 +196,9 @@ internal sealed class IdleStreams(TimeProvider time)
             return true;
         }
     }
+
+    /// <summary>With the lock held.</summary>
+    private TimeSpan LifetimeOf(in Entry entry) => entry.Lifetime == TimeSpan.MaxValue ? _usualLifetime : entry.Lifetime;
 
     /// <summary>With the lock held.</summary>
     private void StartTimer() => _timer ??= time.CreateTimer(static state => ((IdleStreams)state!).Look(), this, TrimInterval, TrimInterval);

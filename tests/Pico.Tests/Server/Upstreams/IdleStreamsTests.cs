@@ -57,6 +57,35 @@ public sealed class IdleStreamsTests
         Assert.False(_idle.TryRent(StreamReuse.Any, out _));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Rent_StreamWhoseResponseNamedNoLifetime_EndsWithTheOneThatTheServiceNamed(bool namedFirst)
+    {
+        await using var pair = await TunnelPair.CreateAsync();
+        var named = TimeSpan.FromSeconds(4);
+        _idle.Return((await OpenAsync(pair)).Server, namedFirst ? named : TimeSpan.MaxValue);
+        _idle.Return((await OpenAsync(pair)).Server, namedFirst ? TimeSpan.MaxValue : named);
+
+        _time.Advance(named);
+
+        Assert.False(_idle.TryRent(StreamReuse.Any, out _));
+        Assert.Equal(0, pair.Server.StreamCount);
+    }
+
+    [Fact]
+    public async Task Rent_OfAServiceThatNamesNoLifetime_GivesStreamsUpToTheMaximumAge()
+    {
+        await using var pair = await TunnelPair.CreateAsync();
+        _idle.Return((await OpenAsync(pair)).Server, TimeSpan.MaxValue);
+        _idle.Return((await OpenAsync(pair)).Server, TimeSpan.MaxValue);
+
+        _time.Advance(IdleStreams.MaxAge - TimeSpan.FromSeconds(1));
+        Assert.True(_idle.TryRent(StreamReuse.Any, out _));
+        _time.Advance(TimeSpan.FromSeconds(1));
+        Assert.False(_idle.TryRent(StreamReuse.Any, out _));
+    }
+
     [Fact]
     public async Task Return_MoreThanAreKept_ClosesTheRest()
     {
