@@ -12,7 +12,7 @@ public sealed record TunnelHello
     /// <summary>A name for people: the agent's name or the node's name.</summary>
     public string Name { get; init; } = "";
 
-    /// <summary>Software and version, such as <c>pico/0.1.0</c>.</summary>
+    /// <summary>Software and version, such as <c>pico/0.2.0</c>.</summary>
     public string Software { get; init; } = "";
 
     /// <summary>The availability zone, or empty.</summary>
