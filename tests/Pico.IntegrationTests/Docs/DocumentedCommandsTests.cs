@@ -10,6 +10,9 @@ namespace Pico.IntegrationTests.Docs;
 /// </summary>
 public sealed class DocumentedCommandsTests
 {
+    /// <summary>The page that begins with nothing, and shows whole what its commands print.</summary>
+    private const string WalkThrough = "docs/operations.md";
+
     /// <summary>Pages whose commands need what one machine has not.</summary>
     private static readonly Dictionary<string, string> NotHere = new()
     {
@@ -50,14 +53,6 @@ public sealed class DocumentedCommandsTests
             "pico server",
             "pico agent --name edge-berlin --endpoints printers/localhost:1,my-endpoint/localhost:4000",
         ],
-        ["docs/operations.md"] =
-        [
-            "pico token key --out keys",
-            "pico token mint --key keys/pico.key --endpoints orders --out agent.token",
-            "openssl rand -base64 32 > gossip.key",
-            "openssl req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.pem -subj /CN=pico -addext subjectAltName=DNS:server.example.com",
-            "cp tls.pem ca.pem",
-        ],
         ["docs/endpoints.md"] = ["pico server"],
         ["docs/admin-api.md"] = ["pico server --node-id pico-1"],
         ["docs/runbook.md"] = ["pico server", "pico agent --endpoints my-endpoint/localhost:4000"],
@@ -70,7 +65,7 @@ public sealed class DocumentedCommandsTests
 
         var results = await Task.WhenAll(pages.Select(p => RunAsync(p.Page, p.Commands)));
 
-        Assert.Superset(new HashSet<string>(["README.md", "docs/clustering.md", "docs/observability.md", "docs/security.md", "docs/endpoints.md", "docs/operations.md"]), pages.Select(p => p.Page).ToHashSet());
+        Assert.Superset(new HashSet<string>(["README.md", "docs/clustering.md", "docs/observability.md", "docs/security.md", "docs/endpoints.md", WalkThrough]), pages.Select(p => p.Page).ToHashSet());
         Assert.All(results, r => Assert.True(r.ExitCode == 0, $"{r.Error}\nIt ran until there:\n{r.Text}\nA command that cannot run on one machine belongs in DocumentedCommandsTests, with the reason."));
     }
 
@@ -123,8 +118,13 @@ public sealed class DocumentedCommandsTests
         script.Append($"source {Path.Combine(AppContext.BaseDirectory, "Docs", "run_commands.sh")}\n");
         foreach (var command in commands)
         {
-            var kind = Fails.Any(f => Regex.IsMatch(command.Text, f)) ? "fails" : command.Kind;
+            // A page that sends a program to the background also says how to wait for it.
+            var kind = command.Text.EndsWith('&') ? "run" : command.Kind;
+            if (Fails.Any(f => Regex.IsMatch(command.Text, f)))
+                kind = "fails";
             script.Append($"step {command.Where} {kind} {Quote(command.Text)}\n");
+            if (command.Page == WalkThrough && command.Shown.Count > 0)
+                script.Append($"printed {Quote(string.Join('\n', command.Shown))}\n");
         }
 
         return script.Append("stop_all\n").ToString();

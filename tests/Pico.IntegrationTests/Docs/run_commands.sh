@@ -47,6 +47,9 @@ start() {
   staying+=("$started")
 }
 
+# printed TEXT: what the last step has printed, without the tries that curl has repeated
+printed() { [[ $(grep -v '^curl: ' "$log") == "$1" ]] || fail "$where: the page shows '$1': $command"; }
+
 # step WHERE KIND COMMAND
 step() {
   where=$1 kind=$2 command=$3
