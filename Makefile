@@ -15,7 +15,7 @@ export DOTNET_NOLOGO := 1
 export DOTNET_CLI_TELEMETRY_OPTOUT := 1
 
 .PHONY: run build test test-slow test-tools test-unit test-cluster benchmarks bench bench-distance bench-scale soak simulate
-.PHONY: format lint publish publish-agent publish-server images test-images released-images release docs manifests
+.PHONY: format lint publish publish-agent publish-server images test-images released-images release docs pictures manifests
 
 ## run: a server, an agent and a small service on this machine; Ctrl-C ends all of it
 # This build has its own folder, so that no other build takes its unchecked files as up to date.
@@ -136,6 +136,10 @@ docs:
 	@dotnet src/Pico.Cli/bin/$(CONFIGURATION)/net10.0/pico.dll reference-data > docs/reference.json.new
 	@mv docs/reference.json.new docs/reference.json
 	@echo "docs/configuration.md, docs/metrics.md and docs/reference.json are written."
+
+## pictures: docs/images/*.png, the status page of three servers with real agents; needs Chromium, and takes two minutes
+pictures: test-tools build
+	@PICO_TEST_PICTURES=$(CURDIR)/docs/images PROJECTS=Pico.IntegrationTests bash tests/run quick $(CONFIGURATION) --filter-class '*.PicturesTests'
 
 ## manifests: the chart's version from Directory.Build.props, and manifests/*.yaml from the chart; needs helm
 manifests:

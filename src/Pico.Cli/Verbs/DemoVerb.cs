@@ -1,10 +1,12 @@
 using System.Net;
+using Microsoft.Extensions.Logging;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Logs;
 using Pico.Cli.Demo;
 using Pico.Cli.Settings;
 using Pico.Configuration.Commands;
+using Pico.Options;
 using Pico.Server.Errors;
 using Pico.Server.Hosting;
 using Pico.Tunnel.Protocol;
@@ -15,6 +17,9 @@ namespace Pico.Cli.Verbs;
 internal static class DemoVerb
 {
     private const string EndpointId = "demo";
+
+    /// <summary>The log category that warns of an upstream port without tokens. The demo has no keys, so it logs nothing else.</summary>
+    private const string TokenWarnings = "Pico.Server.Auth.AuthGates";
 
     public static Verb Create() => new Verb<DemoSettings>(
         new VerbText
@@ -37,13 +42,17 @@ internal static class DemoVerb
 
     private static async Task<int> RunAsync(DemoSettings settings, VerbContext context)
     {
-        using var loggers = Logging.Start(settings.Log, context);
+        var levels = new LogLevels(settings.Log.Level, TimeProvider.System);
+        // Only for the demo: a real server on loopback often stands behind a proxy that the world reaches.
+        if (BindAddress.TryParse(settings.Server.Upstream.BindAddress, out var upstream) && IPAddress.IsLoopback(upstream.EndPoint.Address))
+            levels.Set(TokenWarnings, LogLevel.None, duration: null);
+        using var loggers = Logging.Start(settings.Log, levels, context);
         try
         {
             await using var server = new PicoServer(settings.Server, loggers, TimeProvider.System);
             await server.StartAsync(context.Stopping);
             await using var service = await DemoService.StartAsync(context.Stopping);
-            await using var agent = new PicoAgent(Serve(service.Port, server.UpstreamAddress), loggers, TimeProvider.System);
+            await using var agent = new PicoAgent(Serve(service.Port, DemoHints.Reachable(server.UpstreamAddress)), loggers, TimeProvider.System);
             await context.Out.WriteLineAsync(
                 $"server   clients {server.ProxyAddress}, agents {server.UpstreamAddress}, admin {server.AdminAddress}\nservice  127.0.0.1:{service.Port}\nagent    serves the endpoint {EndpointId}\n");
             using var stopAgent = CancellationTokenSource.CreateLinkedTokenSource(context.Stopping);
@@ -51,7 +60,8 @@ internal static class DemoVerb
             try
             {
                 await agent.WhenReady.WaitAsync(context.Stopping);
-                await SendAsync(server.ProxyAddress, context);
+                await SendAsync(DemoHints.Reachable(server.ProxyAddress), context);
+                await context.Out.WriteLineAsync(DemoHints.For(EndpointId, server.ProxyAddress, server.UpstreamAddress, server.AdminAddress));
                 await context.WaitForStopAsync();
             }
             finally
@@ -82,13 +92,11 @@ internal static class DemoVerb
 
     private static async Task SendAsync(IPEndPoint proxy, VerbContext context)
     {
-        var address = $"localhost:{proxy.Port}";
         using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(10) };
         using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{proxy}/hello");
         request.Headers.Add("x-pico-endpoint", EndpointId);
         using var response = await client.SendAsync(request, context.Stopping);
         var body = await response.Content.ReadAsStringAsync(context.Stopping);
         await context.Out.WriteLineAsync($"GET /hello through the tunnel: {(int)response.StatusCode} {response.ReasonPhrase}\n{body}");
-        await context.Out.WriteLineAsync($"Try it:\n  curl -H \"x-pico-endpoint: {EndpointId}\" {address}\n\nCtrl-C ends it.");
     }
 }

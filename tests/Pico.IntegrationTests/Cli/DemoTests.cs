@@ -1,4 +1,6 @@
 using System.Text.Json;
+using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Builder;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Cli;
@@ -7,6 +9,7 @@ namespace Pico.IntegrationTests.Cli;
 public sealed class DemoTests
 {
     private const int Terminate = 15;
+    private const string Warning = "The upstream port requires no token";
 
     [Fact]
     public async Task Demo_FromStartToEnd_ShowsARequestServesAndStopsCleanly()
@@ -30,5 +33,57 @@ public sealed class DemoTests
         demo.Signal(Terminate);
         Assert.Equal(0, await demo.WaitForExitAsync(TimeSpan.FromSeconds(30)));
         Assert.EndsWith("Stopped.", demo.Log, StringComparison.Ordinal);
+        Assert.DoesNotContain(Warning, demo.Log, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Demo_WhatItInvitesTo_WorksAsItIsPrinted()
+    {
+        using var folder = new TempFolder();
+        await using var service = await WebService.StartAsync(app => app.MapGet("/", () => "my own"));
+        await using var demo = await StartAsync("localhost:0");
+        string Printed(string pattern) => Assert.Single(Regex.Matches(demo.Log, $"^  ({pattern})$", RegexOptions.Multiline)).Groups[1].Value;
+        var environment = new Dictionary<string, string> { ["PATH"] = ProgramFolder.Fill(folder.File("programs")), ["no_proxy"] = "*" };
+
+        var page = await Command.RunAsync(Tool.Curl, "-sS", "--noproxy", "*", Printed("http://.*"));
+        var command = Printed(".* agent mine/.*").Replace("localhost:4000 ", $"127.0.0.1:{service.Port} ", StringComparison.Ordinal);
+        await using var agent = BackgroundProcess.Start(Tool.Bash.Require(), ["-c", $"exec {command}"], environment);
+        await agent.WaitForLogAsync("Registered ");
+        var answer = await new Command(Tool.Bash, "-c", Printed("curl .* mine.*")) { Environment = environment }.RunAsync();
+
+        Assert.Contains("<title>Pico</title>", page.Succeeded().Text, StringComparison.Ordinal);
+        Assert.Equal("my own", answer.Succeeded().Text);
+    }
+
+    [Fact]
+    public async Task Demo_ThatOtherMachinesReach_Warns()
+    {
+        await using var demo = await StartAsync(":0");
+
+        await demo.WaitForLogAsync(Warning);
+        Assert.Contains("GET /hello through the tunnel: 200", demo.Log, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Server_WithoutTokens_WarnsAlsoOnLoopback()
+    {
+        await using var server = await ServerProcess.StartAsync();
+
+        await server.Process.WaitForLogAsync(Warning);
+    }
+
+    private static async Task<BackgroundProcess> StartAsync(string upstream)
+    {
+        var demo = PicoProgram.Start("demo", "--proxy.bind-addr", "localhost:0", "--upstream.bind-addr", upstream, "--admin.bind-addr", "localhost:0");
+        try
+        {
+            await demo.WaitForLogAsync("Ctrl-C ends it.");
+            return demo;
+        }
+        catch
+        {
+            await demo.DisposeAsync();
+            throw;
+        }
     }
 }

@@ -77,7 +77,12 @@ public sealed class DocumentedCommandsTests
         Assert.All(Left.Select(l => l.Pattern).Concat(Fails), pattern => Assert.Contains(all, text => Regex.IsMatch(text, pattern)));
     }
 
-    private static List<DocumentedCommand> Runnable(string page) => [.. DocumentedCommand.Of(page).Where(c => !Left.Any(l => Regex.IsMatch(c.Text, l.Pattern)))];
+    private static List<DocumentedCommand> Runnable(string page) =>
+        [.. DocumentedCommand.Of(page).Where(c => !Left.Any(l => Regex.IsMatch(c.Text, l.Pattern)) && !IsQuotedFromRemoteServices(c))];
+
+    /// <summary>The README repeats commands of that page, which RemoteServiceTests of Pico.ClusterTests run.</summary>
+    private static bool IsQuotedFromRemoteServices(DocumentedCommand command) =>
+        command.Page == "README.md" && DocumentedCommand.Of("docs/remote-services.md").Any(original => original.Text == command.Text);
 
     private static async Task<CommandResult> RunAsync(string page, IEnumerable<DocumentedCommand> commands)
     {

@@ -25,7 +25,7 @@ internal sealed class Fleet : IAsyncDisposable
     public List<ServerProcess> Nodes { get; } = [];
 
     /// <summary>The name of a customer, by its number.</summary>
-    public static string NameOf(int i) => $"{Firsts[i % 10]}-{Seconds[i / 10 % 10]}{(i < 100 ? "" : $"-{(i / 100) + 1}")}";
+    public static string NameOf(int i) => $"{Firsts[i % 10]}-{Seconds[(i + (i / 10)) % 10]}{(i < 100 ? "" : $"-{(i / 100) + 1}")}";
 
     /// <summary>Starts the nodes, and the agents of the first <paramref name="agents"/> customers.</summary>
     public static async Task<Fleet> StartAsync(int nodes, int records, int agents)

@@ -1,0 +1,33 @@
+using System.Net;
+
+namespace Pico.Cli.Demo;
+
+/// <summary>What the demo invites its user to try.</summary>
+internal static class DemoHints
+{
+    /// <summary>The status page's address and the next commands, for a server with these addresses.</summary>
+    public static string For(string endpointId, IPEndPoint proxy, IPEndPoint upstream, IPEndPoint admin) => $"""
+        Open the status page:
+          http://{Shown(admin)}/
+
+        Send a request from another terminal, and watch the page count it:
+          curl -H "x-pico-endpoint: {endpointId}" {Shown(proxy)}
+
+        Then expose a service of your own, here on port 4000:
+          {Program()} agent mine/localhost:4000 --server ws://{Shown(upstream)}
+        It answers as the endpoint mine:
+          curl -H "x-pico-endpoint: mine" {Shown(proxy)}
+
+        Ctrl-C ends it.
+        """;
+
+    /// <summary>Where this machine reaches a port that listens on <paramref name="bound"/>.</summary>
+    public static IPEndPoint Reachable(IPEndPoint bound) =>
+        bound.Address.Equals(IPAddress.Any) || bound.Address.Equals(IPAddress.IPv6Any) ? new(IPAddress.Loopback, bound.Port) : bound;
+
+    private static string Shown(IPEndPoint bound) => Reachable(bound).Address.Equals(IPAddress.Loopback) ? $"localhost:{bound.Port}" : $"{bound}";
+
+    // `make run` starts the assembly by dotnet, and puts no pico on the PATH.
+    private static string Program() =>
+        Path.GetFileNameWithoutExtension(Environment.ProcessPath) == "dotnet" ? $"dotnet \"{Environment.GetCommandLineArgs()[0]}\"" : "pico";
+}
