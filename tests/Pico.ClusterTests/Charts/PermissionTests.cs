@@ -102,7 +102,7 @@ public sealed partial class PermissionTests
                 continue;
             if (line.StartsWith("### ", StringComparison.Ordinal))
                 table = Account().Match(line) is { Success: true } account ? documented[account.Groups[1].Value] = [] : null;
-            if (table is not null && line.StartsWith('|') && !line.StartsWith("| where", StringComparison.Ordinal) && !line.StartsWith("| ---", StringComparison.Ordinal)
+            if (table is not null && line.StartsWith('|') && !line.StartsWith("| where", StringComparison.Ordinal) && !line.StartsWith("|---", StringComparison.Ordinal)
                 && !(isNamespaced && line.Contains("not with `controller.watchNamespaces`", StringComparison.Ordinal)))
                 table.AddRange(ReadRow(line));
         }
