@@ -8,7 +8,7 @@ namespace Pico.Tunnel;
 /// <summary>Opens, answers and closes streams. Stream state changes only under the gate.</summary>
 public sealed partial class TunnelConnection
 {
-    private readonly ConcurrentDictionary<uint, TunnelStream> _streams = new(concurrencyLevel: 1, capacity: 7);
+    private readonly ConcurrentDictionary<uint, TunnelStream> _streams = new(concurrencyLevel: 1, capacity: 1);
     private readonly ReceiveBudget _budget;
 
     /// <summary>At this stream ID the peer is asked to replace the tunnel. Half a million IDs remain to use in the meantime.</summary>

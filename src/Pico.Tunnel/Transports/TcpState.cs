@@ -15,6 +15,7 @@ public static class TcpState
     private const byte Closed = 7;
 
     private const int UnacknowledgedAt = 24;
+    private const int SinceLastSentAt = 44;
     private const int RoundTripAt = 68;
     private const int RetransmissionsAt = 100;
     private const int AcknowledgedAt = 120;
@@ -25,6 +26,8 @@ public static class TcpState
     private const int PathRoundTripAt = 148;
     private const int DataSegmentsAt = 156;
     private const int DeliveryRateAt = 160;
+
+    private const uint RestMilliseconds = 1000;
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(1);
@@ -44,8 +47,18 @@ public static class TcpState
     {
         ArgumentNullException.ThrowIfNull(socket);
         Span<byte> info = stackalloc byte[Size];
-        return !TryRead(socket, info) || info[0] == Closed
-            || (BinaryPrimitives.ReadInt32LittleEndian(info[UnacknowledgedAt..]) == 0 && BinaryPrimitives.ReadInt32LittleEndian(info[NotSentAt..]) == 0);
+        return !TryRead(socket, info) || info[0] == Closed || IsAllAcknowledged(info);
+    }
+
+    /// <summary>
+    /// True if the peer's kernel has all that was sent, and nothing was sent for a second. Unlike <see cref="HasTakenAll"/>, this also shows that no
+    /// earlier write waits in a pipe above the socket. False if the kernel does not tell.
+    /// </summary>
+    public static bool IsAtRest(Socket socket)
+    {
+        ArgumentNullException.ThrowIfNull(socket);
+        Span<byte> info = stackalloc byte[Size];
+        return TryRead(socket, info) && IsAllAcknowledged(info) && BinaryPrimitives.ReadUInt32LittleEndian(info[SinceLastSentAt..]) >= RestMilliseconds;
     }
 
     /// <summary>
@@ -104,6 +117,9 @@ public static class TcpState
             return false;
         }
     }
+
+    private static bool IsAllAcknowledged(ReadOnlySpan<byte> info) =>
+        BinaryPrimitives.ReadInt32LittleEndian(info[UnacknowledgedAt..]) == 0 && BinaryPrimitives.ReadInt32LittleEndian(info[NotSentAt..]) == 0;
 
     private static bool TryRead(Socket socket, Span<byte> info) => TryRead(socket, TcpInfo, info);
 }

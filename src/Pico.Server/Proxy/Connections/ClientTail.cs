@@ -11,8 +11,16 @@ internal sealed class ClientTail(ConnectionContext connection, TimeSpan idleTime
     /// <summary>How often the kernel is asked what the client has taken.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long Kestrel's last write may take to reach the kernel.</summary>
+    private static readonly TimeSpan LastWrite = TimeSpan.FromMilliseconds(100);
+
     /// <summary>Completes when the client has all that was written, or did not take it in time. A reset throws away what is on its way, so it comes after this.</summary>
-    public Task TakenAsync() => WaitAsync(TcpState.HasTakenAll);
+    public async Task TakenAsync()
+    {
+        await Task.Delay(LastWrite, time);
+        if (connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } && !TcpState.IsAtRest(socket))
+            await WaitAsync(TcpState.HasTakenAll);
+    }
 
     /// <summary>Sees to it that the connection ends: the transport would wait without end for a client that takes no more.</summary>
     public async Task WatchCloseAsync()

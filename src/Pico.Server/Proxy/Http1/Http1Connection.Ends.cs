@@ -156,7 +156,8 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
     /// </summary>
     private async ValueTask ResetAsync(string reason)
     {
-        if (_connection.Features.Get<IConnectionSocketFeature>() is not null)
+        // The transport sends inline, so the kernel knows of the last flush already.
+        if (_connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } && !TcpState.IsAtRest(socket))
         {
             _taken = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             _timeouts.Wait(Waiting.Reset, _path.IdleTicks);
