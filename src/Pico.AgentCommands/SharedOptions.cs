@@ -1,6 +1,5 @@
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
-using Pico.Options.Customers;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
 
@@ -14,8 +13,9 @@ public static class SharedOptions
         "url", "a URL ws://host:port, wss://host:port, http://host:port or https://host:port, without user name, query or fragment; or host:port",
         text => ServerUrl.TryParse(OptionTypes.WithScheme(text), out var url, out _) ? url : null, url => url.ToString().TrimEnd('/'));
 
-    /// <summary>A file that need not exist yet.</summary>
-    public static OptionType<string> File { get; } = OptionTypes.Matching("file", "the path of a file", t => t.Length > 0 && !t.Contains('\0', StringComparison.Ordinal));
+    /// <summary>A file that need not exist yet. A secret in its place is refused, since the log names the file.</summary>
+    public static OptionType<string> File { get; } = OptionTypes.Matching(
+        "file", "the path of a file", t => t.Length > 0 && !t.Contains('\0', StringComparison.Ordinal) && !TokenSource.IsSecret(t));
 
     /// <summary>Adds TLS with the servers that <paramref name="servers"/> gives; <paramref name="schemes"/> says which of their URLs mean TLS.</summary>
     public static OptionSet<T> AddServerTls<T>(
@@ -64,7 +64,5 @@ public static class SharedOptions
             "Token (JWT or customer's secret) for the server. Other local users can see arguments, so prefer token-file or the environment variable.",
             secret: true)
         .Add("token-file", file, getFile, setFile, $"File with the token for the server. {fileIs}")
-        // The log names the file.
-        .Rule("token-file", o => CustomerSecret.HasPrefix(getFile(o)) ? "this is the secret itself; give the path of a file with it, or use token" : null)
         .Rule("token", o => get(o).Length > 0 && getFile(o).Length > 0 ? "given together with token-file; give one of them" : null);
 }

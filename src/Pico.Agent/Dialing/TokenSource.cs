@@ -1,4 +1,5 @@
 using Pico.Options;
+using Pico.Options.Customers;
 using Pico.Options.Files;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -18,6 +19,8 @@ internal sealed class TokenSource(string file)
     {
         if (file.Length == 0)
             return "";
+        if (IsSecret(file))
+            throw new TunnelException(TunnelError.Internal, "the token file is the secret itself; give the path of a file with it");
         try
         {
             var content = InputFile.ReadBytes(file, MaxLength);
@@ -37,6 +40,14 @@ internal sealed class TokenSource(string file)
     {
         ArgumentNullException.ThrowIfNull(text);
         return text.Length <= MaxLength && !text.AsSpan().ContainsAnyExceptInRange('!', '~');
+    }
+
+    /// <summary>True if a JWT, a customer's secret or a private key stands in the place of <paramref name="path"/>. Logs name paths.</summary>
+    public static bool IsSecret(string path)
+    {
+        var text = TokenFile.Unwrap(path);
+        var isJwt = text.StartsWith("eyJ", StringComparison.Ordinal) && text.AsSpan().Count('.') >= 2;
+        return isJwt || CustomerSecret.HasPrefix(text) || text.Contains("PRIVATE KEY-----", StringComparison.Ordinal);
     }
 
     private TunnelException Bad(string message, Exception? inner = null) => new(TunnelError.Internal, $"the token file {file} {message}", inner);

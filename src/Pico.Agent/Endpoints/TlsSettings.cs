@@ -25,5 +25,7 @@ public sealed record TlsSettings
     public bool OffersLegacyCiphers { get; init; }
 
     /// <summary>What does not fit together, in words; null when nothing is wrong.</summary>
-    public string? Problem => CertificateFile.Length > 0 == KeyFile.Length > 0 ? null : "a client certificate and its key are given together or not at all";
+    public string? Problem => Array.Exists([CaFile, CertificateFile, KeyFile], Dialing.TokenSource.IsSecret)
+        ? "a key or a token stands in the place of a TLS file; give the path of a file"
+        : CertificateFile.Length > 0 == KeyFile.Length > 0 ? null : "a client certificate and its key are given together or not at all";
 }

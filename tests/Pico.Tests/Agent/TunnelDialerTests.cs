@@ -164,6 +164,19 @@ public sealed class TunnelDialerTests
     }
 
     [Theory]
+    [InlineData("eyJhbGciOiJIUzI1NiJ9.hunter2.hunter2")]
+    [InlineData("Bearer pico_secret_hunter2")]
+    [InlineData("-----BEGIN PRIVATE KEY-----\nhunter2\n-----END PRIVATE KEY-----")]
+    public void Secret_InThePlaceOfAFile_IsNotRepeated(string secret)
+    {
+        var failure = Assert.Throws<TunnelException>(() => new TokenSource(secret).Read());
+        var problem = Assert.Single(new Pico.Agent.AgentOptions { ServerTls = new() { CertificateFile = "a.pem", KeyFile = secret } }.Validate());
+
+        Assert.DoesNotContain("hunter2", $"{failure} {problem}", StringComparison.Ordinal);
+        Assert.False(TokenSource.IsSecret("/run/keyJar/..data/token.jwt"));
+    }
+
+    [Theory]
     [InlineData("")]
     [InlineData("two\nlines")]
     [InlineData("sp ace")]
