@@ -52,12 +52,13 @@ internal sealed class EventSources(EventLog log)
         {
             var (agent, connection) = (tunnel.Connection.Remote, tunnel.Connection);
             var end = connection.Completion.IsCompletedSuccessfully ? connection.Completion.Result : null;
+            var reason = end is { Error: TunnelError.None, Message.Length: > 0 } ? end.Message : $"{TunnelRecord.NameReason(end)}. {end?.Message}";
             var isLost = end is null || end.Error is TunnelError.TransportLost or TunnelError.PingTimeout or TunnelError.ProtocolError or TunnelError.Flood or TunnelError.Internal;
             log.Add(
                 isLost ? EventKind.AgentLost : EventKind.AgentLeft,
                 isLost ? EventLevel.Warning : EventLevel.Info,
                 agent.Name,
-                $"The tunnel of agent {agent.Name} ({agent.Id}){OwnerOf(tunnel)} from {connection.RemoteAddress} ended: {end?.Error}. {end?.Message}",
+                $"The tunnel of agent {agent.Name} ({agent.Id}){OwnerOf(tunnel)} from {connection.RemoteAddress} ended: {reason}",
                 customer: tunnel.Token.Customer);
         };
     }

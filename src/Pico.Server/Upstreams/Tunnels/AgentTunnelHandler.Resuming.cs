@@ -9,6 +9,7 @@ internal sealed partial class AgentTunnelHandler
     /// <inheritdoc/>
     public void OnConnectionLost(TunnelConnection tunnel, string reason, TimeSpan patience)
     {
+        admission.BeginWait(_tunnel!);
         PublishSilence();
         LogConnectionLost(tunnel.Remote.Name, tunnel.Remote.Id, reason, patience.TotalSeconds);
     }
@@ -16,6 +17,7 @@ internal sealed partial class AgentTunnelHandler
     /// <inheritdoc/>
     public void OnResumed(TunnelConnection tunnel)
     {
+        admission.EndWait(_tunnel!);
         PublishSilence();
         LogResumed(tunnel.Remote.Name, tunnel.Remote.Id, tunnel.RemoteAddress);
     }

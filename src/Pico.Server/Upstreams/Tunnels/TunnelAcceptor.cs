@@ -56,20 +56,54 @@ internal sealed partial class TunnelAcceptor(
         }
     }
 
-    private async Task RunAsync(TunnelConnection tunnel, VerifiedToken token, AgentTunnelHandler handler, bool hasBuffer)
+    // An idle tunnel holds this method's state, so it calls no other asynchronous one while it waits.
+    private async Task RunAsync(TunnelConnection connection, VerifiedToken token, AgentTunnelHandler handler, bool hasBuffer)
     {
+        var tunnel = new TunnelRecord(connection, token, time.GetTimestamp(), handler.End, TokenShare.Of(token, time)) { ConnectedAt = time.GetUtcNow() };
         try
         {
-            await ServeAsync(tunnel, token, handler);
+            LogConnected(connection.Remote.Name, connection.Remote.Id, connection.Remote.Software, connection.RemoteAddress);
+            handler.Attach(tunnel);
+            if (!connection.Remote.IsDry) // a check is no agent
+                tunnels.Add(tunnel);
+            connection.Start();
+            using var watch = authenticator.Watch(tunnel);
+            if (admission.IsDraining) // since it was admitted
+                connection.GoAway(TunnelError.Draining, admission.Draining);
+            using var ended = token.Expires is null ? null : new CancellationTokenSource();
+            var expiry = ended is null ? Task.CompletedTask : TunnelExpiry.WatchAsync(tunnel, lifecycle.GracePeriod, time, ended.Token);
+            var end = await connection.Completion; // 6
+            var reason = TunnelRecord.NameReason(end);
+            LogEnded(connection.Remote.Name, connection.Remote.Id, connection.RemoteAddress, reason, end.Message);
+            if (ended is not null)
+                await ended.CancelAsync();
+            await expiry;
         }
         catch (Exception exception)
         {
-            LogFault(exception, tunnel.Remote.Name, tunnel.Remote.Id);
+            LogFault(exception, connection.Remote.Name, connection.Remote.Id);
         }
-        finally
+
+        await EndAsync(tunnel, handler, hasBuffer);
+    }
+
+    private async Task EndAsync(TunnelRecord tunnel, AgentTunnelHandler handler, bool hasBuffer)
+    {
+        try
         {
-            Leave(token, hasBuffer);
+            await using (tunnel.Connection)
+            {
+                handler.End();
+                tunnels.Remove(tunnel);
+            }
         }
+        catch (Exception exception)
+        {
+            LogFault(exception, tunnel.Connection.Remote.Name, tunnel.Connection.Remote.Id);
+        }
+
+        admission.EndWait(tunnel);
+        Leave(tunnel.Token, hasBuffer);
     }
 
     private void Leave(VerifiedToken token, bool hasBuffer)
@@ -85,37 +119,6 @@ internal sealed partial class TunnelAcceptor(
             return true;
         Interlocked.Decrement(ref _withBuffer);
         return false;
-    }
-
-    private async Task ServeAsync(TunnelConnection connection, VerifiedToken token, AgentTunnelHandler handler)
-    {
-        var tunnel = new TunnelRecord(connection, token, time.GetTimestamp(), handler.End, TokenShare.Of(token, time)) { ConnectedAt = time.GetUtcNow() };
-        var agent = connection.Remote;
-        LogConnected(agent.Name, agent.Id, agent.Software, connection.RemoteAddress);
-        using var ended = new CancellationTokenSource();
-        await using (connection)
-        {
-            handler.Attach(tunnel);
-            if (!agent.IsDry) // a check is no agent
-                tunnels.Add(tunnel);
-            try
-            {
-                connection.Start();
-                using var watch = authenticator.Watch(tunnel);
-                if (admission.IsDraining) // since it was admitted
-                    connection.GoAway(TunnelError.Draining, admission.Draining);
-                var expiry = TunnelExpiry.WatchAsync(tunnel, lifecycle.GracePeriod, time, ended.Token);
-                var end = await connection.Completion; // 6
-                LogEnded(agent.Name, agent.Id, connection.RemoteAddress, end.Error, end.Message);
-                await ended.CancelAsync();
-                await expiry;
-            }
-            finally
-            {
-                handler.End();
-                tunnels.Remove(tunnel);
-            }
-        }
     }
 
     /// <summary>
@@ -136,7 +139,7 @@ internal sealed partial class TunnelAcceptor(
     private partial void LogConnected(string agent, string agentId, string software, string address);
 
     [LoggerMessage(2312, LogLevel.Information, "The tunnel of agent {Agent} ({AgentId}) from {Address} ended: {Reason}. {Message}")]
-    private partial void LogEnded(string agent, string agentId, string address, TunnelError reason, string message);
+    private partial void LogEnded(string agent, string agentId, string address, string reason, string message);
 
     [LoggerMessage(2381, LogLevel.Error, "Internal error in the tunnel of agent {Agent} ({AgentId}).")]
     private partial void LogFault(Exception exception, string agent, string agentId);

@@ -20,6 +20,7 @@ internal sealed class TunnelAdmission(
     private int _untold;
     private readonly Lock _counting = new();
     private readonly Dictionary<string, int> _byToken = new(StringComparer.Ordinal); // under _counting
+    private readonly HashSet<TunnelRecord> _waiting = []; // under _counting
     private int _count; // under _counting
     private readonly long[] _refusals = new long[(int)TunnelError.HandshakeTimeout + 1]; // by reason
 
@@ -44,7 +45,8 @@ internal sealed class TunnelAdmission(
     /// <summary>Null to admit <paramref name="agent"/>, which is counted then until <see cref="Leave"/>; else the reason not to.</summary>
     public TunnelEnd? Judge(TunnelHello agent, VerifiedToken token)
     {
-        var refusal = Find(agent, token);
+        var refusal = Find(agent, token, out var displaced);
+        displaced?.End(TunnelError.TooManyTunnels, "The tunnel had no connection and no stream, and a new one needed its place.");
         if (refusal is not null)
             Interlocked.Increment(ref _refusals[(int)refusal.Error]);
         return refusal;
@@ -59,6 +61,20 @@ internal sealed class TunnelAdmission(
             if (--_byToken[token.Identity] == 0)
                 _byToken.Remove(token.Identity);
         }
+    }
+
+    /// <summary>A tunnel has lost its connection. Until <see cref="EndWait"/> it yields its place at a limit, unless it has streams.</summary>
+    public void BeginWait(TunnelRecord tunnel)
+    {
+        lock (_counting)
+            _waiting.Add(tunnel);
+    }
+
+    /// <summary>A tunnel was resumed, or is over.</summary>
+    public void EndWait(TunnelRecord tunnel)
+    {
+        lock (_counting)
+            _waiting.Remove(tunnel);
     }
 
     /// <summary>Null if <paramref name="tunnel"/> may have one more endpoint, and that one, else the reason.</summary>
@@ -111,8 +127,9 @@ internal sealed class TunnelAdmission(
         ? null
         : endpoints?.Where(id => token.Endpoints.Permit(id)).Select(id => ownership.FindEntry(id)?.Customer.Name).FirstOrDefault(name => name is not null);
 
-    private TunnelEnd? Find(TunnelHello agent, VerifiedToken token)
+    private TunnelEnd? Find(TunnelHello agent, VerifiedToken token, out TunnelRecord? displaced)
     {
+        displaced = null;
         if (lifecycle.IsDraining)
             return new TunnelEnd(TunnelError.Draining, Draining);
         if (!agent.AcceptsDuplicate && agent.HeldNodes.Contains(node.Id, StringComparer.Ordinal))
@@ -123,15 +140,29 @@ internal sealed class TunnelAdmission(
         lock (_counting)
         {
             var byToken = _byToken.GetValueOrDefault(token.Identity);
-            if (options.MaxTunnels != 0 && _count >= options.MaxTunnels)
-                return Full(Limit.Tunnels, agent, token, $"The node {node.Id} has {options.MaxTunnels} tunnels and takes no more.");
+            var isNodeFull = options.MaxTunnels != 0 && _count >= options.MaxTunnels;
             // Where no token is asked for, all agents have the same.
-            if (options.Limits.TunnelsPerToken != 0 && token != VerifiedToken.Anonymous && byToken >= options.Limits.TunnelsPerToken)
+            var isTokenFull = options.Limits.TunnelsPerToken != 0 && token != VerifiedToken.Anonymous && byToken >= options.Limits.TunnelsPerToken;
+            if ((isNodeFull || isTokenFull) && !agent.IsDry)
+                displaced = TakeWaiting(isTokenFull ? token.Identity : null);
+            if (isNodeFull && displaced is null)
+                return Full(Limit.Tunnels, agent, token, $"The node {node.Id} has {options.MaxTunnels} tunnels and takes no more.");
+            if (isTokenFull && displaced is null)
                 return Full(Limit.TunnelsPerToken, agent, token, $"The node {node.Id} has {byToken} tunnels by this token and takes no more.");
             _byToken[token.Identity] = byToken + 1;
             _count++;
             return null;
         }
+    }
+
+    // With the lock held. The tunnel must end: if it only did not count, its resume would exceed the limit.
+    private TunnelRecord? TakeWaiting(string? identity)
+    {
+        var idle = _waiting.FirstOrDefault(tunnel =>
+            tunnel.Connection is { StreamCount: 0, IsResuming: true } && (identity is null || tunnel.Token.Identity == identity));
+        if (idle is not null)
+            _waiting.Remove(idle);
+        return idle;
     }
 
     private TunnelEnd Full(Limit limit, TunnelHello agent, VerifiedToken token, string message)

@@ -35,6 +35,14 @@ internal sealed class TunnelRecord(TunnelConnection connection, VerifiedToken to
     /// <summary>Its upstreams by the agent's numbers. Changed by the tunnel's reader only, and at its end.</summary>
     public ConcurrentDictionary<uint, LocalUpstream> Upstreams { get; } = new(concurrencyLevel: 1, capacity: 1);
 
+    /// <summary>What logs and events call the reason of <paramref name="end"/>.</summary>
+    public static string NameReason(TunnelEnd? end) => end?.Error switch
+    {
+        TunnelError.None => "closed by the agent",
+        null or TunnelError.Disposed => "closed by the node",
+        var error => $"{error}",
+    };
+
     /// <summary>Ends the tunnel and all its streams now, and tells the agent why.</summary>
     public void End(TunnelError reason, string message)
     {

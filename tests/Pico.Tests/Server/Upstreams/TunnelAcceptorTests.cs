@@ -95,6 +95,62 @@ public sealed class TunnelAcceptorTests
     }
 
     [Fact]
+    public async Task Hello_AtTheLimit_TakesThePlaceOfAnIdleTunnelWithoutAConnection()
+    {
+        using var log = new RecordingLogger();
+        await using var server = await TestServer.StartAsync(o => o.Upstream.MaxTunnels = 1, log, new TestClock());
+        await using var first = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, new() { Id = "first", CanResume = true });
+        Assert.Null(await first.RegisterAsync("db"));
+        first.Socket.Abort();
+        await log.WaitForAsync("lost its connection", TimeSpan.FromSeconds(30));
+
+        await using var second = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+
+        await log.WaitForAsync("a new one needed its place", TimeSpan.FromSeconds(30));
+        await server.StatusAsync(s => s.Tunnels.Count == 1 && s.Endpoints.Count == 0);
+        var refused = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(server.Server.UpstreamAddress));
+        Assert.Equal(TunnelError.TooManyTunnels, refused.Error);
+    }
+
+    [Fact]
+    public async Task Hello_AtTheLimit_EndsNoStreamOfATunnelWithoutAConnection()
+    {
+        using var log = new RecordingLogger();
+        await using var server = await TestServer.StartAsync(o => o.Upstream.MaxTunnels = 1, log, new TestClock());
+        var opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var first = await TestAgent.ConnectAsync(
+            server.Server.UpstreamAddress, new() { Id = "first", CanResume = true }, serve: _ => Task.FromResult(opened.TrySetResult()));
+        Assert.Null(await first.RegisterAsync("web", EndpointProtocol.Http));
+        using var client = new TcpClient { LingerState = new(true, 0) };
+        await client.ConnectAsync(server.Server.ProxyAddress, TestContext.Current.CancellationToken);
+        await client.GetStream().WriteAsync("GET / HTTP/1.1\r\nHost: web.example.com\r\n\r\n"u8.ToArray(), TestContext.Current.CancellationToken);
+        await opened.Task.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
+        first.Socket.Abort();
+        await log.WaitForAsync("lost its connection", TimeSpan.FromSeconds(30));
+
+        var refused = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(server.Server.UpstreamAddress));
+
+        Assert.Equal(TunnelError.TooManyTunnels, refused.Error);
+    }
+
+    [Fact]
+    public async Task Tunnel_ThatTheAgentCloses_HasItsReasonInWords()
+    {
+        using var log = new RecordingLogger();
+        await using var server = await TestServer.StartAsync(loggers: log);
+        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+
+        await agent.Tunnel.CloseAsync(TunnelError.None, "it stops");
+
+        await log.WaitForAsync("ended: closed by the agent.", TimeSpan.FromSeconds(30));
+        await Eventually.TrueAsync(async () =>
+        {
+            using var events = await server.AdminAsync("/events");
+            return (await events.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)).Contains("ended: it stops", StringComparison.Ordinal);
+        });
+    }
+
+    [Fact]
     public async Task GoAway_FromTheAgent_TakesItsUpstreamsOutAndKeepsTheTunnel()
     {
         await using var server = await TestServer.StartAsync();
