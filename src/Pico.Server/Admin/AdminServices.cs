@@ -67,6 +67,7 @@ internal static class AdminServices
             .AddSingleton<OpenApiDocument>()
             .AddSingleton<StreamSlots>()
             .AddSingleton<ChangeStream>()
+            .AddTransient<StreamPacer>()
             .AddSingleton<LiveAnswers>();
         services.AddOpenTelemetry()
             .WithMetrics(metrics => metrics.AddMeter(ServerMeter.Name, RuntimeMeter).SetExemplarFilter(ExemplarFilterType.TraceBased).AddPrometheusExporter());

@@ -25,12 +25,12 @@ public sealed class FleetPageTests(Browser browser, ITestOutputHelper output)
         await fleet.StopAsync(lost);
 
         var first = $"#problem-list li:first-child:has-text('{lost}'):has-text('The agent closed its connection')";
-        await TimedAsync("the open page shows it", () => page.ShowsAsync(first, Patience));
+        await TimedAsync("the open page shows it", () => AppearsAsync(page, first));
         await TimedAsync("a reloaded page shows it", async () =>
         {
             await page.Page.ReloadAsync();
-            await page.ShowsAsync(first, Patience);
-            await page.ShowsAsync($"#customers tbody tr[data-state=offline]:first-child:has-text('{lost}')", Patience);
+            await AppearsAsync(page, first);
+            await AppearsAsync(page, $"#customers tbody tr[data-state=offline]:first-child:has-text('{lost}')");
         });
         await TimedAsync("pico status names it", async () =>
             Assert.Matches($@"\ncustomer {lost} +offline", (await PicoProgram.RunAsync("status", "--server", $"{admin}")).Succeeded().Text));
@@ -73,6 +73,10 @@ public sealed class FleetPageTests(Browser browser, ITestOutputHelper output)
         await page.ShowsAsync("#details:has-text('502: The service could not be reached'):has-text('Check that the service runs')", Patience);
         page.AssertIsClean();
     }
+
+    // Playwright's own wait soon looks only twice a second, which is too coarse for these times.
+    private static Task AppearsAsync(StatusPage page, string selector) =>
+        Deadline.UntilAsync($"the page shows {selector}", Patience, _ => page.Page.Locator(selector).IsVisibleAsync());
 
     // WaitForURLAsync looks once and then waits for an event, so it misses a change between the two.
     private static Task HasUrlAsync(StatusPage page, string url) =>

@@ -8,6 +8,9 @@ internal sealed class FleetChanges
     private readonly ChangeSignal _signal = new();
     private long _count;
 
+    /// <summary>How many changes there were.</summary>
+    public long Count => Interlocked.Read(ref _count);
+
     /// <summary>Something has changed.</summary>
     public void Raise()
     {
@@ -18,7 +21,7 @@ internal sealed class FleetChanges
     /// <summary>Completes at the next change. Call it before reading the state, so that no change is missed.</summary>
     public Task NextAsync(CancellationToken cancellationToken)
     {
-        var seen = Interlocked.Read(ref _count);
-        return _signal.WaitUntilAsync(() => Interlocked.Read(ref _count) != seen, cancellationToken);
+        var seen = Count;
+        return _signal.WaitUntilAsync(() => Count != seen, cancellationToken);
     }
 }

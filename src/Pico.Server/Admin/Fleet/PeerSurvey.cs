@@ -8,10 +8,13 @@ namespace Pico.Server.Admin.Fleet;
 /// Asks all other nodes one question. Callers at nearly the same time share the answers. A node that is slow delays them once and briefly:
 /// its last answer then stands in for a while.
 /// </summary>
-internal sealed class PeerSurvey(ICluster cluster, TimeProvider time)
+internal sealed class PeerSurvey(ICluster cluster, FleetChanges changes, TimeProvider time)
 {
     /// <summary>How long an answer is used again. It is less than the time between two messages of a stream.</summary>
     private static readonly TimeSpan Freshness = TimeSpan.FromMilliseconds(400);
+
+    /// <summary>The same after a change, whose cause the other nodes may know. It is less than a stream waits after a change.</summary>
+    private static readonly TimeSpan FreshnessAfterChange = TimeSpan.FromMilliseconds(80);
 
     /// <summary>How long callers wait for a node whose last answer can stand in.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(800);
@@ -61,8 +64,10 @@ internal sealed class PeerSurvey(ICluster cluster, TimeProvider time)
     {
         var isNew = !_questions.TryGetValue((node, topic), out var question);
         question ??= _questions[(node, topic)] = new Question(node);
-        if (isNew || (question.Asking.IsCompleted && time.GetElapsedTime(question.EndedAt) >= Freshness))
+        var freshness = question.Changes == changes.Count ? Freshness : FreshnessAfterChange;
+        if (isNew || (question.Asking.IsCompleted && time.GetElapsedTime(question.EndedAt) >= freshness))
         {
+            question.Changes = changes.Count;
             (question.BeganAt, question.Asking) = (time.GetTimestamp(), Task.Run(() => AskAsync(question, ask)));
             _ = ForgetAsync(topic, question, question.Asking);
         }
@@ -112,6 +117,8 @@ internal sealed class PeerSurvey(ICluster cluster, TimeProvider time)
         public Task Asking { get; set; } = Task.CompletedTask;
 
         public long BeganAt { get; set; }
+
+        public long Changes { get; set; }
 
         public long EndedAt { get; set; }
 

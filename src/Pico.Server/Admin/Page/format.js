@@ -36,6 +36,7 @@ export function duration(seconds) {
   return seconds < 172800 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86400)} d`;
 }
 
-export const clock = (date) => date.toLocaleTimeString("en", { hour12: false });
+// Not by toLocaleTimeString, which makes a new formatter for each event.
+export const clock = (date) => [date.getHours(), date.getMinutes(), date.getSeconds()].map((part) => String(part).padStart(2, "0")).join(":");
 
 export const counted = (count, one, many) => `${number(count)} ${count === 1 ? one : many}`;

@@ -42,6 +42,7 @@ const streams = { status: () => {}, list: () => {}, events: () => {} };
 
 let node = ""; // whose own view is shown; empty for the cluster's
 let tab = ""; // empty until the URL or the first status decides
+let followed = ""; // the tab whose list is followed
 
 const search = () => find("search").value.trim();
 const scope = () => (node ? { node } : { scope: "cluster" });
@@ -67,9 +68,10 @@ function followStatus() {
 
 // A tab in the background keeps only the stream for its title: all tabs share a browser's six connections to the node.
 function followList() {
-  const list = document.hidden ? null : lists[tab];
-  const filters = { search: search(), state: tab === "customers" ? find("customer-state").value : "" };
-  const path = list && pathOf(`status/${tab}`, { ...list.query(), ...filters, node: tab === "tunnels" ? node : "" });
+  followed = tab || (location.hash ? "" : "customers"); // the likely tab does not wait for the first status
+  const list = document.hidden ? null : lists[followed];
+  const filters = { search: search(), state: followed === "customers" ? find("customer-state").value : "" };
+  const path = list && pathOf(`status/${followed}`, { ...list.query(), ...filters, node: followed === "tunnels" ? node : "" });
   restart("list", path, (page) => list.update(page, Boolean(filters.search || filters.state)));
 }
 
@@ -164,7 +166,8 @@ function showTab(name) {
 
   for (const filters of document.querySelectorAll("[data-tab]"))
     filters.hidden = filters.dataset.tab !== name;
-  followList();
+  if (name !== followed)
+    followList();
 }
 
 // Shows what the URL names. A dialog opens over the tab that is shown already.

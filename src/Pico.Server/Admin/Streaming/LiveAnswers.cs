@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
+using Microsoft.Extensions.DependencyInjection;
 using Pico.Server.Admin.Api;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Status;
@@ -11,8 +12,9 @@ using Pico.Server.Node;
 namespace Pico.Server.Admin.Streaming;
 
 /// <summary>
-/// Streams the Admin API as server-sent events. A resource is polled twice a second and sent when it changes (<c>status</c>). Events (<c>event</c>)
-/// resume after the client's last one, and gaps are reported (<c>missed</c>). Errors are reported (<c>problem</c>) and retried.
+/// Streams the Admin API as server-sent events. A resource is polled twice a second and after a change of the fleet, and sent when it
+/// differs (<c>status</c>). Events (<c>event</c>) resume after the client's last one, and gaps are reported (<c>missed</c>).
+/// Errors are reported (<c>problem</c>) and retried.
 /// </summary>
 internal sealed class LiveAnswers(
     AdminApi api, EventLog events, ChangeStream changes, NodeIdentity node, NodeLifecycle lifecycle, StreamSlots slots, TimeProvider time)
@@ -63,6 +65,7 @@ internal sealed class LiveAnswers(
     private async Task StreamResourceAsync(HttpContext context, CancellationToken ends)
     {
         var (path, query) = (context.Request.Path.Value!, context.Request.QueryString.Value);
+        var pacer = context.RequestServices.GetRequiredService<StreamPacer>();
         var answer = await api.AskAsync(path, query, ends);
         if (answer.Problem is { } problem)
         {
@@ -89,7 +92,7 @@ internal sealed class LiveAnswers(
                 saidAt = time.GetTimestamp();
             }
 
-            await Task.Delay(pause, time, ends);
+            await pacer.WaitAsync(pause, ends);
             var askedAt = time.GetTimestamp();
             answer = await api.AskAsync(path, query, ends);
             pause = PauseAfter(time.GetElapsedTime(askedAt) - answer.Waited);

@@ -45,6 +45,21 @@ public sealed partial class PageFilesTests
     }
 
     [Fact]
+    public async Task Page_NamesEveryModule_SoThatNoneWaitsForAnother()
+    {
+        await using var server = await TestServer.StartAsync();
+        using var page = await server.AdminAsync("/");
+        var named = Reference().Matches(await page.Content.ReadAsStringAsync(Cancel)).Select(match => match.Groups["path"].Value).ToHashSet();
+
+        foreach (var name in named)
+        {
+            using var file = await server.AdminAsync($"/{name}");
+            foreach (Match import in Import().Matches(await file.Content.ReadAsStringAsync(Cancel)))
+                Assert.Contains($"page/{import.Groups["path"].Value}", named);
+        }
+    }
+
+    [Fact]
     public async Task Page_KnownAlready_IsNotSentAgain()
     {
         await using var server = await TestServer.StartAsync();

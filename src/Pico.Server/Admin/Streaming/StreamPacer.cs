@@ -1,0 +1,47 @@
+using Pico.Server.Admin.Fleet;
+
+namespace Pico.Server.Admin.Streaming;
+
+/// <summary>
+/// Says when one stream looks at its resource again. A change of the fleet ends the pause early, so a lost agent shows at once.
+/// While the fleet changes all the time, the pauses have their whole length.
+/// </summary>
+internal sealed class StreamPacer(FleetChanges changes, TimeProvider time)
+{
+    /// <summary>How many pauses may end early after a calm one. A loss can be two changes: one here, and one that the gossip brings.</summary>
+    public const int MaxEarly = 2;
+
+    /// <summary>Changes within this time are one message.</summary>
+    public static readonly TimeSpan Coalescing = TimeSpan.FromMilliseconds(100);
+
+    private Task _next = Task.CompletedTask;
+    private long _seen = changes.Count;
+    private int _early;
+
+    /// <summary>Waits for <paramref name="pause"/>, or for a change since the last wait.</summary>
+    public async Task WaitAsync(TimeSpan pause, CancellationToken cancellationToken)
+    {
+        if (_next.IsCompleted)
+            _next = changes.NextAsync(cancellationToken);
+        var mayEndEarly = _early < MaxEarly;
+        if (!mayEndEarly)
+            await Task.Delay(pause, time, cancellationToken);
+        else if (changes.Count == _seen)
+            await _next.WaitAsync(pause, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+
+        if (changes.Count == _seen)
+        {
+            _early = 0;
+            return;
+        }
+
+        if (mayEndEarly)
+        {
+            _early++;
+            await Task.Delay(Coalescing, time, cancellationToken);
+        }
+
+        _seen = changes.Count;
+    }
+}
