@@ -5,6 +5,9 @@ namespace Pico.Benchmarks;
 /// <summary>One line of <c>artifacts/bench.jsonl</c>. Megabytes and gigabytes are decimal and count bodies; memory is in MiB.</summary>
 internal sealed record Measurement
 {
+    /// <summary>Goals and documents give memory in MB.</summary>
+    public const double MegabytesPerMebibyte = 1.048576;
+
     [JsonPropertyName("target")]
     public required string Target { get; init; }
 

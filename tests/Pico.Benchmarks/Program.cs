@@ -8,7 +8,7 @@ using Spectre.Console;
 // /proc, nginx and wrk.
 [assembly: SupportedOSPlatform("linux")]
 
-var root = new RootCommand("Measures Pico beside nginx and YARP. Writes artifacts/bench.jsonl and, as a whole run, docs/benchmarks.md.")
+var root = new RootCommand("Measures Pico beside nginx. Writes artifacts/bench.jsonl and, as a whole run, a table of docs/benchmarks.md.")
 {
     AgentsVerb.Create(),
     AllocVerb.Create(),

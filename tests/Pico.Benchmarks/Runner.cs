@@ -5,14 +5,16 @@ using Pico.Benchmarks.Targets;
 namespace Pico.Benchmarks;
 
 /// <summary>What of the tables runs, and how long.</summary>
-internal sealed record RunPlan(
-    IReadOnlyList<Target> Targets, IReadOnlyList<(Scenario Scenario, int Connections)> Loads, int Seconds, int Repeat, int FirstWarmupSeconds);
+internal sealed record RunPlan(IReadOnlyList<Target> Targets, IReadOnlyList<PlannedLoad> Loads, int Seconds, int Repeat, int FirstWarmupSeconds);
+
+/// <summary>A load, the targets that get it, and how often.</summary>
+internal sealed record PlannedLoad(Scenario Scenario, int Connections, IReadOnlyList<Target> Targets, int Repeat);
 
 /// <summary>
-/// Measures every load on every target. The targets take turns within each load of each repetition, so that a drift of
+/// Measures every load on its targets. The targets take turns within each load of each repetition, so that a drift of
 /// the machine meets all of them alike; what is reported is the median of the repetitions, value by value.
 /// </summary>
-internal sealed class Runner(RunPlan plan, TimeProvider time, Action<string> progress) : IDisposable
+internal sealed class Runner(RunPlan plan, TargetContext context, Action<string> progress) : IDisposable
 {
     private const int WarmupSeconds = 1;
 
@@ -30,30 +32,31 @@ internal sealed class Runner(RunPlan plan, TimeProvider time, Action<string> pro
     private readonly AllocatedBytes _allocated = new();
 
     /// <summary>Gives a measurement per load and target, and two of each target that is made of processes: idle before and after the loads.</summary>
-    public async Task<IReadOnlyList<Measurement>> RunAsync(TargetContext context, CancellationToken cancellation)
+    public async Task<IReadOnlyList<Measurement>> RunAsync(CancellationToken cancellation)
     {
         var running = new List<(Target Target, RunningTarget Running)>();
         try
         {
             foreach (var target in plan.Targets)
             {
-                progress($"starting {target.Name}");
+                progress($"starting {target.Name}: {target.Description}");
                 var started = target.Start(context);
                 running.Add((target, started));
-                await started.WaitUntilReadyAsync(plan.Loads.Select(load => load.Scenario).Distinct(), time, cancellation);
+                var scenarios = plan.Loads.Where(load => load.Targets.Contains(target)).Select(load => load.Scenario).Distinct();
+                await started.WaitUntilReadyAsync(scenarios, context.Time, cancellation);
             }
 
             var results = await MeasureIdleAsync("idle", running, cancellation);
             for (var repetition = 1; repetition <= plan.Repeat; repetition++)
             {
-                foreach (var (scenario, connections) in plan.Loads)
+                foreach (var (scenario, connections, targets, _) in plan.Loads.Where(load => repetition <= load.Repeat))
                 {
-                    foreach (var (target, started) in running)
+                    foreach (var (target, started) in running.Where(entry => targets.Contains(entry.Target)))
                         await MeasureLoadAsync(target, started, scenario, connections, repetition, cancellation);
                 }
             }
 
-            results.AddRange(from load in plan.Loads from target in plan.Targets select Median.Of(_samples[(target, load.Scenario, load.Connections)]));
+            results.AddRange(from load in plan.Loads from target in load.Targets select Median.Of(_samples[(target, load.Scenario, load.Connections)]));
             results.AddRange(await MeasureIdleAsync("idle-after-load", running, cancellation));
             return results;
         }
@@ -70,15 +73,17 @@ internal sealed class Runner(RunPlan plan, TimeProvider time, Action<string> pro
     private async Task MeasureLoadAsync(
         Target target, RunningTarget running, Scenario scenario, int connections, int repetition, CancellationToken cancellation)
     {
-        var warmup = _warm.Add(target.Name) ? plan.FirstWarmupSeconds : WarmupSeconds;
+        // Only native programs run in a deployed target. They compile nothing, so one warm-up for each load fills their pools.
+        var warmup = _warm.Add(target.Name) && !target.IsDeployed ? plan.FirstWarmupSeconds : WarmupSeconds;
         using var measured = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var beside = scenario.DownloadsBeside == 0
             ? Task.CompletedTask
             : Wrk.RunAsync(running, Scenario.Download, scenario.DownloadsBeside, warmup + plan.Seconds + MaxSecondsBeside, measured.Token);
-        await Wrk.RunAsync(running, scenario, connections, warmup, cancellation);
+        if (!target.IsDeployed || repetition == 1 || scenario.DownloadsBeside > 0)
+            await LoadGenerator.RunAsync(context, running, scenario, connections, warmup, cancellation);
         var allocated = await _allocated.ReadAsync(running.Metrics, cancellation);
         var before = running.ReadUsage();
-        var load = await Wrk.RunAsync(running, scenario, connections, plan.Seconds, cancellation);
+        var load = await LoadGenerator.RunAsync(context, running, scenario, connections, plan.Seconds, cancellation);
         var sample = Sample(target.Name, scenario, connections, load, before, running.ReadUsage());
         if (scenario.CountsAllocations)
         {
@@ -95,7 +100,7 @@ internal sealed class Runner(RunPlan plan, TimeProvider time, Action<string> pro
         if (!_samples.TryGetValue((target, scenario, connections), out var samples))
             _samples[(target, scenario, connections)] = samples = [];
         samples.Add(sample);
-        progress($"{repetition}/{plan.Repeat} {scenario.Name,-10} x{connections,-3} {target.Name,-7} {sample.RequestsPerSecond,9:N0} req/s "
+        progress($"{repetition}/{plan.Repeat} {scenario.Name,-14} x{connections,-3} {target.Name,-16} {sample.RequestsPerSecond,9:N0} req/s "
             + $"{sample.MegabytesPerSecond,7:N0} MB/s  p50 {sample.P50Milliseconds,8:N3} ms  p99 {sample.P99Milliseconds,8:N3} ms  "
             + (scenario.IsBulk ? $"CPU {sample.TotalCpuPerGigabyte:N2} s/GB" : $"CPU {sample.TotalCpuPer1000:N4} s/1000"));
     }
@@ -105,7 +110,11 @@ internal sealed class Runner(RunPlan plan, TimeProvider time, Action<string> pro
         IReadOnlyDictionary<string, ProcessUsage> before, IReadOnlyDictionary<string, ProcessUsage> after)
     {
         var seconds = load.DurationMicroseconds / 1e6;
-        var gigabytes = (double)load.Requests * scenario.Bytes / 1e9;
+        // A transfer that is still under way counts by its bytes.
+        var requests = scenario.IsBulk ? (double)load.Bytes / scenario.Bytes : load.Requests;
+        if (requests == 0)
+            throw new BenchmarkException($"{target} carried no byte of {scenario.Name} with {connections} connections.");
+        var gigabytes = requests * scenario.Bytes / 1e9;
         // What downloads beside the requests cost is not theirs.
         var cpu = scenario.DownloadsBeside > 0 ? [] : after.ToDictionary(process => process.Key, process => process.Value.CpuSeconds - before[process.Key].CpuSeconds);
         return new Measurement
@@ -114,11 +123,11 @@ internal sealed class Runner(RunPlan plan, TimeProvider time, Action<string> pro
             Scenario = scenario.Name,
             Connections = connections,
             IsBulk = scenario.IsBulk,
-            RequestsPerSecond = load.Requests / seconds,
+            RequestsPerSecond = requests / seconds,
             P50Milliseconds = load.P50Microseconds / 1e3,
             P99Milliseconds = load.P99Microseconds / 1e3,
             MegabytesPerSecond = gigabytes * 1000 / seconds,
-            CpuPer1000 = cpu.ToDictionary(process => process.Key, process => process.Value * 1000 / load.Requests),
+            CpuPer1000 = cpu.ToDictionary(process => process.Key, process => process.Value * 1000 / requests),
             CpuPerGigabyte = cpu.ToDictionary(process => process.Key, process => process.Value / gigabytes),
             Resident = Mebibytes(after, usage => usage.ResidentBytes),
             ResidentPeak = Mebibytes(after, usage => usage.PeakResidentBytes),
@@ -128,7 +137,7 @@ internal sealed class Runner(RunPlan plan, TimeProvider time, Action<string> pro
     private async Task<List<Measurement>> MeasureIdleAsync(
         string name, IEnumerable<(Target Target, RunningTarget Running)> targets, CancellationToken cancellation)
     {
-        await Task.Delay(SettleTime, time, cancellation);
+        await Task.Delay(SettleTime, context.Time, cancellation);
         return
         [
             .. from entry in targets

@@ -10,6 +10,7 @@ internal sealed class Workspace : IDisposable
         Temporary = Directory.CreateTempSubdirectory("pico-bench-").FullName;
         // nginx's workers, which run as another user when started by root, must get in.
         File.SetUnixFileMode(Temporary, (UnixFileMode)0b111_101_101);
+        Credentials = Credentials.Create(Temporary, TimeProvider.System);
     }
 
     public string Root { get; }
@@ -17,6 +18,12 @@ internal sealed class Workspace : IDisposable
     public string Artifacts { get; }
 
     public string Temporary { get; }
+
+    /// <summary>What secures ports and tunnels in this run.</summary>
+    public Credentials Credentials { get; }
+
+    /// <summary>Where the service logs how many bytes it has read of each upload.</summary>
+    public string UploadLog => Path.Combine(Temporary, "uploads.log");
 
     /// <summary>Makes the files that the service serves, of random bytes, and gives their folder.</summary>
     public string CreateServiceFiles()

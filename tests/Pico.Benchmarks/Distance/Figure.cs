@@ -16,7 +16,8 @@ internal sealed record Figure(string What, double? Direct, double Pico, string G
 
     public string[] Row() => [What, Text(Direct), Text(Pico), Direct > 0 ? $"{Pico / Direct:0.00}" : "", Goal, Goal == "" ? "" : IsMet ? "met" : "missed"];
 
-    private static string Text(double? value) => value switch
+    /// <summary>A figure with about three digits; empty for none.</summary>
+    public static string Text(double? value) => value switch
     {
         null => "",
         < 10 => $"{value:0.##}",

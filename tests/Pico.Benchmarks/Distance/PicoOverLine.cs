@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using Pico.Benchmarks.Lines;
 using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Targets;
@@ -9,7 +8,8 @@ namespace Pico.Benchmarks.Distance;
 /// <summary>How Pico is set up on its line.</summary>
 /// <param name="Programs">The executables.</param>
 /// <param name="Folder">Where its files go.</param>
-internal sealed record PicoSetup(PicoExecutables Programs, string Folder)
+/// <param name="Credentials">The certificate of its nodes.</param>
+internal sealed record PicoSetup(PicoExecutables Programs, string Folder, Credentials Credentials)
 {
     /// <summary>The kernel refuses BBR.</summary>
     public bool WithoutBbr { get; init; }
@@ -30,7 +30,6 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
 
     private const int AgentPort = 7004;
     private const int Registrations = 6; // three endpoints on two tunnels
-    private const string ServerName = "pico.test";
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
@@ -41,14 +40,9 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
     /// <summary>The most resident memory that the agent has had, in bytes.</summary>
     public long AgentPeakBytes => ProcessUsage.Read(_processes.Peek().Id).PeakResidentBytes;
 
-    private string Certificate => Path.Combine(_folder, "certificate.pem");
-
-    private string Key => Path.Combine(_folder, "key.pem");
-
     /// <summary>Starts everything, and waits until the tunnels are where they belong and a request is answered.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        WriteCertificate();
         var gossipKey = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         StartNode(1, gossipKey, "--proxy.ports", $"http=127.0.0.1:{HttpPort},tcp=127.0.0.1:{TcpPort},echo=127.0.0.1:{EchoPort}");
         StartNode(2, gossipKey);
@@ -62,7 +56,8 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
         var servers = nodes.Select(node => $"wss://{Line.CloudHost}:{(setup.BehindHAProxy ? BalancerPort(node) : UpstreamPort(node))}");
         Start("agent", line.Site, [
             setup.Programs.Agent, "agent", "--endpoints", endpoints, "--server", string.Join(',', servers), "--http-proxy", "none",
-            "--server-tls.ca-file", Certificate, "--server-tls.server-name", ServerName, "--bind-addr", $"127.0.0.1:{AgentPort}"]);
+            "--server-tls.ca-file", setup.Credentials.Certificate, "--server-tls.server-name", Credentials.ServerName,
+            "--bind-addr", $"127.0.0.1:{AgentPort}"]);
         foreach (var node in nodes)
             await WaitForAsync(line.Cloud, AdminPort(node), "/metrics", page => MetricsPage.Sum(page, "pico_tunnels") > 0, cancellationToken);
 
@@ -95,7 +90,7 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
     private void StartNode(int node, string gossipKey, params string[] more) => Start($"node {node}", line.Cloud, [
         setup.Programs.Server, "server", "--node-id", $"node-{node}", "--proxy.bind-addr", "127.0.0.1:0",
         "--upstream.bind-addr", $"{Line.CloudHost}:{UpstreamPort(node)}", "--admin.bind-addr", $"127.0.0.1:{AdminPort(node)}",
-        "--upstream.tls.certificate-file", Certificate, "--upstream.tls.key-file", Key,
+        "--upstream.tls.certificate-file", setup.Credentials.Certificate, "--upstream.tls.key-file", setup.Credentials.Key,
         "--cluster.bind-addr", $"127.0.0.1:{GossipPort(node)}", "--cluster.join", $"127.0.0.1:{GossipPort(1)},127.0.0.1:{GossipPort(2)}",
         "--cluster.key", gossipKey, .. more]);
 
@@ -115,18 +110,6 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
     }
 
     private void Start(string name, NetworkSpace space, string[] command) => _processes.Push(new(name, Tool.Find("ip"), space.Exec(command), time));
-
-    private void WriteCertificate()
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest($"CN={ServerName}", key, HashAlgorithmName.SHA256);
-        var names = new SubjectAlternativeNameBuilder();
-        names.AddDnsName(ServerName);
-        request.CertificateExtensions.Add(names.Build());
-        using var certificate = request.CreateSelfSigned(time.GetUtcNow().AddDays(-1), time.GetUtcNow().AddDays(90));
-        File.WriteAllText(Certificate, certificate.ExportCertificatePem());
-        File.WriteAllText(Key, key.ExportPkcs8PrivateKeyPem());
-    }
 
     private async Task WaitForAsync(NetworkSpace space, int port, string path, Func<string, bool> isRight, CancellationToken cancellationToken)
     {

@@ -32,19 +32,8 @@ internal static class Wrk
             throw new BenchmarkException($"wrk failed on {target.Name}, {scenario.Name} with {connections} connections:\n{output}");
 
         var result = JsonSerializer.Deserialize<LoadResult>(json)!;
-        ThrowIfWorthless(result, target, scenario, connections);
+        result.ThrowIfWorthless(target, scenario, connections);
         return result;
-    }
-
-    /// <summary>A run with a failed request, or with less bytes than its responses have, measures something else.</summary>
-    private static void ThrowIfWorthless(LoadResult result, RunningTarget target, Scenario scenario, int connections)
-    {
-        var expected = scenario.IsUpload ? 0 : result.Requests * scenario.Bytes;
-        if (result.Requests > 0 && !result.Errors.Any && result.Bytes >= expected)
-            return;
-        throw new BenchmarkException(
-            $"{target.Name} failed {scenario.Name} with {connections} connections: {result.Requests} answered with {result.Bytes} bytes, "
-            + $"{result.Errors}\n{target.LastLines()}");
     }
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);

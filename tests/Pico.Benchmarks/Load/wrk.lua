@@ -9,6 +9,7 @@ function init(args)
    local requests = {}
    for i = 2, #args do
       wrk.headers["x-pico-endpoint"] = args[i]
+      wrk.headers["Host"] = args[i] -- nginx chooses its service by this
       requests[i - 1] = wrk.format()
    end
    local turn = 0

@@ -11,7 +11,8 @@ internal static class Tool
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':', StringSplitOptions.RemoveEmptyEntries);
         return folders.Append("/usr/sbin").Select(folder => Path.Combine(folder, name)).FirstOrDefault(File.Exists)
             ?? throw new BenchmarkException(
-                $"`{name}` is not installed. On Debian and Ubuntu: apt-get install conntrack haproxy iproute2 iptables nginx-light libnginx-mod-stream redis-server wrk");
+                $"`{name}` is not installed. On Debian and Ubuntu: "
+                + "apt-get install conntrack haproxy iproute2 iptables nghttp2-client nginx-light libnginx-mod-stream redis-server wrk");
     }
 
     /// <summary>Runs a program to its end and gives what it wrote (standard output, then standard error) and its exit code.</summary>

@@ -25,8 +25,20 @@ internal sealed record Goal(string Text, string Required, string Aimed, string M
         var goals = new List<Goal>();
         void Ratio(string text, string target, string yardstick, string scenario, int connections, Func<Measurement, double> value, double required, double aimed = 0)
         {
-            if (Find(target, scenario, connections) is { } pico && Find(yardstick, scenario, connections) is { } other)
-                goals.Add(AtMost($"{text}, `{target}` against `{yardstick}`", value(pico) / value(other), required, aimed, " ×", "0.00"));
+            if (Find(target, scenario, connections) is { } own && Find(yardstick, scenario, connections) is { } other)
+                goals.Add(AtMost($"{text}, `{target}` against `{yardstick}`", value(own) / value(other), required, aimed, " ×", "0.00"));
+        }
+
+        foreach (var (pico, nginx) in DeployedReport.Pairs)
+        {
+            foreach (var load in DeployedLoad.All)
+            {
+                if (load.Aim is { } aim)
+                    Ratio($"CPU, {load.Title}", pico, nginx, load.Scenario, load.Connections, m => m.TotalCpuPer1000, aim);
+            }
+
+            if (Find(pico, "idle-after-load", 0)?.ResidentPeak["agent"] is { } peak)
+                goals.Add(AtMost($"most resident memory of the agent of `{pico}`", peak * Measurement.MegabytesPerMebibyte, 40, 0, " MB", "0.0"));
         }
 
         Ratio("CPU, `small` at 64 connections", "pico", "nginx", "small", 64, m => m.TotalCpuPer1000, 2.5, 1.8);
@@ -49,7 +61,7 @@ internal sealed record Goal(string Text, string Required, string Aimed, string M
     private static void AddMemory(List<Goal> goals, string text, IReadOnlyDictionary<string, double>? mebibytes, double required, double aimed)
     {
         if (mebibytes is not null && mebibytes.TryGetValue("agent", out var agent))
-            goals.Add(AtMost(text, agent * 1.048576, required, aimed, " MB", "0.0") with { IsGuard = true });
+            goals.Add(AtMost(text, agent * Measurement.MegabytesPerMebibyte, required, aimed, " MB", "0.0") with { IsGuard = true });
     }
 
     private static void AddAllocations(List<Goal> goals, Measurement? pico, Measurement? yarp)

@@ -1,27 +1,47 @@
-using System.Text.RegularExpressions;
+using System.CommandLine;
+using System.Globalization;
+using System.Runtime.InteropServices;
+using Pico.Benchmarks.Verbs;
 
 namespace Pico.Benchmarks.Reports;
 
 /// <summary>
-/// Sections of a page that benchmarks of their own write, each between <c>&lt;!-- NAME --&gt;</c> and <c>&lt;!-- /NAME --&gt;</c>, so that one is written anew without the others.
+/// The figures in <c>docs/benchmarks.md</c>. Each benchmark's stand between <c>&lt;!-- NAME --&gt;</c> and <c>&lt;!-- /NAME --&gt;</c>.
+/// People write the rest of the page.
 /// </summary>
-internal static partial class PageSections
+internal static class PageSections
 {
-    /// <summary>Puts <paramref name="content"/> in the place of the section of that name, or at the page's end if there is none yet.</summary>
-    public static void Write(string path, string name, string content)
+    /// <summary>Replaces a section with <paramref name="content"/>, and notes the command, the day and the machine below it.</summary>
+    public static void Write(Workspace workspace, string name, string content, ParseResult parsed, TimeProvider time)
     {
-        var page = File.Exists(path) ? File.ReadAllText(path) : "";
-        var section = $"<!-- {name} -->\n{content.Trim()}\n<!-- /{name} -->";
-        var former = Sections().Matches(page).FirstOrDefault(match => match.Groups["name"].Value == name);
-        File.WriteAllText(path, former is null
-            ? $"{page.TrimEnd()}\n\n{section}\n"
-            : string.Concat(page.AsSpan(0, former.Index), section, page.AsSpan(former.Index + former.Length)));
+        var path = Path.Combine(workspace.Root, "docs", "benchmarks.md");
+        var page = File.ReadAllText(path);
+        var (start, end) = (page.IndexOf($"<!-- {name} -->", StringComparison.Ordinal), page.IndexOf($"<!-- /{name} -->", StringComparison.Ordinal));
+        if (start < 0 || end < start)
+            throw new BenchmarkException($"{path} has no section between <!-- {name} --> and <!-- /{name} -->.");
+        var source = $"`{Command(parsed)}`, {time.GetUtcNow().ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)}, {Processor()}.";
+        File.WriteAllText(path, $"{page[..start]}<!-- {name} -->\n{content.Trim()}\n\n{source}\n{page[end..]}");
+        Console.WriteLine($"wrote {name} in {path}");
     }
 
-    /// <summary>All sections of the page as they stand, for who writes the rest of it.</summary>
-    public static string Read(string path) =>
-        File.Exists(path) ? string.Join("\n\n", Sections().Matches(File.ReadAllText(path)).Select(match => match.Value)) : "";
+    /// <summary>The command that measures the same. It leaves out the programs' paths, which mean nothing on another machine.</summary>
+    private static string Command(ParseResult parsed)
+    {
+        var verb = parsed.CommandResult.Command is RootCommand ? null : parsed.CommandResult.Command.Name;
+        var target = verb switch { null => "bench", "soak" => "soak", _ => $"bench-{verb}" };
+        var words = parsed.Tokens.Skip(verb is null ? 0 : 1).Select(token => token.Value).Where(word => word != "--write-docs").ToList();
+        foreach (var option in new[] { CommonOptions.PicoServer, CommonOptions.PicoAgent })
+        {
+            if (words.IndexOf(option.Name) is >= 0 and var index)
+                words.RemoveRange(index, 2);
+        }
 
-    [GeneratedRegex(@"<!-- (?<name>[a-z][-a-z ]*) -->.*?<!-- /\k<name> -->", RegexOptions.Singleline)]
-    private static partial Regex Sections();
+        return words.Count == 0 ? $"make {target}" : $"make {target} ARGS=\"{string.Join(' ', words)}\"";
+    }
+
+    private static string Processor()
+    {
+        var model = File.ReadLines("/proc/cpuinfo").FirstOrDefault(line => line.StartsWith("model name", StringComparison.Ordinal))?.Split(':', 2)[1].Trim();
+        return $"{model ?? RuntimeInformation.OSArchitecture.ToString()}, {Environment.ProcessorCount} cores";
+    }
 }

@@ -3,11 +3,12 @@ using Pico.Benchmarks.Targets;
 namespace Pico.Benchmarks.Scale;
 
 /// <summary>What a part is given.</summary>
+/// <param name="Workspace">The folders and credentials of the run.</param>
 /// <param name="Pico">The published executables.</param>
 /// <param name="Sizes">How much of everything.</param>
 /// <param name="Time">The clock.</param>
 /// <param name="Say">Shows progress.</param>
-internal sealed record ScaleContext(PicoExecutables Pico, ScaleSizes Sizes, TimeProvider Time, Action<string> Say);
+internal sealed record ScaleContext(Workspace Workspace, PicoExecutables Pico, ScaleSizes Sizes, TimeProvider Time, Action<string> Say);
 
 /// <summary>How much of everything.</summary>
 internal sealed record ScaleSizes

@@ -5,18 +5,18 @@ namespace Pico.Benchmarks.Scale;
 
 /// <summary>One of the scale benchmarks.</summary>
 /// <param name="Name">As given to <c>--only</c>.</param>
-/// <param name="Title">Its heading in the documentation.</param>
 /// <param name="RunAsync">Runs it.</param>
-internal sealed record ScalePart(string Name, string Title, Func<ScaleContext, CancellationToken, Task<ScaleResult>> RunAsync)
+internal sealed record ScalePart(string Name, Func<ScaleContext, CancellationToken, Task<ScaleResult>> RunAsync)
 {
     /// <summary>Every part, in the order in which they run.</summary>
     public static IReadOnlyList<ScalePart> All { get; } =
     [
-        new("idle", "Idle tunnels", IdlePart.RunAsync),
-        new("storm", "Connection storm", StormPart.RunAsync),
-        new("websockets", "Long streams", WebSocketPart.RunAsync),
-        new("endpoints", "Many endpoints", EndpointPart.RunAsync),
-        new("growth", "Growth", GrowthPart.RunAsync),
-        new("gossip", "Gossip of a large cluster", GossipPart.RunAsync),
+        new("idle", IdlePart.RunAsync),
+        new("storm", StormPart.RunAsync),
+        new("websockets", WebSocketPart.RunAsync),
+        new("endpoints", EndpointPart.RunAsync),
+        new("growth", GrowthPart.RunAsync),
+        new("routes", GrowthPart.RunWithEndpointsAsync),
+        new("gossip", GossipPart.RunAsync),
     ];
 }

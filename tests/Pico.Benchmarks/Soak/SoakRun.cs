@@ -134,7 +134,10 @@ internal sealed class SoakRun(TargetContext context, TimeSpan length, Action<str
     {
         var scenario = Scenario.All.Single(scenario => scenario.Name == name);
         while (true)
-            await Wrk.RunAsync(target, scenario, connections, SliceSeconds, cancellation);
+        {
+            if (await Wrk.RunAsync(target, scenario, connections, SliceSeconds, cancellation) is { Requests: 0 })
+                throw new BenchmarkException($"No request of {name} ended within {SliceSeconds} s.\n{target.LastLines()}");
+        }
     }
 
     /// <summary>Again and again, one at a time, not more often than given. What it does may take a minute.</summary>

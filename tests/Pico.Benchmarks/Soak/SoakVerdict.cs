@@ -8,6 +8,9 @@ namespace Pico.Benchmarks.Soak;
 /// </summary>
 internal static class SoakVerdict
 {
+    /// <summary>The text of the goal for latency.</summary>
+    public const string Latency = "p99 of small requests";
+
     private const double MemoryGrowth = 1.05;
     private const double LatencyGrowth = 1.2;
 
@@ -35,7 +38,7 @@ internal static class SoakVerdict
         }
 
         var (before, after) = Compare(latencies, latency => latency.Progress, latency => latency.P99Milliseconds);
-        goals.Add(Judge("p99 of small requests", before, after, before * LatencyGrowth, " ms", "0.00"));
+        goals.Add(Judge(Latency, before, after, before * LatencyGrowth, " ms", "0.00"));
         return goals;
     }
 

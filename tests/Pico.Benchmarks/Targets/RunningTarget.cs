@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Net;
+using Pico.Benchmarks.Load;
 using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Targets;
@@ -35,7 +37,14 @@ internal sealed class RunningTarget : IAsyncDisposable
     /// <summary>Where it takes requests, on loopback.</summary>
     public int Port { get; }
 
-    public string Url(Scenario scenario) => $"http://127.0.0.1:{Port}{scenario.Path}";
+    /// <summary>Where it takes the connections of the TCP scenarios.</summary>
+    public int TcpPort { get; init; }
+
+    /// <summary>What its ports for clients show; null if they have no TLS.</summary>
+    public Credentials? Tls { get; init; }
+
+    public string Url(Scenario scenario) =>
+        $"{(Tls is null ? "http" : "https")}://127.0.0.1:{(scenario.Protocol == LoadProtocol.Tcp ? TcpPort : Port)}{scenario.Path}";
 
     public void ThrowIfExited()
     {
@@ -51,8 +60,7 @@ internal sealed class RunningTarget : IAsyncDisposable
     /// <summary>Waits until the target answers each scenario's request as the service does.</summary>
     public async Task WaitUntilReadyAsync(IEnumerable<Scenario> scenarios, TimeProvider time, CancellationToken cancellation)
     {
-        using var client = new HttpClient();
-        client.DefaultRequestHeaders.Add(EndpointHeader, EndpointId);
+        using var client = new HttpClient(Tls?.CreateHandler() ?? new SocketsHttpHandler());
         foreach (var scenario in scenarios)
             await WaitForAsync("200", scenario.Name, token => AnswerAsync(client, scenario, token), time, cancellation);
     }
@@ -87,12 +95,22 @@ internal sealed class RunningTarget : IAsyncDisposable
     {
         try
         {
-            using var body = scenario.IsUpload ? new ByteArrayContent(new byte[scenario.Bytes]) : null;
-            using var request = new HttpRequestMessage(scenario.IsUpload ? HttpMethod.Post : HttpMethod.Get, Url(scenario)) { Content = body };
+            var isCall = scenario.Protocol == LoadProtocol.Grpc;
+            using var body = isCall ? new ByteArrayContent(GrpcMessage.Create()) { Headers = { ContentType = new(GrpcMessage.ContentType) } }
+                : scenario.IsUpload ? new ByteArrayContent(new byte[scenario.Bytes]) : null;
+            using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, Url(scenario))
+            {
+                Content = body,
+                Version = scenario.IsHttp2 ? HttpVersion.Version20 : HttpVersion.Version11,
+                VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+                Headers = { { EndpointHeader, scenario.Endpoint } },
+            };
             using var response = await client.SendAsync(request, cancellation);
             var received = await response.Content.ReadAsByteArrayAsync(cancellation);
             if (response.IsSuccessStatusCode && scenario is { IsUpload: false, Bytes: > 0 } && received.Length != scenario.Bytes)
                 return $"{received.Length} bytes";
+            if (isCall && response.IsSuccessStatusCode && !(response.TrailingHeaders.TryGetValues("grpc-status", out var status) && status.Contains("0")))
+                return "no grpc-status 0";
             return ((int)response.StatusCode).ToString(CultureInfo.InvariantCulture);
         }
         catch (HttpRequestException failure)

@@ -7,30 +7,42 @@ namespace Pico.Benchmarks.Targets;
 
 /// <summary>One way from the load to the service, and how it is started.</summary>
 /// <param name="Name">As given to <c>--targets</c>.</param>
-/// <param name="Description">What it is, for the documentation.</param>
+/// <param name="Description">What it is, for the run's output.</param>
 /// <param name="NeedsPico">Pico's executables must be published before it can start.</param>
 /// <param name="Start">Starts it.</param>
 internal sealed record Target(string Name, string Description, bool NeedsPico, Func<TargetContext, RunningTarget> Start)
 {
-    /// <summary>True for what no goal compares with: it says what the load, the service or the hops cost themselves.</summary>
-    public bool IsOrientation { get; private init; }
+    /// <summary>It has TLS as people deploy it. These targets run unless <c>--targets</c> names others.</summary>
+    public bool IsDeployed { get; private init; }
 
     /// <summary>Every target, in the order in which they take turns.</summary>
     public static IReadOnlyList<Target> All { get; } =
     [
+        AsDeployed(Deployed.TwoNginx, "two nginx in a row, with TLS before each", needsPico: false, c => Deployed.StartNginx(Deployed.TwoNginx, c, 2)),
+        AsDeployed(Deployed.OneNode, "Pico with TLS for clients, wss:// and a token", needsPico: true, c => Deployed.StartPico(c, hasRelay: false)),
+        AsDeployed(Deployed.ThreeNginx, "three nginx in a row, with TLS before each", needsPico: false, c => Deployed.StartNginx(Deployed.ThreeNginx, c, 3)),
+        AsDeployed(Deployed.Relayed, "the same Pico, whose tunnels end at a second node", needsPico: true, c => Deployed.StartPico(c, hasRelay: true)),
         new("direct", "the service itself, for orientation", NeedsPico: false, context =>
-            new RunningTarget("direct", context.ServicePort, [])) { IsOrientation = true },
+            new RunningTarget("direct", context.ServicePort, [])),
         new("nginx", "a second nginx as reverse proxy with kept-alive upstream connections, no tunnel", NeedsPico: false, StartNginx),
-        new("nginx-twice", "two of these in a row, which are as many hops as a tunnel's server and agent, for orientation", NeedsPico: false, StartNginxTwice) { IsOrientation = true },
+        new("nginx-twice", "two of these in a row, which are as many hops as a tunnel's server and agent, for orientation", NeedsPico: false, StartNginxTwice),
         new("yarp", "a bare YARP forwarder on Kestrel, no tunnel", NeedsPico: false, StartYarp),
         new("pico", "Pico's native server and agent, as separate processes with their defaults", NeedsPico: true, context => StartPico("pico", context)),
         new("pico-observed", "the same with one node, and its access log, traces (sampled by default, sent to a receiver that throws them away) and metrics, which are read every second", NeedsPico: true, StartObserved),
         new("pico-2nodes", "the same with two nodes: requests go to the one, the agent's tunnels end at the other (relay), with TLS between them", NeedsPico: true, StartTwoNodes),
     ];
 
-    /// <summary>Another build of Pico, which takes turns with this one.</summary>
-    public static Target Baseline(PicoExecutables programs) =>
-        new("baseline", "as `pico`, with the programs of `--baseline`", NeedsPico: false, context => StartPico("baseline", context with { Pico = programs }));
+    /// <summary>This target of Pico with another build's programs. Its name has <c>baseline</c> for <c>pico</c>.</summary>
+    public Target Baseline(PicoExecutables programs) => this with
+    {
+        Name = Name.Replace("pico", "baseline", StringComparison.Ordinal),
+        Description = $"as {Name}, with the programs of --baseline",
+        NeedsPico = false,
+        Start = context => Start(context with { Pico = programs }),
+    };
+
+    private static Target AsDeployed(string name, string description, bool needsPico, Func<TargetContext, RunningTarget> start) =>
+        new(name, description, needsPico, start) { IsDeployed = true };
 
     private static RunningTarget StartNginx(TargetContext context)
     {
@@ -113,20 +125,28 @@ internal sealed record Target(string Name, string Description, bool NeedsPico, F
             "--proxy.bind-addr", $"127.0.0.1:{proxy}",
             "--upstream.bind-addr", $"127.0.0.1:{upstream}",
             "--admin.bind-addr", $"127.0.0.1:{admin}",
+            .. context.SecuresTunnels ? context.Workspace.Credentials.ServerArguments : [],
             .. more,
         ], context.Time, environment);
 
     /// <summary>Starts an agent that serves the service as <paramref name="endpoint"/> through a server's upstream port, and has <paramref name="port"/> of its own.</summary>
-    public static ManagedProcess Agent(string name, TargetContext context, int upstream, int port, string endpoint = RunningTarget.EndpointId, string scheme = "") => new(
+    public static ManagedProcess Agent(
+        string name, TargetContext context, int upstream, int port, string endpoint = RunningTarget.EndpointId, string scheme = "") =>
+        AgentOf($"{endpoint}/{scheme}127.0.0.1:{context.ServicePort}", name, context, upstream, port);
+
+    /// <summary>Starts an agent with <paramref name="endpoints"/>, written as for <c>--endpoints</c>.</summary>
+    public static ManagedProcess AgentOf(string endpoints, string name, TargetContext context, int upstream, int port) => new(
         name, context.Pico!.Agent,
         [
             "agent",
-            "--endpoints", $"{endpoint}/{scheme}127.0.0.1:{context.ServicePort}",
-            "--server", $"ws://127.0.0.1:{upstream}",
+            "--endpoints", endpoints,
+            "--server", $"{(context.SecuresTunnels ? "wss" : "ws")}://127.0.0.1:{upstream}",
             "--bind-addr", $"127.0.0.1:{port}",
+            .. context.SecuresTunnels ? context.Workspace.Credentials.AgentArguments : [],
         ], context.Time);
 
-    private static Dictionary<string, Uri> Metrics(params IEnumerable<(string Process, int Port)> ports) =>
+    /// <summary>The metrics pages of processes with these ports.</summary>
+    public static Dictionary<string, Uri> Metrics(params IEnumerable<(string Process, int Port)> ports) =>
         ports.ToDictionary(entry => entry.Process, entry => Address(entry.Port, "/metrics"));
 
     private static Uri Address(int port, string path) => new($"http://127.0.0.1:{port}{path}");

@@ -1,7 +1,11 @@
 namespace Pico.Benchmarks.Targets;
 
 /// <summary>What a target needs to start: the service's port, folders, and Pico's executables if the target is made of them.</summary>
-internal sealed record TargetContext(Workspace Workspace, int ServicePort, PicoExecutables? Pico, TimeProvider Time);
+internal sealed record TargetContext(Workspace Workspace, int ServicePort, PicoExecutables? Pico, TimeProvider Time)
+{
+    /// <summary>Servers ask for <c>wss://</c> and a token, and agents use both.</summary>
+    public bool SecuresTunnels { get; init; }
+}
 
 /// <summary>Paths of Pico's published executables.</summary>
 internal sealed record PicoExecutables(string Server, string Agent);

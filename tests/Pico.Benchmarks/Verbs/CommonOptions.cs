@@ -16,12 +16,12 @@ internal static class CommonOptions
         Description = "Path of a published `pico-agent` to measure instead of publishing one.",
     };
 
-    /// <summary>A list of names out of a table, separated by commas; everything if it is not given.</summary>
-    public static Option<string[]> Names(string option, string description, IEnumerable<string> allowed)
+    /// <summary>A list of names out of a table, separated by commas. <paramref name="byDefault"/> tells what runs without it.</summary>
+    public static Option<string[]> Names(string option, string description, IEnumerable<string> allowed, string byDefault = "all")
     {
         var names = new Option<string[]>(option)
         {
-            Description = $"{description}, separated by commas: {string.Join(", ", allowed)}. Default: all.",
+            Description = $"{description}, separated by commas: {string.Join(", ", allowed)}. Default: {byDefault}.",
             CustomParser = result => [.. result.Tokens.SelectMany(token => token.Value.Split(',', StringSplitOptions.RemoveEmptyEntries))],
             AllowMultipleArgumentsPerToken = true,
         };

@@ -1,7 +1,5 @@
 using System.CommandLine;
-using System.Text;
 using Pico.Benchmarks.Distance;
-using Pico.Benchmarks.Lines;
 using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Targets;
 
@@ -45,7 +43,8 @@ internal static class DistanceVerb
         var time = TimeProvider.System;
         using var workspace = new Workspace();
         var (server, agent) = (parsed.GetValue(CommonOptions.PicoServer), parsed.GetValue(CommonOptions.PicoAgent));
-        var setup = new PicoSetup(await Publisher.PublishAsync(workspace, server, agent, Console.WriteLine, cancellationToken), workspace.Temporary)
+        var programs = await Publisher.PublishAsync(workspace, server, agent, Console.WriteLine, cancellationToken);
+        var setup = new PicoSetup(programs, workspace.Temporary, workspace.Credentials)
         {
             WithoutBbr = parsed.GetValue(WithoutBbr),
             BehindHAProxy = parsed.GetValue(HAProxy),
@@ -57,33 +56,12 @@ internal static class DistanceVerb
         var start = time.GetTimestamp();
         using var run = new DistanceRun(setup, time, text => Console.WriteLine($"{time.GetElapsedTime(start):mm\\:ss}  {text}"));
         var results = await run.RunAsync(cases, cancellationToken);
-        var report = Report(results);
-        Console.WriteLine($"\n{report}");
+        Console.WriteLine($"\n{MarkdownTable.Of(["line", .. Figure.Columns], results.SelectMany(result => result.Rows()))}");
+        Console.WriteLine($"On the worst line, the machine delivered {results.Max(result => result.LateShare):P1} of the packets over 5 ms late.");
         if (parsed.GetValue(WriteDocs))
-            Write(Path.Combine(workspace.Root, "docs", "benchmarks.md"), await MachineFacts.ReadAsync(time, cancellationToken), report);
+            PageSections.Write(workspace, "distance", DistanceSummary.Of(results), parsed, time);
 
         var missed = results.Where(result => result.Figures.Any(figure => !figure.IsMet)).Select(result => result.Case.Name).ToArray();
         return missed.Length == 0 ? 0 : throw new BenchmarkException($"Missed: {string.Join(',', missed)}");
     }
-
-    private static string Report(CaseResult[] results)
-    {
-        var text = new StringBuilder();
-        MarkdownReport.Table(text, ["line", .. Figure.Columns], results.SelectMany(result => result.Rows()));
-        text.AppendLine($"On the worst line, the machine delivered {results.Max(result => result.LateShare):P1} of the packets over 5 ms late.");
-        return text.ToString();
-    }
-
-    private static void Write(string path, MachineFacts machine, string report) => PageSections.Write(path, "distance", $"""
-        ## A long line
-
-        Written by `make bench-distance ARGS=--write-docs`; {string.Join("; ", machine.Facts.Take(3).Select(fact => fact.Value))}.
-
-        Clients and two nodes stand at one end of a line. The agent and the service stand behind NAT at the other end, with a `wss://` tunnel to each node.
-        The line delays, limits and drops IP packets, in both directions alike. Its queue holds {LineShape.Queue.TotalMilliseconds} ms.
-        Direct connections use CUBIC without TLS, at the same time, on a second line of that kind. A download goes from the service to the client.
-        The goal for an echo or a small request is 1.5 × direct, or direct plus the line's time for 16 KiB. Failures include those of new connections.
-
-        {report}
-        """);
 }

@@ -12,18 +12,26 @@ internal static class RunVerb
 {
     private const int FirstWarmupSeconds = 8;
 
-    private static readonly Option<bool> Quick = new("--quick") { Description = "Fewer loads, one second each, once, without the targets for orientation: little more than a minute, and rough." };
-    private static readonly Option<string[]> Targets = CommonOptions.Names("--targets", "Targets", Target.All.Select(target => target.Name));
+    private static readonly Scenario[] EveryScenario = [.. Scenario.All, .. Scenario.DeployedOnly];
+
+    private static readonly Option<bool> Quick = new("--quick") { Description = "Fewer loads, one second each, once: about two minutes, and rough." };
+    private static readonly Option<string[]> Targets = CommonOptions.Names(
+        "--targets", "Targets", Target.All.Select(target => target.Name), byDefault: "the first four, which have TLS");
     private static readonly Option<string[]> Scenarios = CommonOptions.Names(
-        "--scenarios", "Scenarios", Scenario.All.Select(scenario => scenario.Name).Concat([ColdStart.Name, TcpPort.Name, ApplicationWays.Name]));
+        "--scenarios", "Scenarios", EveryScenario.Select(scenario => scenario.Name).Concat([ColdStart.Name, TcpPort.Name, ApplicationWays.Name]),
+        byDefault: "each target's own; the last three run only by name");
     private static readonly Option<int[]> Connections = new("--connections")
     {
         Description = "Numbers of connections, instead of each scenario's own.",
         AllowMultipleArgumentsPerToken = true,
     };
     private static readonly Option<int> Seconds = new("--seconds") { Description = "Length of a measurement.", DefaultValueFactory = _ => 5 };
-    private static readonly Option<int> Repeat = new("--repeat") { Description = "Repetitions; medians are reported.", DefaultValueFactory = _ => 3 };
-    private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write docs/benchmarks.md, as a run without options does." };
+    private static readonly Option<int> Repeat = new("--repeat")
+    {
+        Description = "Repetitions; medians are reported. Without this option or --scenarios, a deployed load that has no aim runs once.",
+        DefaultValueFactory = _ => 3,
+    };
+    private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Update docs/benchmarks.md, as a run without options does." };
     private static readonly Option<FileInfo[]> Baseline = new Option<FileInfo[]>("--baseline")
     {
         Description = "`pico` and `pico-agent` of another build, to measure in turn with this one.",
@@ -53,72 +61,93 @@ internal static class RunVerb
         var start = time.GetTimestamp();
         using var workspace = new Workspace();
         var plan = Plan(parsed);
-        var machine = await MachineFacts.ReadAsync(time, cancellation);
         var servicePort = FreePort.Take(1)[0];
         var context = await CommonOptions.PrepareAsync(parsed, workspace, servicePort, plan.Targets, time, cancellation);
         await using var service = NginxProcess.StartService(workspace, servicePort, time);
 
         var writesDocs = parsed.GetValue(WriteDocs) || parsed.Tokens.Count == 0;
         if (Runs(ColdStart.Name))
-            Show(ColdStart.Name, "A server that has just started", await ColdStart.RunAsync(context, plan.Repeat, cancellation));
+            Show(ColdStart.Name, await ColdStart.RunAsync(context, plan.Repeat, cancellation));
         if (Runs(TcpPort.Name))
-            Show(TcpPort.Name, "A TCP port", await TcpPort.RunAsync(context, plan, cancellation));
+            Show(TcpPort.Name, await TcpPort.RunAsync(context, plan, cancellation));
         if (Runs(ApplicationWays.Name))
-            Show(ApplicationWays.Name, "An ASP.NET Core application", await ApplicationWays.RunAsync(context, plan, cancellation));
+            Show(ApplicationWays.Name, await ApplicationWays.RunAsync(context, plan, cancellation));
 
         if (plan.Loads.Count == 0)
             return 0;
-        using var runner = new Runner(plan, time, Console.WriteLine);
-        var measurements = await runner.RunAsync(context, cancellation);
+        using var runner = new Runner(plan, context, Console.WriteLine);
+        var measurements = await runner.RunAsync(cancellation);
 
         ConsoleReport.Print(AnsiConsole.Console, measurements);
-        Report("bench.jsonl", workspace.Artifacts, path => JsonLines.Write(path, measurements));
+        var path = Path.Combine(workspace.Artifacts, "bench.jsonl");
+        JsonLines.Write(path, measurements);
+        Console.WriteLine($"wrote {path}");
+        var table = DeployedReport.Markdown(measurements);
+        Console.WriteLine(table);
         if (writesDocs)
-            Report("benchmarks.md", Path.Combine(workspace.Root, "docs"), path => MarkdownReport.Write(path, Command(parsed), plan, machine, measurements));
+            PageSections.Write(workspace, "deployed", table ?? throw new BenchmarkException("--write-docs needs the four deployed targets."), parsed, time);
         Console.WriteLine($"{time.GetElapsedTime(start).TotalSeconds:N0} s");
         var broken = Goal.Compare(measurements).Where(goal => goal is { IsGuard: true, IsMet: false }).Select(goal => $"{goal.Text}: {goal.Measured}, required {goal.Required}").ToArray();
         return broken.Length == 0 ? 0 : throw new BenchmarkException("What does not depend on the machine got worse: " + string.Join("; ", broken));
 
-        bool Runs(string scenario) => context.Pico is not null && (parsed.GetValue(Scenarios) is { Length: > 0 } named ? named.Contains(scenario) : !parsed.GetValue(Quick));
+        bool Runs(string scenario) => context.Pico is not null && (parsed.GetValue(Scenarios) ?? []).Contains(scenario);
 
-        void Show(string scenario, string title, ScaleResult result)
+        void Show(string scenario, ScaleResult result)
         {
             ScaleReport.Print(AnsiConsole.Console, result);
-            if (writesDocs)
-                ScaleReport.Write(Path.Combine(workspace.Root, "docs", "benchmarks.md"), scenario, title, Command(parsed), machine, result);
+            if (writesDocs && result.Summary is { } summary)
+                PageSections.Write(workspace, scenario, summary, parsed, time);
         }
     }
 
     private static RunPlan Plan(ParseResult parsed)
     {
         var quick = parsed.GetValue(Quick);
-        var connections = parsed.GetValue(Connections) is { Length: > 0 } given ? given : null;
-        var loads =
-            from scenario in Chosen(Scenario.All, scenario => scenario.Name, parsed.GetValue(Scenarios))
-            from count in connections ?? (quick ? scenario.QuickConnections : scenario.Connections)
-            select (scenario, count);
-        var targets = Chosen(Target.All, target => target.Name, parsed.GetValue(Targets));
-        if (quick && parsed.GetResult(Targets) is null or { Implicit: true })
-            targets.RemoveAll(target => target.IsOrientation);
-        if (parsed.GetValue(Baseline) is [var server, var agent])
-            targets.Add(Target.Baseline(new(server.FullName, agent.FullName)));
-        return new RunPlan(
-            targets, [.. loads],
-            quick && parsed.GetResult(Seconds) is { Implicit: true } or null ? 1 : parsed.GetValue(Seconds),
-            quick && parsed.GetResult(Repeat) is { Implicit: true } or null ? 1 : parsed.GetValue(Repeat),
-            quick ? 1 : FirstWarmupSeconds);
+        var seconds = quick && !IsGiven(Seconds) ? 1 : parsed.GetValue(Seconds);
+        var repeat = quick && !IsGiven(Repeat) ? 1 : parsed.GetValue(Repeat);
+        var named = parsed.GetValue(Scenarios) ?? [];
+        var targets = ChosenTargets(parsed);
+        List<PlannedLoad> loads = [];
+        foreach (var scenario in EveryScenario.Where(scenario => named.Length == 0 || named.Contains(scenario.Name)))
+        {
+            var carriers = targets.FindAll(target => target.IsDeployed || scenario.Protocol == LoadProtocol.Http1);
+            if (carriers.Count == 0 && named.Length > 0)
+                throw new BenchmarkException($"{scenario.Name} needs a target with TLS, such as {Deployed.OneNode}.");
+            loads.AddRange(
+                from target in carriers
+                from count in ConnectionsOf(scenario, target)
+                group target by count into load
+                orderby load.Key
+                select new PlannedLoad(scenario, load.Key, [.. load], RunsOnce(scenario, load) ? 1 : repeat));
+        }
+
+        return new RunPlan(targets, loads, seconds, repeat, quick ? 1 : FirstWarmupSeconds);
+
+        bool IsGiven(Option option) => parsed.GetResult(option) is { Implicit: false };
+
+        // Three rounds of these would make the default run a third longer.
+        bool RunsOnce(Scenario scenario, IEnumerable<Target> carriers) => named.Length == 0 && !IsGiven(Repeat)
+            && carriers.All(target => target.IsDeployed) && !DeployedLoad.All.Any(load => load.Scenario == scenario.Name && load.Aim is not null);
+
+        int[] ConnectionsOf(Scenario scenario, Target target)
+        {
+            if (parsed.GetValue(Connections) is { Length: > 0 } given)
+                return given;
+            if (quick)
+                return scenario.QuickConnections;
+            int[] deployed = [.. DeployedLoad.All.Where(load => load.Scenario == scenario.Name).Select(load => load.Connections)];
+            return target.IsDeployed && (deployed.Length > 0 || named.Length == 0) ? deployed : scenario.Connections;
+        }
     }
 
-    private static List<T> Chosen<T>(IReadOnlyList<T> all, Func<T, string> name, string[]? names) =>
-        [.. all.Where(item => names is null or { Length: 0 } || names.Contains(name(item)))];
-
-    private static void Report(string name, string folder, Action<string> write)
+    /// <summary>With <c>--baseline</c>, each chosen target of Pico gets a twin.</summary>
+    private static List<Target> ChosenTargets(ParseResult parsed)
     {
-        var path = Path.Combine(Directory.CreateDirectory(folder).FullName, name);
-        write(path);
-        Console.WriteLine($"wrote {path}");
+        var named = parsed.GetValue(Targets) ?? [];
+        List<Target> targets = [.. Target.All.Where(target => named.Length == 0 ? target.IsDeployed : named.Contains(target.Name))];
+        if (parsed.GetValue(Baseline) is not [var server, var agent])
+            return targets;
+        var originals = targets.Where(target => target.NeedsPico).DefaultIfEmpty(Target.All.Single(target => target.Name == "pico"));
+        return [.. targets, .. originals.Select(target => target.Baseline(new(server.FullName, agent.FullName)))];
     }
-
-    private static string Command(ParseResult parsed) =>
-        parsed.Tokens.Count == 0 ? "make bench" : $"make bench ARGS=\"{string.Join(' ', parsed.Tokens.Select(token => token.Value))}\"";
 }

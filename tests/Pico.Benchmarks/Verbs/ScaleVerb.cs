@@ -30,23 +30,18 @@ internal static class ScaleVerb
         using var workspace = new Workspace();
         var pico = await Publisher.PublishAsync(workspace, parsed.GetValue(CommonOptions.PicoServer), parsed.GetValue(CommonOptions.PicoAgent), Console.WriteLine, cancellation);
         var names = parsed.GetValue(Only) is { Length: > 0 } given ? given : [.. ScalePart.All.Select(part => part.Name)];
-        var machine = await MachineFacts.ReadAsync(time, cancellation);
         foreach (var part in ScalePart.All.Where(part => names.Contains(part.Name)))
         {
             var start = time.GetTimestamp();
             void Say(string text) => Console.WriteLine($"{part.Name} {time.GetElapsedTime(start):mm\\:ss}  {text}");
             var sizes = parsed.GetValue(Quick) ? ScaleSizes.Quick : ScaleSizes.Full;
-            var result = await part.RunAsync(new ScaleContext(pico, sizes, time, Say), cancellation);
+            var result = await part.RunAsync(new ScaleContext(workspace, pico, sizes, time, Say), cancellation);
             ScaleReport.Print(AnsiConsole.Console, result);
             // The command line begins with the verb.
-            if (parsed.GetValue(WriteDocs) || parsed.Tokens.Count == 1)
-                ScaleReport.Write(Path.Combine(workspace.Root, "docs", "benchmarks.md"), $"scale {part.Name}", part.Title, Command(parsed), machine, result);
+            if ((parsed.GetValue(WriteDocs) || parsed.Tokens.Count == 1) && result.Summary is { } summary)
+                PageSections.Write(workspace, part.Name, summary, parsed, time);
         }
 
         return 0;
     }
-
-    private static string Command(ParseResult parsed) => parsed.Tokens.Count == 1
-        ? "make bench-scale"
-        : $"make bench-scale ARGS=\"{string.Join(' ', parsed.Tokens.Skip(1).Select(token => token.Value))}\"";
 }

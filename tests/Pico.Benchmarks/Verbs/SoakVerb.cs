@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text;
 using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Soak;
@@ -38,18 +37,19 @@ internal static class SoakVerb
     {
         var time = TimeProvider.System;
         using var workspace = new Workspace();
-        var machine = await MachineFacts.ReadAsync(time, cancellation);
         var servicePort = FreePort.Take(1)[0];
         var context = await CommonOptions.PrepareAsync(parsed, workspace, servicePort, Target.All, time, cancellation);
         await using var service = NginxProcess.StartService(workspace, servicePort, time);
 
-        var run = new SoakRun(context, TimeSpan.FromMinutes(parsed.GetValue(Minutes)), Console.WriteLine);
+        var run = new SoakRun(context with { SecuresTunnels = true }, TimeSpan.FromMinutes(parsed.GetValue(Minutes)), Console.WriteLine);
         await run.RunAsync(cancellation);
 
         var goals = SoakVerdict.Judge(run.Samples, run.Latencies);
         Print(run, goals);
+        var summary = Summary(goals);
+        Console.WriteLine(summary);
         if (parsed.GetValue(WriteDocs))
-            Write(Path.Combine(workspace.Root, "docs", "benchmarks.md"), parsed.GetValue(Minutes), machine, run, goals);
+            PageSections.Write(workspace, "soak", summary, parsed, time);
         return goals.All(goal => goal.IsMet) ? 0 : throw new BenchmarkException("Something drifted.");
     }
 
@@ -65,15 +65,12 @@ internal static class SoakVerb
         AnsiConsole.Write(table);
     }
 
-    private static void Write(string path, int minutes, MachineFacts machine, SoakRun run, IReadOnlyList<Goal> goals)
+    /// <summary>The memory of server and agent, the latency, and whatever else has drifted.</summary>
+    private static string Summary(IReadOnlyList<Goal> goals)
     {
-        var text = new StringBuilder();
-        text.AppendLine("## Soak\n");
-        text.AppendLine($"Written by `make soak ARGS=\"--minutes {minutes} --write-docs\"`; {string.Join("; ", machine.Facts.Take(3).Select(fact => fact.Value))}.\n");
-        text.AppendLine(run.Ran);
-        text.AppendLine("\nMedians of the tenth of the time that follows the first one, and of the last tenth.\n");
-        MarkdownReport.Table(text, Columns, goals.Select(Row));
-        PageSections.Write(path, "soak", text.ToString());
-        Console.WriteLine($"wrote {path}");
+        var shown = goals.Where(goal => !goal.IsMet || goal.Text is "server: resident memory" or "agent: resident memory" or SoakVerdict.Latency);
+        var rows = shown.Select(goal => new[] { goal.Text, goal.Aimed, goal.IsMet ? goal.Measured : $"**{goal.Measured}**" });
+        return MarkdownTable.Of(["what", "second tenth", "last tenth"], rows)
+            + $"\n{goals.Count(goal => goal.IsMet)} of {goals.Count} figures stayed within their bounds.";
     }
 }

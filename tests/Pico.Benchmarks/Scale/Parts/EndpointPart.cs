@@ -23,12 +23,13 @@ internal static class EndpointPart
         var (sizes, time) = (context.Sizes, context.Time);
         var servicePort = FreePort.Take(1)[0];
         await using var service = EchoVerb.Start(servicePort, time);
-        await using var node = await PicoNode.StartAsync("server", context.Pico.Server, NodePorts.Take(1)[0], [], time, cancellation);
+        await using var node = await PicoNode.StartAsync("server", context, NodePorts.Take(1)[0], [], cancellation);
         var before = node.ReadUsage();
         var agents = Math.Max(1, sizes.Endpoints / PerAgent);
         context.Say($"{agents:N0} agents register {sizes.Endpoints:N0} endpoints");
         var start = time.GetTimestamp();
-        await using var herd = new AgentHerd(new HerdPlan([node.TunnelUrl], $"127.0.0.1:{servicePort}", agents, EndpointsPerAgent: sizes.Endpoints / agents), time);
+        await using var herd = new AgentHerd(
+            new HerdPlan([node.TunnelUrl], $"127.0.0.1:{servicePort}", agents, EndpointsPerAgent: sizes.Endpoints / agents), context);
         await node.WaitForMetricAsync("pico_registrations", sizes.Endpoints, Patience, cancellation);
         var registered = time.GetElapsedTime(start);
         await Task.Delay(sizes.Idle, time, cancellation);

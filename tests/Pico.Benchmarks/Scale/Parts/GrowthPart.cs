@@ -1,6 +1,7 @@
 using System.Globalization;
 using Pico.Benchmarks.Growth;
 using Pico.Benchmarks.Processes;
+using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Scale.Reports;
 using Pico.Benchmarks.Targets;
 
@@ -12,40 +13,41 @@ internal static class GrowthPart
     /// <summary>How much dearer than the cheapest the dearest may be, for it to be called flat: repetitions differ by a tenth.</summary>
     private const double Flat = 1.25;
 
-    private const int SharedEndpoints = 100;
-
-    private static readonly int[] Endpoints = [1, 10, 100, 1_000, 10_000];
-    private static readonly int[] Agents = [1, 10, 100];
-
+    /// <summary>With 1, 100 and 1,000 agents, each of which has one endpoint and an equal share of the requests.</summary>
     public static async Task<ScaleResult> RunAsync(ScaleContext context, CancellationToken cancellation)
     {
-        using var workspace = new Workspace();
-        var servicePort = FreePort.Take(1)[0];
-        await using var service = NginxProcess.StartService(workspace, servicePort, context.Time);
-        var (seconds, rounds) = context.Sizes == ScaleSizes.Quick ? (1, 1) : (3, 3);
-        var run = new GrowthRun(new TargetContext(workspace, servicePort, context.Pico, context.Time), seconds, rounds, context.Say);
-
-        var byEndpoints = new List<GrowthCost>();
-        foreach (var endpoints in Endpoints)
-            byEndpoints.Add(await run.MeasureAsync(endpoints, Math.Max(1, endpoints / GrowthRun.MaxEndpointsPerAgent), cancellation));
-        var byAgents = new List<GrowthCost>();
-        foreach (var agents in Agents)
-            byAgents.Add(await run.MeasureAsync(SharedEndpoints, agents, cancellation));
-
-        return new ScaleResult(
-            $"`small` at 64 connections to one server and published agents, a process each, with two tunnels each and one nginx behind all of them; CPU per request, medians of {rounds} rounds of {seconds} s. Requests go in turn to a hundred endpoints, spread evenly "
-            + $"over all that are registered, or to all if there are fewer. With many agents there are {SharedEndpoints} endpoints in all, and each agent's share of the requests is so small that fewer of them share a message: what agents then cost together is told, too.",
-            [
-                .. byEndpoints.Select(cost => new ScaleFigure($"{cost.Endpoints:N0} endpoints at {cost.Agents} agents: server, all agents", Text(cost))),
-                AtMost("dearest against cheapest, server, of these", byEndpoints, cost => cost.Server),
-                .. byAgents.Select(cost => new ScaleFigure($"{cost.Agents:N0} agents with {SharedEndpoints} endpoints in all: server, all agents", Text(cost))),
-                AtMost("dearest against cheapest, server, of these", byAgents, cost => cost.Server),
-            ]);
+        var (result, costs) = await MeasureAsync(context, [(1, 1, 1), (100, 100, 100), (1_000, 1_000, 1_000)], cancellation);
+        var rows = costs.Select(cost => new[] { cost.Agents.ToString("N0", CultureInfo.InvariantCulture), Text(cost.Server), Text(cost.Nginx) });
+        return result with { Summary = MarkdownTable.Of(["agents or services", "Pico's server", "nginx"], rows) };
     }
 
-    private static ScaleFigure AtMost(string what, List<GrowthCost> costs, Func<GrowthCost, double> value) =>
-        ScaleFigure.AtMost(what, costs.Max(value) / costs.Min(value), Flat, aimed: null, "0.00", " ×");
+    /// <summary>With up to 10,000 endpoints at as few agents as can have them. Requests go to a hundred at most: more would measure new connections.</summary>
+    public static async Task<ScaleResult> RunWithEndpointsAsync(ScaleContext context, CancellationToken cancellation) =>
+        (await MeasureAsync(context, [(1, 1, 1), (100, 1, 100), (1_000, 1, 100), (10_000, 10, 100)], cancellation)).Result;
 
-    private static string Text(GrowthCost cost) =>
-        string.Create(CultureInfo.InvariantCulture, $"{cost.Server * 1000:0.0} µs, {cost.AllAgents * 1000:0.0} µs, at {cost.RequestsPerSecond:N0} requests/s");
+    private static async Task<(ScaleResult Result, List<GrowthCost> Costs)> MeasureAsync(
+        ScaleContext context, (int Endpoints, int Agents, int Asked)[] sizes, CancellationToken cancellation)
+    {
+        var servicePort = FreePort.Take(1)[0];
+        await using var service = NginxProcess.StartService(context.Workspace, servicePort, context.Time);
+        var run = new GrowthRun(context, servicePort);
+        List<GrowthCost> costs = [];
+        foreach (var (endpoints, agents, asked) in sizes)
+            costs.Add(await run.MeasureAsync(endpoints, agents, asked, cancellation));
+
+        var result = new ScaleResult(
+            "The CPU per request of `small` at 64 connections, in one server and in nginx with TLS to a service for each endpoint that is asked. "
+                + $"The agents run in processes of the benchmark, with two wss:// tunnels each. Medians of {run.Rounds} rounds of {run.Seconds} s.",
+            [
+                .. costs.Select(cost => new ScaleFigure(
+                    $"{cost.Endpoints:N0} endpoints, {cost.Agents:N0} agents", $"{Text(cost.Server)} (nginx {Text(cost.Nginx)})")),
+                ScaleFigure.AtMost("dearest against cheapest, server", Spread(cost => cost.Server), Flat, aimed: null, "0.00", " ×"),
+                new("dearest against cheapest, nginx", string.Create(CultureInfo.InvariantCulture, $"{Spread(cost => cost.Nginx):0.00} ×")),
+            ]);
+        return (result, costs);
+
+        double Spread(Func<GrowthCost, double> value) => costs.Max(value) / costs.Min(value);
+    }
+
+    private static string Text(double microseconds) => string.Create(CultureInfo.InvariantCulture, $"{microseconds:0.0} µs");
 }

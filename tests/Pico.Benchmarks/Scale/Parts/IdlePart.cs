@@ -1,10 +1,11 @@
 using Pico.Benchmarks.Processes;
+using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Scale.Processes;
 using Pico.Benchmarks.Scale.Reports;
 
 namespace Pico.Benchmarks.Scale.Parts;
 
-/// <summary>What a tunnel costs a server while nothing happens but its keep-alive.</summary>
+/// <summary>What a tunnel costs a server while nothing happens but its keep-alive, and whether ten times as many cost more each.</summary>
 internal static class IdlePart
 {
     private const double RequiredKilobytes = 25;
@@ -14,19 +15,51 @@ internal static class IdlePart
 
     public static async Task<ScaleResult> RunAsync(ScaleContext context, CancellationToken cancellation)
     {
-        var (sizes, time) = (context.Sizes, context.Time);
         var servicePort = FreePort.Take(1)[0];
-        await using var service = EchoVerb.Start(servicePort, time);
-        await using var node = await PicoNode.StartAsync("server", context.Pico.Server, NodePorts.Take(1)[0], [], time, cancellation);
+        await using var service = EchoVerb.Start(servicePort, context.Time);
+        var few = await MeasureAsync(context, context.Sizes.Tunnels / 10, servicePort, cancellation);
+        var many = await MeasureAsync(context, context.Sizes.Tunnels, servicePort, cancellation);
+        string[][] rows =
+        [
+            Row("time to register", cost => $"{cost.Seconds:N1} s"),
+            Row("CPU per registration", cost => $"{cost.RegistrationMilliseconds:N1} ms"),
+            Row("memory per tunnel", cost => $"{cost.Kilobytes:N0} KB"),
+            Row("idle share of a core", cost => $"{cost.IdleCores * 100:N1} %"),
+        ];
+        return new ScaleResult(
+            $"One server with {few.Tunnels:N0} agents, then a new one with {many.Tunnels:N0}. Each agent has one endpoint and one wss:// tunnel with a token. "
+                + "The agents run in processes of the benchmark, which begin at most 1,000 a second. "
+                + $"Memory is the growth of the server's resident memory until {2 * context.Sizes.Idle.TotalSeconds:N0} s after the last registration. "
+                + "The idle CPU is that of the second half of this time. At the end every endpoint answered a request.",
+            [
+                ScaleFigure.AtMost("server memory per idle tunnel", many.Kilobytes, RequiredKilobytes, AimedKilobytes, "0.0", " KB"),
+                Growth("time to register", cost => cost.Seconds / cost.Tunnels),
+                Growth("memory", cost => cost.Kilobytes),
+                new("server, resident: with all, at its peak", $"{many.Usage.ResidentBytes / 1e6:N0} MB, {many.Usage.PeakResidentBytes / 1e6:N0} MB"),
+            ])
+        {
+            Summary = MarkdownTable.Of(["tunnels", $"{few.Tunnels:N0}", $"{many.Tunnels:N0}"], rows),
+        };
+
+        string[] Row(string what, Func<Cost, string> text) => [what, text(few), text(many)];
+
+        ScaleFigure Growth(string what, Func<Cost, double> perTunnel) =>
+            ScaleFigure.AtMost($"{what} per tunnel, {many.Tunnels:N0} against {few.Tunnels:N0}", perTunnel(many) / perTunnel(few), 1, null, "0.00", " ×");
+    }
+
+    private static async Task<Cost> MeasureAsync(ScaleContext context, int count, int servicePort, CancellationToken cancellation)
+    {
+        var (sizes, time) = (context.Sizes, context.Time);
+        await using var node = await PicoNode.StartAsync("server", context, NodePorts.Take(1)[0], [], cancellation);
         await node.ReadMetricAsync("pico_tunnels", cancellation);
         var before = node.ReadUsage();
-        context.Say($"a server without tunnels: {before.ResidentBytes / 1e6:N1} MB; {sizes.Tunnels:N0} agents connect");
+        context.Say($"a server without tunnels: {before.ResidentBytes / 1e6:N1} MB; {count:N0} agents connect");
 
         var start = time.GetTimestamp();
-        await using var herd = new AgentHerd(new HerdPlan([node.TunnelUrl], $"127.0.0.1:{servicePort}", sizes.Tunnels), time);
-        await node.WaitForMetricAsync("pico_registrations", sizes.Tunnels, Patience, cancellation);
-        var connected = time.GetElapsedTime(start);
-        context.Say($"all are registered after {connected.TotalSeconds:N1} s; idle for {sizes.Idle.TotalSeconds:N0} s");
+        await using var herd = new AgentHerd(new HerdPlan([node.TunnelUrl], $"127.0.0.1:{servicePort}", count), context);
+        await node.WaitForMetricAsync("pico_registrations", count, Patience, cancellation);
+        var (connected, registered) = (time.GetElapsedTime(start), node.ReadUsage());
+        context.Say($"all are registered after {connected.TotalSeconds:N1} s; idle for {2 * sizes.Idle.TotalSeconds:N0} s");
 
         await Task.Delay(sizes.Idle, time, cancellation);
         var idle = node.ReadUsage();
@@ -34,26 +67,16 @@ internal static class IdlePart
         var after = node.ReadUsage();
         var heap = await node.ReadMetricAsync("dotnet_gc_last_collection_heap_size_bytes", cancellation);
         var tunnels = await node.ReadMetricAsync("pico_tunnels", cancellation);
-        if (tunnels != sizes.Tunnels)
-            throw new BenchmarkException($"{tunnels:N0} of {sizes.Tunnels:N0} tunnels are left after {2 * sizes.Idle.TotalSeconds:N0} s.");
+        if (tunnels != count)
+            throw new BenchmarkException($"{tunnels:N0} of {count:N0} tunnels are left after {2 * sizes.Idle.TotalSeconds:N0} s.");
         herd.ThrowIfExited();
-        var agents = herd.ReadUsage();
-        context.Say("a request to each endpoint");
+        context.Say($"the server's managed heap: {heap / 1e6:N0} MB; all agents: {herd.ReadUsage().ResidentBytes / 1e6:N0} MB; a request to each endpoint");
         await EndpointCheck.RunAsync(node, herd.Plan.Endpoints, cancellation);
 
-        var perTunnel = (after.ResidentBytes - before.ResidentBytes) / (double)sizes.Tunnels / 1000;
-        var cpu = (after.CpuSeconds - idle.CpuSeconds) / sizes.Idle.TotalSeconds;
-        return new ScaleResult(
-            $"One server process with its defaults and {sizes.Tunnels:N0} agents of one tunnel and one endpoint each, in {herd.Processes} processes of the benchmark; "
-            + $"over WebSockets on loopback, with keep-alives as by default. Memory is what the server's resident memory grew by from before the first agent to {2 * sizes.Idle.TotalSeconds:N0} s after the last, "
-            + "divided by the tunnels; CPU that of the second half of this time. At the end every endpoint answered a request.",
-            [
-                ScaleFigure.AtMost("server memory per idle tunnel", perTunnel, RequiredKilobytes, AimedKilobytes, "0.0", " KB"),
-                new("server, resident: without a tunnel, with all, at its peak", $"{before.ResidentBytes / 1e6:N0} MB, {after.ResidentBytes / 1e6:N0} MB, {after.PeakResidentBytes / 1e6:N0} MB"),
-                new("server, managed heap after the last collection", $"{heap / 1e6:N0} MB"),
-                new("server, CPU for all tunnels", $"{cpu * 100:N1} % of a core, {cpu / sizes.Tunnels * 1e6:N1} µs per tunnel and second"),
-                new("time until all were registered", $"{connected.TotalSeconds:N1} s"),
-                new("agents, resident, per agent of the benchmark's processes", $"{agents.ResidentBytes / (double)sizes.Tunnels / 1000:N1} KB"),
-            ]);
+        return new Cost(
+            count, connected.TotalSeconds, (registered.CpuSeconds - before.CpuSeconds) * 1000 / count,
+            (after.ResidentBytes - before.ResidentBytes) / (double)count / 1000, (after.CpuSeconds - idle.CpuSeconds) / sizes.Idle.TotalSeconds, after);
     }
+
+    private sealed record Cost(int Tunnels, double Seconds, double RegistrationMilliseconds, double Kilobytes, double IdleCores, ProcessUsage Usage);
 }

@@ -22,7 +22,7 @@ internal static class StormPart
         var ports = NodePorts.Take(3);
         var processes = 0;
 
-        await using (var node = await PicoNode.StartAsync("server", context.Pico.Server, ports[0], [], time, cancellation))
+        await using (var node = await PicoNode.StartAsync("server", context, ports[0], [], cancellation))
         {
             await using var herd = await StartHerdAsync(context, [node], servicePort, tunnels: 1, cancellation);
             processes = herd.Processes;
@@ -36,8 +36,8 @@ internal static class StormPart
         var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         string[] Cluster(NodePorts own) =>
             ["--cluster.key", key, "--cluster.bind-addr", $"127.0.0.1:{own.Gossip}", "--cluster.join", $"127.0.0.1:{ports[1].Gossip},127.0.0.1:{ports[2].Gossip}"];
-        await using (var stays = await PicoNode.StartAsync("stays", context.Pico.Server, ports[1], Cluster(ports[1]), time, cancellation))
-        await using (var crashes = await PicoNode.StartAsync("crashes", context.Pico.Server, ports[2], Cluster(ports[2]), time, cancellation))
+        await using (var stays = await PicoNode.StartAsync("stays", context, ports[1], Cluster(ports[1]), cancellation))
+        await using (var crashes = await PicoNode.StartAsync("crashes", context, ports[2], Cluster(ports[2]), cancellation))
         {
             await using var herd = await StartHerdAsync(context, [stays, crashes], servicePort, tunnels: 2, cancellation);
             context.Say("one of two nodes crashes and is started again");
@@ -58,7 +58,7 @@ internal static class StormPart
     {
         var agents = context.Sizes.Tunnels;
         context.Say($"{agents:N0} agents connect, to {nodes.Length} of {nodes.Length}");
-        var herd = new AgentHerd(new HerdPlan([.. nodes.Select(node => node.TunnelUrl)], $"127.0.0.1:{servicePort}", agents, tunnels), context.Time);
+        var herd = new AgentHerd(new HerdPlan([.. nodes.Select(node => node.TunnelUrl)], $"127.0.0.1:{servicePort}", agents, tunnels), context);
         try
         {
             foreach (var node in nodes)

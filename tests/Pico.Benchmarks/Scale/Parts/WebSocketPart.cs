@@ -27,10 +27,11 @@ internal static class WebSocketPart
         var groups = (count + PerGroup - 1) / PerGroup;
         var servicePort = FreePort.Take(1)[0];
         await using var service = EchoVerb.Start(servicePort, time);
-        await using var node = await PicoNode.StartAsync("server", context.Pico.Server, NodePorts.Take(1)[0], [], time, cancellation);
+        await using var node = await PicoNode.StartAsync("server", context, NodePorts.Take(1)[0], [], cancellation);
+        var endpoints = string.Join(',', Enumerable.Range(0, groups).Select(group => $"{Endpoint(group)}/127.0.0.1:{servicePort}"));
         await using var agent = new ManagedProcess(
             "agent", context.Pico.Agent,
-            ["agent", "--server", node.TunnelUrl, "--endpoints", string.Join(',', Enumerable.Range(0, groups).Select(group => $"{Endpoint(group)}/127.0.0.1:{servicePort}"))], time);
+            ["agent", "--server", node.TunnelUrl, "--endpoints", endpoints, .. context.Workspace.Credentials.AgentArguments], time);
         await node.WaitForMetricAsync("pico_registrations", groups, TimeSpan.FromSeconds(30), cancellation);
         var (serverBefore, agentBefore) = (node.ReadUsage(), ProcessUsage.Read(agent.Id));
         context.Say($"{count:N0} WebSockets are opened{fewer}");

@@ -26,7 +26,7 @@ internal sealed class AgentHerd : IAsyncDisposable
     private readonly ManagedProcess[] _processes;
     private readonly int[] _ready;
 
-    public AgentHerd(HerdPlan plan, TimeProvider time)
+    public AgentHerd(HerdPlan plan, ScaleContext context)
     {
         Plan = plan;
         var count = Math.Max(2, (plan.Agents * plan.Tunnels + TunnelsPerProcess - 1) / TunnelsPerProcess);
@@ -36,7 +36,8 @@ internal sealed class AgentHerd : IAsyncDisposable
             .. Enumerable.Range(0, count).Select(index =>
             {
                 var (from, to) = (plan.Agents * index / count, plan.Agents * (index + 1) / count);
-                return AgentsVerb.Start(plan, from * plan.EndpointsPerAgent, to - from, BegunPerSecond / count, ready => Volatile.Write(ref _ready[index], ready), time);
+                return AgentsVerb.Start(
+                    plan, from * plan.EndpointsPerAgent, to - from, BegunPerSecond / count, ready => Volatile.Write(ref _ready[index], ready), context);
             }),
         ];
     }

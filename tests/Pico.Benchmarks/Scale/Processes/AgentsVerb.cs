@@ -27,11 +27,12 @@ internal static class AgentsVerb
         var tunnels = new Argument<int>("tunnels");
         var endpoints = new Argument<int>("endpoints");
         var perSecond = new Argument<int>("per-second");
-        var command = new Command(Name, "Many agents in one process.") { servers, service, first, count, tunnels, endpoints, perSecond };
+        var credentials = new Argument<string>("credentials");
+        var command = new Command(Name, "Many agents in one process.") { servers, service, first, count, tunnels, endpoints, perSecond, credentials };
         command.Hidden = true;
         command.SetAction((parsed, cancellation) => RunAsync(
             parsed.GetValue(servers)!.Split(','), parsed.GetValue(service)!, parsed.GetValue(first), parsed.GetValue(count), parsed.GetValue(tunnels),
-            parsed.GetValue(endpoints), parsed.GetValue(perSecond), cancellation));
+            parsed.GetValue(endpoints), parsed.GetValue(perSecond), new Credentials(parsed.GetValue(credentials)!), cancellation));
         return command;
     }
 
@@ -44,13 +45,14 @@ internal static class AgentsVerb
     /// <param name="count">How many agents.</param>
     /// <param name="perSecond">How many agents are begun in a second.</param>
     /// <param name="onReady">Told how many are ready, when more are.</param>
-    /// <param name="time">The clock.</param>
-    public static ManagedProcess Start(HerdPlan herd, int first, int count, int perSecond, Action<int> onReady, TimeProvider time)
+    /// <param name="context">The clock and the credentials.</param>
+    public static ManagedProcess Start(HerdPlan herd, int first, int count, int perSecond, Action<int> onReady, ScaleContext context)
     {
         string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
         return new ManagedProcess(
             $"agents from {first}", Path.Combine(AppContext.BaseDirectory, "Pico.Benchmarks"),
-            [Name, string.Join(',', herd.Servers), herd.Service, Text(first), Text(count), Text(herd.Tunnels), Text(herd.EndpointsPerAgent), Text(perSecond)], time,
+            [Name, string.Join(',', herd.Servers), herd.Service, Text(first), Text(count), Text(herd.Tunnels), Text(herd.EndpointsPerAgent), Text(perSecond),
+                context.Workspace.Credentials.Folder], context.Time,
             onLine: line =>
             {
                 if (line.StartsWith(Said, StringComparison.Ordinal))
@@ -59,7 +61,8 @@ internal static class AgentsVerb
     }
 
     private static async Task<int> RunAsync(
-        string[] servers, string service, int first, int count, int tunnels, int endpoints, int perSecond, CancellationToken cancellation)
+        string[] servers, string service, int first, int count, int tunnels, int endpoints, int perSecond, Credentials credentials,
+        CancellationToken cancellation)
     {
         var ready = 0;
         using var pace = new PeriodicTimer(Pace, TimeProvider.System);
@@ -77,7 +80,8 @@ internal static class AgentsVerb
 
         async Task ServeAsync(int from)
         {
-            await using var agent = new PicoAgent(Options(servers, service, from, tunnels, endpoints), NullLoggerFactory.Instance, TimeProvider.System);
+            var options = Options(servers, service, from, tunnels, endpoints, credentials);
+            await using var agent = new PicoAgent(options, NullLoggerFactory.Instance, TimeProvider.System);
             var serving = agent.RunAsync(cancellation);
             await agent.WhenReady;
             Interlocked.Increment(ref ready);
@@ -85,10 +89,12 @@ internal static class AgentsVerb
         }
     }
 
-    private static AgentOptions Options(string[] servers, string service, int first, int tunnels, int endpoints) => new()
+    private static AgentOptions Options(string[] servers, string service, int first, int tunnels, int endpoints, Credentials credentials) => new()
     {
         Servers = [.. servers.Select(server => new Uri(server))],
         Endpoints = EndpointSpecParser.Parse(Enumerable.Range(first, endpoints).Select(number => $"{EndpointId(number)}/{service}"), new List<string>()),
+        ServerTls = new TlsSettings { CaFile = credentials.Certificate },
+        Token = File.ReadAllText(credentials.Token),
         Name = EndpointId(first),
         Connections = tunnels,
         GracePeriod = TimeSpan.Zero,

@@ -2,7 +2,7 @@ using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Scale.Processes;
 
-/// <summary>One published server process on loopback, with its defaults, and what it says of itself.</summary>
+/// <summary>One published server process on loopback, which asks agents for <c>wss://</c> and a token, and what it says of itself.</summary>
 internal sealed class PicoNode : IAsyncDisposable
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
@@ -36,13 +36,12 @@ internal sealed class PicoNode : IAsyncDisposable
     public NodePorts Ports { get; }
 
     /// <summary>Where agents connect to.</summary>
-    public string TunnelUrl => $"ws://127.0.0.1:{Ports.Upstream}";
+    public string TunnelUrl => $"wss://127.0.0.1:{Ports.Upstream}";
 
     /// <summary>Starts it and waits until it is ready. The caller ends it.</summary>
-    public static async Task<PicoNode> StartAsync(
-        string name, string executable, NodePorts ports, IEnumerable<string> more, TimeProvider time, CancellationToken cancellation)
+    public static async Task<PicoNode> StartAsync(string name, ScaleContext context, NodePorts ports, IEnumerable<string> more, CancellationToken cancellation)
     {
-        var node = new PicoNode(name, executable, ports, more, time);
+        var node = new PicoNode(name, context.Pico.Server, ports, [.. context.Workspace.Credentials.ServerArguments, .. more], context.Time);
         try
         {
             await node.WaitUntilReadyAsync(cancellation);

@@ -18,4 +18,8 @@ internal sealed record ScaleFigure(string What, string Value, string Goal = "")
 /// <summary>What a part has found.</summary>
 /// <param name="Ran">What ran, on how many processes: a sentence or two.</param>
 /// <param name="Figures">Its table.</param>
-internal sealed record ScaleResult(string Ran, IReadOnlyList<ScaleFigure> Figures);
+internal sealed record ScaleResult(string Ran, IReadOnlyList<ScaleFigure> Figures)
+{
+    /// <summary>Its few figures for <c>docs/benchmarks.md</c>, in Markdown; null if the page has no section for it.</summary>
+    public string? Summary { get; init; }
+}

@@ -1,0 +1,76 @@
+using System.Buffers.Text;
+using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+
+namespace Pico.Benchmarks;
+
+/// <summary>The files that secure a run: one certificate for every port, and a token for every agent.</summary>
+/// <param name="Folder">Where they are.</param>
+internal sealed record Credentials(string Folder)
+{
+    /// <summary>The certificate is valid for this name, and for 127.0.0.1.</summary>
+    public const string ServerName = "pico.test";
+
+    /// <summary>The certificate, which is its own authority.</summary>
+    public string Certificate => Path.Combine(Folder, "certificate.pem");
+
+    /// <summary>The certificate's private key.</summary>
+    public string Key => Path.Combine(Folder, "key.pem");
+
+    /// <summary>A token that may register every endpoint.</summary>
+    public string Token => Path.Combine(Folder, "agent.token");
+
+    /// <summary>Makes a server ask for <c>wss://</c> and a token. All agents share the token, so it has no limit.</summary>
+    public string[] ServerArguments =>
+    [
+        "--upstream.tls.certificate-file", Certificate, "--upstream.tls.key-file", Key,
+        "--upstream.auth.public-key-files", TokenKey, "--upstream.max-tunnels-per-token", "0",
+    ];
+
+    /// <summary>What an agent needs for such a server.</summary>
+    public string[] AgentArguments => ["--server-tls.ca-file", Certificate, "--token-file", Token, "--http-proxy", "none"];
+
+    private string TokenKey => Path.Combine(Folder, "token.pub");
+
+    /// <summary>Writes new ones into <paramref name="folder"/>.</summary>
+    public static Credentials Create(string folder, TimeProvider time)
+    {
+        var credentials = new Credentials(folder);
+        credentials.WriteCertificate(time.GetUtcNow());
+        credentials.WriteToken(time.GetUtcNow());
+        return credentials;
+    }
+
+    /// <summary>A handler that trusts this certificate alone.</summary>
+    public SocketsHttpHandler CreateHandler()
+    {
+        var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+        policy.CustomTrustStore.ImportFromPemFile(Certificate);
+        return new SocketsHttpHandler { UseProxy = false, SslOptions = { CertificateChainPolicy = policy } };
+    }
+
+    private static string Encode(string json) => Base64Url.EncodeToString(Encoding.ASCII.GetBytes(json));
+
+    private void WriteCertificate(DateTimeOffset now)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest($"CN={ServerName}", key, HashAlgorithmName.SHA256);
+        var names = new SubjectAlternativeNameBuilder();
+        names.AddDnsName(ServerName);
+        names.AddIpAddress(IPAddress.Loopback);
+        request.CertificateExtensions.Add(names.Build());
+        using var certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddDays(90));
+        File.WriteAllText(Certificate, certificate.ExportCertificatePem());
+        File.WriteAllText(Key, key.ExportPkcs8PrivateKeyPem());
+    }
+
+    private void WriteToken(DateTimeOffset now)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var signed = Encode("""{"alg":"ES256","typ":"JWT"}""") + "." + Encode($$"""{"sub":"bench","exp":{{now.AddDays(90).ToUnixTimeSeconds()}}}""");
+        File.WriteAllText(Token, $"{signed}.{Base64Url.EncodeToString(key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256))}");
+        File.WriteAllText(TokenKey, key.ExportSubjectPublicKeyInfoPem());
+    }
+}

@@ -1,0 +1,49 @@
+using System.Globalization;
+using Pico.Benchmarks.Targets;
+
+namespace Pico.Benchmarks.Reports;
+
+/// <summary>Compares the deployed targets with as many nginx in a row.</summary>
+internal static class DeployedReport
+{
+    private static readonly string[] Columns = ["load", "Pico", "against two nginx", "relayed", "against three nginx", "aim"];
+
+    /// <summary>Each target of Pico, and what it is compared with.</summary>
+    public static IReadOnlyList<(string Pico, string Nginx)> Pairs { get; } = [(Deployed.OneNode, Deployed.TwoNginx), (Deployed.Relayed, Deployed.ThreeNginx)];
+
+    /// <summary>The table of <c>docs/benchmarks.md</c>; null unless all four targets had one of its loads.</summary>
+    public static string? Markdown(IReadOnlyList<Measurement> measurements)
+    {
+        string[][] rows = [.. DeployedLoad.All.Select(load => Row(measurements, load)).OfType<string[]>()];
+        if (rows.Length == 0)
+            return null;
+        var peaks = measurements.Where(m => m.Target is Deployed.OneNode or Deployed.Relayed).Select(m => m.ResidentPeak).ToArray();
+        var idle = measurements.First(m => m is { Target: Deployed.OneNode, Scenario: "idle" }).Resident;
+        return MarkdownTable.Of(Columns, rows) + $"\n{Memory("agent")}\n{Memory("server")}";
+
+        string Memory(string process) =>
+            $"The {process} has {Megabytes(idle[process])} of resident memory when idle, and {Megabytes(peaks.Max(peak => peak[process]))} at its peak.";
+    }
+
+    private static string[]? Row(IReadOnlyList<Measurement> measurements, DeployedLoad load)
+    {
+        List<string> cells = [load.Title];
+        foreach (var pair in Pairs)
+        {
+            if (Find(pair.Pico) is not { } pico || Find(pair.Nginx) is not { } nginx)
+                return null;
+            var ratio = pico.TotalCpuPer1000 / nginx.TotalCpuPer1000;
+            cells.Add(pico.IsBulk ? Text(pico.TotalCpuPerGigabyte, "0.0") + " s/GB" : Text(pico.TotalCpuPer1000 * 1000, "0") + " µs");
+            cells.Add(ratio > load.Aim ? $"**{Text(ratio, "0.00")}**" : Text(ratio, "0.00"));
+        }
+
+        return [.. cells, load.Aim is { } aim ? Text(aim, "0.0") : ""];
+
+        Measurement? Find(string target) =>
+            measurements.FirstOrDefault(m => m.Target == target && m.Scenario == load.Scenario && m.Connections == load.Connections);
+    }
+
+    private static string Megabytes(double mebibytes) => Text(mebibytes * Measurement.MegabytesPerMebibyte, "0") + " MB";
+
+    private static string Text(double value, string format) => value.ToString(format, CultureInfo.InvariantCulture);
+}
