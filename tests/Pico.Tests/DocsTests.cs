@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Pico.Tests;
 
-/// <summary>What a reader of the pages can click leads somewhere.</summary>
+/// <summary>What a reader of the pages can click leads somewhere, and the manual stays short.</summary>
 public sealed partial class DocsTests
 {
     public static TheoryData<string> Pages { get; } =
@@ -55,6 +55,18 @@ public sealed partial class DocsTests
         Assert.All(
             Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md"),
             page => Assert.Contains($"(docs/{Path.GetFileName(page)})", readme, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Manual_WithoutTheGeneratedPages_HasAtMost32000Words()
+    {
+        var written = Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md")
+            .Where(page => Path.GetFileName(page) is not ("configuration.md" or "metrics.md"))
+            .Append(Path.Combine(Repository.Root, "README.md"));
+
+        var words = written.Sum(page => File.ReadAllText(page).Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries).Length);
+
+        Assert.True(words <= 32_000, $"The manual has {words} words. Cut what stands twice, or what the generated pages say.");
     }
 
     // As GitHub makes them: small letters, no punctuation, hyphens for blanks, a number at repeated ones.
