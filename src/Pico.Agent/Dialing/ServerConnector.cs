@@ -5,6 +5,7 @@ using Pico.Options.Net;
 using Pico.Tunnel;
 using Pico.Tunnel.Lines;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Tls;
 
 namespace Pico.Agent.Dialing;
 
@@ -56,7 +57,7 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
             }
 
             if (server.Scheme == "wss")
-                stream = await TlsClient.AuthenticateAsync(stream, server.IdnHost, tls, TlsAdvice.Server, cancellationToken);
+                stream = new BatchedTls(await TlsClient.AuthenticateAsync(new RecordStream(stream), server.IdnHost, tls, TlsAdvice.Server, cancellationToken));
             return new ServerConnection(stream, remote, line);
         }
         catch

@@ -23,6 +23,7 @@ internal sealed class TlsClient(SocketClient socket, SslStream tls) : SpliceEnd
             throw new IOException("The client has closed the connection.");
         foreach (var segment in data)
             await tls.WriteAsync(segment);
+        await tls.FlushAsync(); // full records wait for it
     }
 
     /// <inheritdoc/>

@@ -1,10 +1,13 @@
+using System.IO.Pipelines;
 using System.Net.Security;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Node;
+using Pico.Tunnel.Tls;
 
 namespace Pico.Server.Tls;
 
@@ -29,7 +32,20 @@ internal static class TlsPort
         var tls = new PortTls(
             $"{port.Name}.tls", options, port == ServerPort.Admin, services.GetRequiredService<TimeProvider>(), services.GetRequiredService<ILogger<PortTls>>());
         services.GetRequiredService<NodeLifecycle>().Stopped.Register(tls.Dispose);
-        listening.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => ValueTask.FromResult(tls.OfHandshake(protocols)) });
+        listening.UseTls(_ => tls.OfHandshake(protocols));
         return tls;
     }
+
+    /// <summary>Kestrel's TLS, above a <see cref="RecordWriter"/>. Whoever writes to the connection's <see cref="SslStream"/> itself has to flush it.</summary>
+    public static void UseTls(this ListenOptions listening, Func<ConnectionContext, SslServerAuthenticationOptions> handshakeOf)
+    {
+        listening.Use(next => connection =>
+        {
+            connection.Transport = new RecordPipes(connection.Transport.Input, new RecordWriter(connection.Transport.Output));
+            return next(connection);
+        });
+        listening.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = context => ValueTask.FromResult(handshakeOf(context.Connection)) });
+    }
+
+    private sealed record RecordPipes(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using Pico.Tunnel.Tls;
 
 namespace Pico.Server.Cluster.Links;
 
@@ -24,13 +25,13 @@ internal static class LinkConnection
     }
 
     /// <summary>Speaks TLS on it, as the side that dialled.</summary>
-    public static async Task<SslStream> SecureAsync(NetworkStream connection, SslClientAuthenticationOptions options, CancellationToken cancellationToken)
+    public static async Task<Stream> SecureAsync(NetworkStream connection, SslClientAuthenticationOptions options, CancellationToken cancellationToken)
     {
-        var secure = new SslStream(connection, leaveInnerStreamOpen: false);
+        var secure = new SslStream(new RecordStream(connection), leaveInnerStreamOpen: false);
         try
         {
             await secure.AuthenticateAsClientAsync(options, cancellationToken);
-            return secure;
+            return new BatchedTls(secure);
         }
         catch
         {
@@ -40,13 +41,13 @@ internal static class LinkConnection
     }
 
     /// <summary>Speaks TLS on it, as the side that was dialled.</summary>
-    public static async Task<SslStream> SecureAsync(NetworkStream connection, SslServerAuthenticationOptions options, CancellationToken cancellationToken)
+    public static async Task<Stream> SecureAsync(NetworkStream connection, SslServerAuthenticationOptions options, CancellationToken cancellationToken)
     {
-        var secure = new SslStream(connection, leaveInnerStreamOpen: false);
+        var secure = new SslStream(new RecordStream(connection), leaveInnerStreamOpen: false);
         try
         {
             await secure.AuthenticateAsServerAsync(options, cancellationToken);
-            return secure;
+            return new BatchedTls(secure);
         }
         catch
         {

@@ -1,9 +1,7 @@
 using System.Net.Security;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using Pico.Server.Admin.Status;
 using Pico.Server.Node;
@@ -85,10 +83,7 @@ internal static class PortServices
         new KestrelServerOptions { ApplicationServices = services }.Listen(HandoverEndPoint.Ports, steps =>
         {
             steps.Protocols = HttpProtocols.Http1;
-            steps.UseHttps(new TlsHandshakeCallbackOptions
-            {
-                OnConnection = context => ValueTask.FromResult(tls.OfHandshake(protocolsOf(PortOf(context.Connection).Options))),
-            });
+            steps.UseTls(connection => tls.OfHandshake(protocolsOf(PortOf(connection).Options)));
             secure = steps.Use(_ => next).Build();
         });
         return secure;

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.IO.Pipelines;
@@ -10,6 +11,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Pico.Server.Tls;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Lines;
+using Pico.Tunnel.Tls;
 
 namespace Pico.Server.Upstreams.Tunnels.Http;
 
@@ -20,8 +22,6 @@ namespace Pico.Server.Upstreams.Tunnels.Http;
 /// </summary>
 internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnectionSocketFeature
 {
-    private static readonly StreamPipeReaderOptions Reading = new(BlockPool.Medium, BlockPool.Medium.MaxBufferSize, leaveOpen: true, useZeroByteReads: true);
-    private static readonly StreamPipeWriterOptions Writing = new(leaveOpen: true);
     private static long _lastId;
 
     [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "An abort may come after the end, and there is no timer in it.")]
@@ -30,12 +30,16 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "It does not own the socket, and holds nothing else.")]
     private readonly HttpStream _stream;
 
+    [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "It holds nothing.")]
+    private readonly ReadBlocks _blocks = new();
+
     /// <summary>Takes ownership of an accepted socket.</summary>
     public DirectConnection(Socket socket)
     {
         (Socket, LocalEndPoint, RemoteEndPoint) = (socket, socket.LocalEndPoint, socket.RemoteEndPoint);
         _stream = new HttpStream(this);
-        (Input, Output) = (PipeReader.Create(_stream, Reading), PipeWriter.Create(_stream, Writing));
+        Input = PipeReader.Create(_stream, new StreamPipeReaderOptions(_blocks, leaveOpen: true, useZeroByteReads: true));
+        Output = PipeWriter.Create(_stream, RecordStream.Writing);
         Transport = this;
         ConnectionClosed = _closed.Token;
         Features.Set(this);
@@ -70,6 +74,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     /// <param name="top">The connection as HTTP had it: above TLS, if there is any.</param>
     public (Stream Stream, LineStream Line) BypassPipes(ConnectionContext top)
     {
+        _blocks.Pool = BlockPool.Large;
         var input = top.Transport.Input;
         if (input.TryRead(out var ahead))
         {
@@ -80,7 +85,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
         }
 
         if (top.Features.Get<ISslStreamFeature>() is { } tls)
-            return (tls.SslStream, _stream);
+            return (new BatchedTls(tls.SslStream), _stream);
         try
         {
             var line = new LineStream(Socket, ownsSocket: false);
@@ -115,6 +120,20 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
         Socket.Dispose();
         await _closed.CancelAsync();
         await base.DisposeAsync();
+    }
+
+    /// <summary>A tunnel's TLS reads a whole batch at once. A stranger who never ends his request must not hold that much.</summary>
+    private sealed class ReadBlocks : MemoryPool<byte>
+    {
+        public BlockPool Pool { get; set; } = BlockPool.Medium;
+
+        public override int MaxBufferSize => Pool.MaxBufferSize;
+
+        public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => Pool.Rent(minBufferSize);
+
+        protected override void Dispose(bool disposing)
+        {
+        }
     }
 
     /// <summary>Reports failures as Kestrel expects of a transport. It would log any other exception as a fault of the server.</summary>

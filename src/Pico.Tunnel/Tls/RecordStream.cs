@@ -1,0 +1,76 @@
+using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
+using Pico.Tunnel.Buffers;
+using Pico.Tunnel.Streams;
+
+namespace Pico.Tunnel.Tls;
+
+/// <summary>
+/// The connection under a tunnel's TLS, for a side with few tunnels. One system call moves a whole batch.
+/// <see cref="System.Net.Security.SslStream"/> alone would peek, and then read 32 KiB. <see cref="BatchedTls"/> belongs above it.
+/// </summary>
+/// <param name="connection">It takes ownership of this.</param>
+public sealed class RecordStream(Stream connection) : AsyncStream
+{
+    private readonly RecordWriter _output = new(PipeWriter.Create(connection, Writing));
+    private Block? _block; // only while it has unread bytes
+    private int _start;
+    private int _end;
+
+    /// <summary>For a pipe under a <see cref="RecordWriter"/>: a batch fits into one block.</summary>
+    public static StreamPipeWriterOptions Writing { get; } = new(BlockPool.Large, leaveOpen: true);
+
+    /// <inheritdoc/>
+    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+        _block is null ? ReceiveAsync(buffer, cancellationToken) : ValueTask.FromResult(Take(_block, buffer));
+
+    /// <inheritdoc/>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+        await _output.WriteAsync(buffer, cancellationToken);
+
+    /// <inheritdoc/>
+    public override async Task FlushAsync(CancellationToken cancellationToken) => await _output.FlushAsync(cancellationToken);
+
+    /// <summary>TLS writes the alert of a failed handshake like this.</summary>
+    public override void Write(byte[] buffer, int offset, int count) => connection.Write(buffer, offset, count);
+
+    /// <inheritdoc/>
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing)
+            connection.Dispose();
+        base.Dispose(disposing);
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellationToken)
+    {
+        var block = BlockPool.Large.Rent();
+        try
+        {
+            (_start, _end) = (0, await connection.ReadAsync(block.Memory, cancellationToken));
+        }
+        catch
+        {
+            block.Dispose();
+            throw;
+        }
+
+        return Take(_block = block, buffer);
+    }
+
+    private int Take(Block block, Memory<byte> buffer)
+    {
+        var count = Math.Min(buffer.Length, _end - _start);
+        block.Memory.Slice(_start, count).CopyTo(buffer);
+        _start += count;
+        if (_start == _end)
+        {
+            _block = null;
+            block.Dispose();
+        }
+
+        return count;
+    }
+}
