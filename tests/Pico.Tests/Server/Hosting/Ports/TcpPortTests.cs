@@ -51,6 +51,29 @@ public sealed class TcpPortTests
     }
 
     [Fact(Timeout = 120_000)]
+    public async Task PortWithTls_AnswerOfFullRecords_ArrivesWithoutMore()
+    {
+        using var folder = new TestFolder();
+        using var certificate = TestCertificate.Create("localhost");
+        await using var server = await TestServer.StartAsync(o =>
+        {
+            (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = TestCertificate.Write(certificate, folder.Path);
+            o.Proxy.Ports = [Port("db") with { Tls = true }];
+        });
+        await using var agent = await server.ServeTcpAsync("db");
+        await using var tls = new SslStream(await ConnectAsync((await server.PortAsync("db")).Port), false, (_, shown, _, _) => certificate.Equals(shown));
+        await tls.AuthenticateAsClientAsync(new() { TargetHost = "localhost" }, Stop);
+        await tls.ExpectAsync("db");
+
+        for (var size = 16 * 1024; size <= 128 * 1024; size *= 2)
+        {
+            var (sent, received) = (RandomNumberGenerator.GetBytes(size), new byte[size]);
+            await Task.WhenAll(tls.WriteAsync(sent, Stop).AsTask(), tls.ReadExactlyAsync(received, Stop).AsTask());
+            Assert.True(sent.AsSpan().SequenceEqual(received));
+        }
+    }
+
+    [Fact(Timeout = 120_000)]
     public async Task Port_OneSideHalfClosesOrResets_TheOtherSeesWhich()
     {
         await using var server = await TestServer.StartAsync(o => o.Proxy.Ports = [Port("db")]);
