@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net.Security;
 using System.Runtime.CompilerServices;
 using Pico.Tunnel.Streams;
@@ -48,6 +49,10 @@ public sealed class BatchedTls(SslStream tls) : AsyncStream
 
         return count;
     }
+
+    /// <inheritdoc/>
+    [SuppressMessage("Usage", "CA2215:Dispose methods should call base class dispose", Justification = "Kestrel forbids the Dispose that the base calls.")]
+    public override ValueTask DisposeAsync() => tls.DisposeAsync();
 
     /// <inheritdoc/>
     protected override void Dispose(bool disposing)

@@ -12,13 +12,12 @@ namespace Pico.Tunnel.Tls;
 /// <param name="connection">It takes ownership of this.</param>
 public sealed class RecordStream(Stream connection) : AsyncStream
 {
+    private static readonly StreamPipeWriterOptions Writing = new(BlockPool.Large, leaveOpen: true);
+
     private readonly RecordWriter _output = new(PipeWriter.Create(connection, Writing));
-    private Block? _block; // only while it has unread bytes
+    private Block? _block; // it has unread bytes
     private int _start;
     private int _end;
-
-    /// <summary>For a pipe under a <see cref="RecordWriter"/>: a batch fits into one block.</summary>
-    public static StreamPipeWriterOptions Writing { get; } = new(BlockPool.Large, leaveOpen: true);
 
     /// <inheritdoc/>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
@@ -46,7 +45,8 @@ public sealed class RecordStream(Stream connection) : AsyncStream
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
-        var block = BlockPool.Large.Rent();
+        // A connection that says little waits with a small block.
+        var block = (_end < BlockPool.Small.MaxBufferSize ? BlockPool.Small : BlockPool.Large).Rent();
         try
         {
             (_start, _end) = (0, await connection.ReadAsync(block.Memory, cancellationToken));

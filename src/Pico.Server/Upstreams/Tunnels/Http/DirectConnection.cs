@@ -31,7 +31,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     private readonly HttpStream _stream;
 
     [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "It holds nothing.")]
-    private readonly ReadBlocks _blocks = new();
+    private readonly PipeBlocks _blocks = new();
 
     /// <summary>Takes ownership of an accepted socket.</summary>
     public DirectConnection(Socket socket)
@@ -39,7 +39,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
         (Socket, LocalEndPoint, RemoteEndPoint) = (socket, socket.LocalEndPoint, socket.RemoteEndPoint);
         _stream = new HttpStream(this);
         Input = PipeReader.Create(_stream, new StreamPipeReaderOptions(_blocks, leaveOpen: true, useZeroByteReads: true));
-        Output = PipeWriter.Create(_stream, RecordStream.Writing);
+        Output = PipeWriter.Create(_stream, new StreamPipeWriterOptions(_blocks, leaveOpen: true));
         Transport = this;
         ConnectionClosed = _closed.Token;
         Features.Set(this);
@@ -122,8 +122,8 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
         await base.DisposeAsync();
     }
 
-    /// <summary>A tunnel's TLS reads a whole batch at once. A stranger who never ends his request must not hold that much.</summary>
-    private sealed class ReadBlocks : MemoryPool<byte>
+    /// <summary>A tunnel's TLS reads and writes a whole batch at once. A stranger who never ends his request must not hold that much.</summary>
+    private sealed class PipeBlocks : MemoryPool<byte>
     {
         public BlockPool Pool { get; set; } = BlockPool.Medium;
 

@@ -1,3 +1,4 @@
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.Logging;
@@ -6,7 +7,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Upstreams.Tunnels;
 
-/// <summary>Odd clients on a real upstream port without TLS.</summary>
+/// <summary>Odd clients on a real upstream port.</summary>
 public sealed class DirectConnectionTests
 {
     private const string Upgrade = "GET /pico/v1/tunnel HTTP/1.1\r\nHost: pico\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
@@ -62,6 +63,27 @@ public sealed class DirectConnectionTests
 
         // On a busy machine Kestrel warns that its heartbeat is late.
         Assert.DoesNotContain(log.Messages[atStart..], entry => entry.Level >= LogLevel.Warning && !entry.Message.Contains("heartbeat", StringComparison.Ordinal));
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Upgrade_OverTlsThatEndsBeforeItsHello_IsNoFaultOfTheServer()
+    {
+        using var log = new RecordingLogger();
+        using var folder = new TestFolder();
+        using var certificate = TestCertificate.Create("pico");
+        var files = TestCertificate.Write(certificate, folder.Path);
+        await using var server = await TestServer.StartAsync(o => (o.Upstream.Tls.CertificateFile, o.Upstream.Tls.KeyFile) = files, log);
+        using var client = await SendAsync(server, "");
+        await using var tls = new SslStream(new NetworkStream(client), false, (_, shown, _, _) => certificate.Equals(shown));
+        await tls.AuthenticateAsClientAsync(new() { TargetHost = "pico" }, Cancel);
+        using var answer = new StreamReader(tls, Encoding.Latin1);
+
+        await tls.WriteAsync(Encoding.Latin1.GetBytes(Upgrade), Cancel);
+        Assert.Equal("HTTP/1.1 101 Switching Protocols", await answer.ReadLineAsync(Cancel));
+        client.Shutdown(SocketShutdown.Send);
+
+        await log.WaitForAsync("was not admitted", TimeSpan.FromSeconds(60));
+        Assert.DoesNotContain(log.Messages, entry => entry.Level >= LogLevel.Error);
     }
 
     private static async Task<Socket> SendAsync(TestServer server, string text)
