@@ -40,6 +40,11 @@ catch (BenchmarkException failure)
     AnsiConsole.MarkupLineInterpolated($"[red]{failure.Message}[/]");
     return 1;
 }
+catch (OperationCanceledException failure) when (failure.InnerException is TimeoutException)
+{
+    AnsiConsole.MarkupLineInterpolated($"[red]{failure.Message}[/]");
+    return 1;
+}
 catch (OperationCanceledException)
 {
     return 1;

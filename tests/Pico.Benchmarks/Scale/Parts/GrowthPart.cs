@@ -16,7 +16,8 @@ internal static class GrowthPart
     /// <summary>With 1, 100 and 1,000 agents, each of which has one endpoint and an equal share of the requests.</summary>
     public static async Task<ScaleResult> RunAsync(ScaleContext context, CancellationToken cancellation)
     {
-        var (result, costs) = await MeasureAsync(context, [(1, 1, 1), (100, 100, 100), (1_000, 1_000, 1_000)], cancellation);
+        int[] agents = context.Sizes == ScaleSizes.Quick ? [1, 10] : [1, 100, 1_000];
+        var (result, costs) = await MeasureAsync(context, [.. agents.Select(count => (count, count, count))], cancellation);
         var rows = costs.Select(cost => new[] { cost.Agents.ToString("N0", CultureInfo.InvariantCulture), Text(cost.Server), Text(cost.Nginx) });
         return result with { Summary = MarkdownTable.Of(["agents or services", "Pico's server", "nginx"], rows) };
     }

@@ -12,6 +12,7 @@ internal static class IdlePart
     private const double AimedKilobytes = 10;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     public static async Task<ScaleResult> RunAsync(ScaleContext context, CancellationToken cancellation)
     {
@@ -57,7 +58,16 @@ internal static class IdlePart
 
         var start = time.GetTimestamp();
         await using var herd = new AgentHerd(new HerdPlan([node.TunnelUrl], $"127.0.0.1:{servicePort}", count), context);
-        await node.WaitForMetricAsync("pico_registrations", count, Patience, cancellation);
+        // The agents tell when they are registered. To ask the server again and again would add to its CPU.
+        while (herd.Ready < count)
+        {
+            node.ThrowIfExited();
+            herd.ThrowIfExited();
+            if (time.GetElapsedTime(start) > Patience)
+                throw new BenchmarkException($"{herd.Ready:N0} of {count:N0} agents are registered after {Patience.TotalSeconds:N0} s.");
+            await Task.Delay(PollInterval, time, cancellation);
+        }
+
         var (connected, registered) = (time.GetElapsedTime(start), node.ReadUsage());
         context.Say($"all are registered after {connected.TotalSeconds:N1} s; idle for {2 * sizes.Idle.TotalSeconds:N0} s");
 

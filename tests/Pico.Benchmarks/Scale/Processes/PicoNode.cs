@@ -17,7 +17,7 @@ internal sealed class PicoNode : IAsyncDisposable
         Name = name;
         Ports = ports;
         _time = time;
-        _client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{ports.Admin}"), Timeout = TimeSpan.FromSeconds(10) };
+        _client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{ports.Admin}"), Timeout = TimeSpan.FromSeconds(60) };
         string[] arguments =
         [
             "server",
