@@ -17,6 +17,8 @@ internal sealed class GrowthRun(ScaleContext context, int servicePort)
 {
     private const int Connections = 64;
     private const int TunnelsPerAgent = 2;
+    private const int WarmupRequests = 20_000;
+    private const int WarmupRequestsPerEndpoint = 20;
 
     private static readonly Scenario Small = Scenario.All.Single(scenario => scenario.Name == "small");
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
@@ -43,9 +45,8 @@ internal sealed class GrowthRun(ScaleContext context, int servicePort)
         await node.WaitForMetricAsync("pico_registrations", endpoints * TunnelsPerAgent, Patience, cancellation);
         var pico = new RunningTarget("pico", node.Ports.Proxy, []);
 
-        // The agents' code is compiled while it runs, and nginx opens its connections.
-        await Wrk.RunAsync(pico, Small, Connections, 2 * Seconds, cancellation, ids);
-        await Wrk.RunAsync(nginx, Small, Connections, Seconds, cancellation, ids);
+        await WarmUpAsync(pico);
+        await WarmUpAsync(nginx);
         List<(double Server, double Nginx)> samples = [];
         for (var round = 0; round < Rounds; round++)
             samples.Add((await SampleAsync(pico, node.ReadUsage), await SampleAsync(nginx, () => nginx.ReadUsage()["nginx"])));
@@ -53,6 +54,13 @@ internal sealed class GrowthRun(ScaleContext context, int servicePort)
         var cost = new GrowthCost(endpoints, agents, Median.Of(samples.Select(s => s.Server)), Median.Of(samples.Select(s => s.Nginx)));
         context.Say($"{endpoints,6:N0} endpoints, {agents,5:N0} agents: server {cost.Server:N1} µs, nginx {cost.Nginx:N1} µs");
         return cost;
+
+        // nginx opens its TLS connections to a service only when requests come. These handshakes must not fall into a round.
+        async Task WarmUpAsync(RunningTarget target)
+        {
+            for (long requests = 0; requests < WarmupRequests + (asked * WarmupRequestsPerEndpoint);)
+                requests += (await Wrk.RunAsync(target, Small, Connections, Seconds, cancellation, ids)).Requests;
+        }
 
         async Task<double> SampleAsync(RunningTarget target, Func<ProcessUsage> read)
         {

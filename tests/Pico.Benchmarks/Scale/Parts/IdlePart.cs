@@ -78,7 +78,7 @@ internal static class IdlePart
         var heap = await node.ReadMetricAsync("dotnet_gc_last_collection_heap_size_bytes", cancellation);
         var tunnels = await node.ReadMetricAsync("pico_tunnels", cancellation);
         if (tunnels != count)
-            throw new BenchmarkException($"{tunnels:N0} of {count:N0} tunnels are left after {2 * sizes.Idle.TotalSeconds:N0} s.");
+            throw new BenchmarkException($"{tunnels:N0} of {count:N0} tunnels are left after {2 * sizes.Idle.TotalSeconds:N0} s.\n{node.LastLines()}");
         herd.ThrowIfExited();
         context.Say($"the server's managed heap: {heap / 1e6:N0} MB; all agents: {herd.ReadUsage().ResidentBytes / 1e6:N0} MB; a request to each endpoint");
         await EndpointCheck.RunAsync(node, herd.Plan.Endpoints, cancellation);

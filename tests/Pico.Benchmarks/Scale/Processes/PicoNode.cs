@@ -57,6 +57,9 @@ internal sealed class PicoNode : IAsyncDisposable
     /// <summary>CPU and memory so far.</summary>
     public ProcessUsage ReadUsage() => ProcessUsage.Read(_process.Id);
 
+    /// <summary>What it has logged last.</summary>
+    public string LastLines() => _process.LastLines();
+
     /// <summary>Ends it as a crash does.</summary>
     public ValueTask KillAsync() => _process.KillAsync();
 
