@@ -8,8 +8,9 @@ namespace Pico.Tunnel.Connections;
 /// <summary>
 /// Which data goes into a batch. A batch holds what the line carries in about 20 ms (<see cref="ILine.Allowance"/>):
 /// <code>
-///   | control frames | 1 the first bytes of streams that were idle | 2 one frame of each other stream, in turn |
+///   | control frames | 1 the first bytes of streams that were idle | 2 the other streams, in turn |
 /// </code>
+/// (2) A turn is one frame, or what a fast line carries in about a millisecond. The peer passes each turn on with one write.
 /// (3) On a thin line the first two go without the third, since TLS gives the peer nothing before it has a whole record. The next batch then has a turn.
 /// </summary>
 internal sealed partial class TunnelSender
@@ -118,15 +119,19 @@ internal sealed partial class TunnelSender
         if (_wasTurnSkipped)
             return;
         EndDataAfter(_length);
-        while (HasDataRoom && _inTurn.TryDequeue(out var stream))
-            TakeTurn(stream, FrameHeader.MaxDataSent); // 2
+        var turn = Math.Max(_allowance / 16, FrameHeader.MaxDataSent); // 2
+        // A stream that got only the crumb at the end of each batch would lose all its long turns.
+        var leastRoom = turn > FrameHeader.MaxDataSent ? FrameHeader.MaxDataSent : 0;
+        while (HasDataRoom && _dataEnd - _length >= leastRoom && _inTurn.TryDequeue(out var stream))
+            TakeTurn(stream, turn);
     }
 
     private void TakeTurn(TunnelStream stream, int most)
     {
         if (stream.Pending.IsEmpty)
             return;
-        TryAppendFrame(stream, most);
+        while (most > 0 && TryAppendFrame(stream, Math.Min(most, FrameHeader.MaxDataSent)))
+            most -= FrameHeader.MaxDataSent;
         Requeue(stream);
         if (stream.Pending.IsEmpty)
             stream.CompleteWrite();

@@ -48,6 +48,23 @@ public sealed class ThinLineTests
     }
 
     [Fact(Timeout = 180_000)]
+    public async Task BulkStreams_OnAFastLine_TakeTurnsOfSeveralFrames()
+    {
+        await using var line = await SteppedLine.CreateAsync(downloads: 8, allowance: Pacing.Max);
+        await line.BeginBulkAsync(steps: 3);
+
+        var longest = new List<(uint Id, int Length)>();
+        for (var i = 0; i < 4; i++)
+        {
+            var turns = (await line.StepAsync()).GroupBy(frame => frame.Id, (id, frames) => (Id: id, Length: frames.Sum(frame => frame.Length)));
+            longest.Add(turns.MaxBy(turn => turn.Length));
+        }
+
+        Assert.All(longest, turn => Assert.True(turn.Length > FrameHeader.MaxDataSent));
+        Assert.Distinct(longest.Select(turn => turn.Id));
+    }
+
+    [Fact(Timeout = 180_000)]
     public async Task Receiver_OfBulkThatHoldsUpThePeersPings_AnswersUnasked()
     {
         await using var line = await SteppedLine.CreateAsync(downloads: 1);
@@ -66,7 +83,7 @@ public sealed class ThinLineTests
     }
 
     /// <summary>The node's side of a tunnel. Once it is full, each batch waits for <see cref="StepAsync"/>.</summary>
-    private sealed class SteppedLine(TunnelTransport inner) : TunnelTransport, ILine
+    private sealed class SteppedLine(TunnelTransport inner, int allowance) : TunnelTransport, ILine
     {
         private readonly TestClock _clock = new();
         private readonly Channel<List<(uint Id, int Length)>> _batches = Channel.CreateUnbounded<List<(uint, int)>>();
@@ -83,14 +100,14 @@ public sealed class ThinLineTests
 
         public override ILine Line => this;
 
-        int ILine.Allowance => Allowance;
+        int ILine.Allowance => allowance;
 
         public bool IsFull => _isFull;
 
-        public static async Task<SteppedLine> CreateAsync(int downloads)
+        public static async Task<SteppedLine> CreateAsync(int downloads, int allowance = Allowance)
         {
             var (client, server) = MemoryTransport.CreatePair();
-            var line = new SteppedLine(server);
+            var line = new SteppedLine(server, allowance);
             line.Pair = await TunnelPair.CreateAsync(time: line._clock, transports: (client, line));
             line.Small = (await line.Pair.OpenAsync(Cancel)).Server;
             for (var i = 0; i < downloads; i++)
@@ -100,13 +117,13 @@ public sealed class ThinLineTests
         }
 
         /// <summary>Completes when every bulk stream has used up its lead, and a batch of bulk alone waits.</summary>
-        public async Task BeginBulkAsync()
+        public async Task BeginBulkAsync(int? steps = null)
         {
             _isFull = true;
             foreach (var stream in Bulk)
                 _ = stream.WriteAsync(new byte[250_000], Cancel).AsTask();
             await _batches.Reader.ReadAsync(Cancel);
-            for (var i = 0; i < (2 * Bulk.Count) + 2; i++)
+            for (var i = 0; i < (steps ?? (2 * Bulk.Count) + 2); i++)
                 await StepAsync();
         }
 
