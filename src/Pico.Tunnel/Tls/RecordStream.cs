@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Pico.Tunnel.Buffers;
@@ -15,6 +16,8 @@ public sealed class RecordStream(Stream connection) : AsyncStream
     private static readonly StreamPipeWriterOptions Writing = new(BlockPool.Large, leaveOpen: true);
 
     private readonly RecordWriter _output = new(PipeWriter.Create(connection, Writing));
+
+    [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "A read may still use it; the collector takes it then.")]
     private Block? _block; // it has unread bytes
     private int _start;
     private int _end;
