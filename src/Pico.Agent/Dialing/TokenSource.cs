@@ -47,7 +47,8 @@ internal sealed class TokenSource(string file)
     {
         var text = TokenFile.Unwrap(path);
         var isJwt = text.StartsWith("eyJ", StringComparison.Ordinal) && text.AsSpan().Count('.') >= 2;
-        return isJwt || CustomerSecret.HasPrefix(text) || text.Contains("PRIVATE KEY-----", StringComparison.Ordinal);
+        var isCustomers = CustomerSecret.HasPrefix(text) && !text.AsSpan().ContainsAny('.', '/');
+        return isJwt || isCustomers || text.Contains("PRIVATE KEY-----", StringComparison.Ordinal);
     }
 
     private TunnelException Bad(string message, Exception? inner = null) => new(TunnelError.Internal, $"the token file {file} {message}", inner);

@@ -173,6 +173,7 @@ public sealed class TunnelDialerTests
         var problem = Assert.Single(new Pico.Agent.AgentOptions { ServerTls = new() { CertificateFile = "a.pem", KeyFile = secret } }.Validate());
 
         Assert.DoesNotContain("hunter2", $"{failure} {problem}", StringComparison.Ordinal);
+        Assert.False(TokenSource.IsSecret("pico_secret_key.pem"));
         Assert.False(TokenSource.IsSecret("/run/keyJar/..data/token.jwt"));
     }
 

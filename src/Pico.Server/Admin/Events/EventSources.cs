@@ -53,7 +53,8 @@ internal sealed class EventSources(EventLog log)
             var (agent, connection) = (tunnel.Connection.Remote, tunnel.Connection);
             var end = connection.Completion.IsCompletedSuccessfully ? connection.Completion.Result : null;
             var reason = end is { Error: TunnelError.None, Message.Length: > 0 } ? end.Message : $"{TunnelRecord.NameReason(end)}. {end?.Message}";
-            var isLost = end is null || end.Error is TunnelError.TransportLost or TunnelError.PingTimeout or TunnelError.ProtocolError or TunnelError.Flood or TunnelError.Internal;
+            var isLost = end is null || end.Error is TunnelError.TransportLost or TunnelError.PingTimeout or TunnelError.ProtocolError or TunnelError.Flood
+                or TunnelError.Internal or TunnelError.TooManyTunnels; // only a tunnel without a connection gives up its place
             log.Add(
                 isLost ? EventKind.AgentLost : EventKind.AgentLeft,
                 isLost ? EventLevel.Warning : EventLevel.Info,

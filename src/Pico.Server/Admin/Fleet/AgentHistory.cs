@@ -103,7 +103,7 @@ internal sealed class AgentHistory(
         return end?.Error switch
         {
             TunnelError.None => "The agent closed its connection.",
-            null or TunnelError.TransportLost => "The connection broke: the agent was killed, or its network failed.",
+            null or TunnelError.TransportLost or TunnelError.TooManyTunnels => "The connection broke: the agent was killed, or its network failed.",
             TunnelError.PingTimeout => "The agent stopped answering: its machine or its network is down.",
             _ => $"The tunnel ended: {EventLog.Cut(end.Message.Length > 0 ? end.Message : $"{end.Error}").TrimEnd('.')}.",
         };

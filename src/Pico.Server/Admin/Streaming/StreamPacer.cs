@@ -15,14 +15,16 @@ internal sealed class StreamPacer(FleetChanges changes, TimeProvider time)
     public static readonly TimeSpan Coalescing = TimeSpan.FromMilliseconds(100);
 
     private Task _next = Task.CompletedTask;
+    private long _nextAfter;
     private long _seen = changes.Count;
     private int _early;
 
     /// <summary>Waits for <paramref name="pause"/>, or for a change since the last wait.</summary>
     public async Task WaitAsync(TimeSpan pause, CancellationToken cancellationToken)
     {
-        if (_next.IsCompleted)
-            _next = changes.NextAsync(cancellationToken);
+        // A task whose change has come may complete only later.
+        if (_next.IsCompleted || _nextAfter != changes.Count)
+            (_nextAfter, _next) = (changes.Count, changes.NextAsync(cancellationToken));
         var mayEndEarly = _early < MaxEarly;
         if (!mayEndEarly)
             await Task.Delay(pause, time, cancellationToken);

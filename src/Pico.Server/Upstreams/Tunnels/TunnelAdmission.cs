@@ -144,7 +144,7 @@ internal sealed class TunnelAdmission(
             // Where no token is asked for, all agents have the same.
             var isTokenFull = options.Limits.TunnelsPerToken != 0 && token != VerifiedToken.Anonymous && byToken >= options.Limits.TunnelsPerToken;
             if ((isNodeFull || isTokenFull) && !agent.IsDry)
-                displaced = TakeWaiting(isTokenFull ? token.Identity : null);
+                displaced = TakeWaiting(token.Identity) ?? (isTokenFull ? null : TakeWaiting(null));
             if (isNodeFull && displaced is null)
                 return Full(Limit.Tunnels, agent, token, $"The node {node.Id} has {options.MaxTunnels} tunnels and takes no more.");
             if (isTokenFull && displaced is null)
