@@ -16,6 +16,9 @@ internal static class AgentsVerb
     private const string Name = "agents";
     private const string Said = "ready ";
 
+    /// <summary>Real agents have a machine each. Here more handshakes at once would starve one another until they time out.</summary>
+    private const int MaxConnecting = 50;
+
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(100);
 
     public static Command Create()
@@ -69,7 +72,8 @@ internal static class AgentsVerb
         var running = new List<Task>(count);
         for (var said = 0; !cancellation.IsCancellationRequested;)
         {
-            for (var i = 0; i < Math.Max(1, perSecond * Pace.TotalSeconds) && running.Count < count; i++)
+            var most = Math.Min(count, Volatile.Read(ref ready) + MaxConnecting);
+            for (var i = 0; i < Math.Max(1, perSecond * Pace.TotalSeconds) && running.Count < most; i++)
                 running.Add(ServeAsync(first + (running.Count * endpoints)));
             await pace.WaitForNextTickAsync(cancellation);
             if (Volatile.Read(ref ready) is var now && now != said)
