@@ -1,6 +1,7 @@
 using System.Collections.ObjectModel;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Options;
 
 namespace Pico.Agent.Endpoints;
 
@@ -14,13 +15,13 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
+    private readonly ChangeSignal _changed = new();
     private readonly Expiries _expiries = new(); // under _lock, as the next three
     private EndpointSpec[] _specs = [];
     private ITimer? _timer;
     private bool _isDisposed;
     private volatile EndpointSpec[] _expired = [];
     private volatile Dictionary<string, Endpoint> _endpoints = [];
-    private volatile TaskCompletionSource _changed = NewSignal();
     private volatile bool _isWithheld;
 
     /// <summary>By endpoint ID; never changed after it was given out.</summary>
@@ -33,7 +34,7 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
     public IReadOnlyDictionary<string, Endpoint> Offered => _isWithheld ? ReadOnlyDictionary<string, Endpoint>.Empty : _endpoints;
 
     /// <summary>Completes at the next change of the table, or of some endpoint's health.</summary>
-    public Task Changed => _changed.Task;
+    public Task Changed => _changed.Next;
 
     /// <summary>Takes <paramref name="specs"/> (no ID twice) for the old ones. An endpoint whose spec is the same stays the same object; one that was well is taken to be
     /// so still, until its next check.</summary>
@@ -56,7 +57,7 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
     }
 
     /// <summary>Wakes those who wait for <see cref="Changed"/>.</summary>
-    public void SignalChange() => Interlocked.Exchange(ref _changed, NewSignal()).SetResult();
+    public void SignalChange() => _changed.Raise();
 
     /// <inheritdoc/>
     public void Dispose()
@@ -98,8 +99,6 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
             Rebuild();
         SignalChange();
     }
-
-    private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     [LoggerMessage(3253, LogLevel.Warning, "Access to {Endpoint} has ended at {Until}, as its setting until says")]
     private static partial void LogExpired(ILogger logger, string endpoint, string until);

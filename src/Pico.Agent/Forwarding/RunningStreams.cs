@@ -1,3 +1,5 @@
+using Pico.Options;
+
 namespace Pico.Agent.Forwarding;
 
 /// <summary>What an agent that stops needs to know of a stream.</summary>
@@ -14,7 +16,7 @@ internal sealed class RunningStreams
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<StreamKind, int> _byKind = []; // under _lock
-    private TaskCompletionSource? _kindEnded; // under _lock
+    private readonly ChangeSignal _kindEnded = new();
     private int _count; // under _lock
 
     /// <summary>How many there are.</summary>
@@ -38,14 +40,7 @@ internal sealed class RunningStreams
     }
 
     /// <summary>Completes when the last stream of some kind ends. Take it before reading <see cref="Kinds"/>.</summary>
-    public Task KindEnded
-    {
-        get
-        {
-            lock (_lock)
-                return (_kindEnded ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
-        }
-    }
+    public Task KindEnded => _kindEnded.Next;
 
     /// <summary>Counts one in; every call is paired with one of <see cref="End"/>.</summary>
     public void Begin(StreamKind kind = default)
@@ -66,8 +61,7 @@ internal sealed class RunningStreams
             if (--_byKind[kind] > 0)
                 return;
             _byKind.Remove(kind);
-            _kindEnded?.SetResult();
-            _kindEnded = null;
+            _kindEnded.Raise();
         }
     }
 
@@ -75,9 +69,6 @@ internal sealed class RunningStreams
     public Task WhenNoneAsync(CancellationToken cancellationToken) => WhenNoneAsync(static _ => true, cancellationToken);
 
     /// <summary>Completes when there are none of the kinds that <paramref name="counts"/> selects.</summary>
-    public async Task WhenNoneAsync(Predicate<StreamKind> counts, CancellationToken cancellationToken)
-    {
-        for (var ended = KindEnded; Array.Exists(Kinds, counts); ended = KindEnded)
-            await ended.WaitAsync(cancellationToken);
-    }
+    public Task WhenNoneAsync(Predicate<StreamKind> counts, CancellationToken cancellationToken) =>
+        _kindEnded.WaitUntilAsync(() => !Array.Exists(Kinds, counts), cancellationToken);
 }

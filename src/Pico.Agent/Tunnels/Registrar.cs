@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Endpoints;
+using Pico.Options;
 using Pico.Options.Endpoints;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -29,7 +30,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
 
     // Written by the tunnel's reader.
     private readonly ConcurrentQueue<(uint Id, string Reason)> _ended = new();
-    private volatile TaskCompletionSource _someEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ChangeSignal _someEnded = new();
 
     // Read by the tunnel's reader; replaced, never changed.
     private volatile Dictionary<uint, Registered> _byId = [];
@@ -49,7 +50,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
     public Task SomeRegistered => _someRegistered.Task;
 
     /// <summary>Completes when the server next revokes a registration. Take it before calling <see cref="IsStillNeeded"/>.</summary>
-    public Task SomeEnded => _someEnded.Task;
+    public Task SomeEnded => _someEnded.Next;
 
     /// <summary>The number of registrations, including those that await the server's answer.</summary>
     public int Count => _byId.Count;
@@ -68,7 +69,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
         {
             // Reuse one WhenAny until it completes: each new one would leave a continuation on table.Changed.
             if (news.IsCompleted)
-                news = Task.WhenAny(table.Changed, _someEnded.Task);
+                news = Task.WhenAny(table.Changed, SomeEnded);
             await ReconcileAsync(table.Offered, stop);
             _firstPass.TrySetResult();
             if (Count > 0)
@@ -88,7 +89,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
     public void NoteEnded(uint registrationId, string reason)
     {
         _ended.Enqueue((registrationId, reason));
-        Interlocked.Exchange(ref _someEnded, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+        _someEnded.Raise();
     }
 
     /// <summary>Logs that the server does not apply all settings of a registration. Called by the tunnel's reader.</summary>

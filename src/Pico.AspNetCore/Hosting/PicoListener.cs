@@ -3,6 +3,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Pico.AspNetCore.Configuration;
+using Pico.Options;
 
 namespace Pico.AspNetCore.Hosting;
 
@@ -15,7 +16,7 @@ internal sealed class PicoListener(IHostApplicationLifetime lifetime, IOptions<H
     private static readonly TimeSpan LongestGracePeriod = TimeSpan.FromDays(1);
 
     private readonly Lock _lock = new();
-    private volatile TaskCompletionSource _changed = NewSignal();
+    private readonly ChangeSignal _changed = new();
 
     // Under _lock.
     private readonly List<HostedAgent> _draining = [];
@@ -98,7 +99,7 @@ internal sealed class PicoListener(IHostApplicationLifetime lifetime, IOptions<H
         while (true)
         {
             // The signal is taken before the state is read, so that no change is missed.
-            var changed = _changed.Task;
+            var changed = _changed.Next;
             var state = State;
             if (state != last)
                 yield return state;
@@ -121,8 +122,6 @@ internal sealed class PicoListener(IHostApplicationLifetime lifetime, IOptions<H
         Close();
         Array.ForEach(Snapshot().Draining, agent => agent.Abort());
     }
-
-    private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Gives all agents that drain now, also those of earlier stops.</summary>
     private HostedAgent[] Drain(bool expectsRestart)
@@ -147,5 +146,5 @@ internal sealed class PicoListener(IHostApplicationLifetime lifetime, IOptions<H
         }
     }
 
-    private void OnChanged() => Interlocked.Exchange(ref _changed, NewSignal()).SetResult();
+    private void OnChanged() => _changed.Raise();
 }

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Pico.Options;
 using Pico.Server.Hosting.Ports;
 using Pico.Server.Node;
 using Pico.Server.Upstreams.Tunnels.Http;

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Pico.Server.Node;
+using Pico.Options;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Pico.Options;
 
 namespace Pico.Server.Admin.Events;
 
@@ -26,8 +27,8 @@ internal sealed class EventLog(TimeProvider time)
     private readonly ServerEvent?[] _ring = new ServerEvent?[Capacity]; // under _gate
     private readonly (double Tokens, long At, int Suppressed)[] _kinds = NewKinds(time); // under _gate
     private readonly long[] _counts = new long[Enum.GetValues<EventKind>().Length];
+    private readonly ChangeSignal _added = new(); // under _gate
     private long _next; // the number of the next event; under _gate
-    private TaskCompletionSource _added = new(TaskCreationOptions.RunContinuationsAsynchronously); // under _gate
 
     /// <summary>How many of that kind there were, kept or not.</summary>
     public long CountOf(EventKind kind) => Volatile.Read(ref _counts[(int)kind]);
@@ -36,7 +37,6 @@ internal sealed class EventLog(TimeProvider time)
     public void Add(EventKind kind, EventLevel level, string subject, string message, IEnumerable<string>? endpoints = null, string customer = "")
     {
         Interlocked.Increment(ref _counts[(int)kind]);
-        TaskCompletionSource added;
         lock (_gate)
         {
             ref var ofKind = ref _kinds[(int)kind];
@@ -57,11 +57,8 @@ internal sealed class EventLog(TimeProvider time)
                 Customer = customer.Length > 0 ? customer : null,
             };
             ofKind.Suppressed = 0;
-            added = _added;
-            _added = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            _added.Raise();
         }
-
-        added.SetResult();
     }
 
     /// <summary>
@@ -98,7 +95,7 @@ internal sealed class EventLog(TimeProvider time)
     public Task WhenAfter(string? after)
     {
         lock (_gate)
-            return NumberAfter(after) < _next ? Task.CompletedTask : _added.Task;
+            return NumberAfter(after) < _next ? Task.CompletedTask : _added.Next;
     }
 
     /// <summary>Shortens a text to <see cref="MaxText"/>.</summary>

@@ -1,4 +1,4 @@
-using Pico.Server.Node;
+using Pico.Options;
 
 namespace Pico.Server.Admin.Fleet;
 

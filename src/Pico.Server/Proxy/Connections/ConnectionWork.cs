@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Connections;
-using Pico.Server.Node;
+using Pico.Options;
 
 namespace Pico.Server.Proxy.Connections;
 

@@ -1,9 +1,21 @@
-namespace Pico.Server.Node;
+namespace Pico.Options;
 
 /// <summary>Lets callers wait for a condition without polling. Raising it takes no lock, and writes nothing while nobody waits. Thread-safe.</summary>
-internal sealed class ChangeSignal
+public sealed class ChangeSignal
 {
     private TaskCompletionSource? _next;
+
+    /// <summary>Completes at the next <see cref="Raise"/>. Take it before reading the state, so that no change is missed.</summary>
+    public Task Next
+    {
+        get
+        {
+            if (Volatile.Read(ref _next) is { } next)
+                return next.Task;
+            var made = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            return (Interlocked.CompareExchange(ref _next, made, null) ?? made).Task;
+        }
+    }
 
     /// <summary>Makes all who wait check their condition again. Call it after the change.</summary>
     public void Raise()
@@ -16,12 +28,12 @@ internal sealed class ChangeSignal
     /// <summary>Completes when <paramref name="condition"/> is true.</summary>
     public async Task WaitUntilAsync(Func<bool> condition, CancellationToken cancellationToken)
     {
+        ArgumentNullException.ThrowIfNull(condition);
         while (!condition())
         {
-            var made = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            var next = Interlocked.CompareExchange(ref _next, made, null) ?? made;
+            var next = Next;
             if (!condition())
-                await next.Task.WaitAsync(cancellationToken);
+                await next.WaitAsync(cancellationToken);
         }
     }
 }
