@@ -40,12 +40,11 @@ internal sealed partial class TcpRelay(
             watch.BeginOther(caller.Entrance == TcpEntrance.Passthrough ? "TLS" : "TCP", caller.Address);
         }
 
-        var relayed = Admit(endpointId, caller, out var policy);
+        var relayed = Admit(endpointId, caller, out var verdict);
         if (relayed.Error == ProxyError.None)
-            relayed = await OpenAsync(relayed with { Watch = watch }, policy, caller, waitOver, cancellationToken);
-        var offline = relayed is { Endpoint: null, Error: ProxyError.NoAvailableUpstreams } ? routes.Offline.Find(endpointId) : null;
-        offline?.Traffic.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, status: 0, relayed.Error);
-        var knownId = relayed.Endpoint?.EndpointId ?? offline?.Id ?? "";
+            relayed = await OpenAsync(relayed with { Watch = watch }, verdict.Policy, caller, waitOver, cancellationToken);
+        verdict.Offline?.Traffic.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, status: 0, relayed.Error);
+        var knownId = verdict.Endpoint?.EndpointId ?? verdict.Offline?.Id ?? "";
         observer.Metrics.TcpConnected(knownId, relayed.Error);
         if (relayed.Error != ProxyError.None)
             watch?.End(knownId, status: 0, relayed.Error);
@@ -95,18 +94,19 @@ internal sealed partial class TcpRelay(
     };
 
     // On success it has counted the connection in.
-    private RelayedStream Admit(string endpointId, TcpCaller caller, out EndpointPolicy policy)
+    private RelayedStream Admit(string endpointId, TcpCaller caller, out AdmissionVerdict verdict)
     {
         var routingError = Route(endpointId, caller.Entrance, out var endpoint);
-        policy = endpoint?.Policy ?? EndpointPolicy.None;
+        var policy = endpoint?.Policy ?? EndpointPolicy.None;
         var facts = access.FactsOf(port: null, routingError == ProxyError.InvalidEndpoint ? "" : endpointId, endpoint, policy, routingError);
         facts.PortNeedsToken &= caller.Entrance == TcpEntrance.Forward; // with proxy.auth, the other entrances exist only if the operator has opened them
         facts.IsPrivate &= caller.Entrance != TcpEntrance.OwnPort;
         facts.IsTcp = true;
         facts.Client = caller.SureAddress;
         facts.Token = caller.Token is { } token ? TokenResult.Valid(token) : default;
-        if (Admission.Decide(facts) is not ProxyError.None and var refusal)
-            return new(default, default, refusal, Explain(refusal, endpointId, facts), Admission.IsHidden(facts) ? null : endpoint);
+        verdict = Admission.Decide(facts, routes.Offline);
+        if (verdict.Error != ProxyError.None)
+            return new(default, default, verdict.Error, Explain(verdict.Error, endpointId, facts), verdict.Endpoint);
 
         var error = access.Limits.TryEnter(endpoint!, caller.Connection, caller.Address, out var permit);
         var detail = error == ProxyError.None ? "" : $"Too many connections to the endpoint '{endpointId}', of this client or of all.";

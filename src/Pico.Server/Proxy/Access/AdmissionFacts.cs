@@ -2,6 +2,7 @@ using System.Net;
 using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
+using Pico.Server.Upstreams;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Proxy.Access;
@@ -24,8 +25,14 @@ internal ref struct AdmissionFacts
     /// <summary>What the endpoint's services speak.</summary>
     public EndpointProtocol Protocol { get; set; }
 
-    /// <summary>The endpoint's rule; <see cref="AccessRule.OfPort"/> if there is no endpoint.</summary>
-    public required AccessRule Rule { get; set; }
+    /// <summary>The endpoint that the name leads to; null if there is none.</summary>
+    public EndpointUpstreams? Endpoint { get; set; }
+
+    /// <summary>The endpoint's policy; <see cref="EndpointPolicy.None"/> if there is no endpoint.</summary>
+    public required EndpointPolicy Policy { get; set; }
+
+    /// <summary>The policy's access rule.</summary>
+    public readonly AccessRule Rule => Policy.Access;
 
     /// <summary>The endpoint is private, and the client is not at one of its own ports.</summary>
     public bool IsPrivate { get; set; }

@@ -40,7 +40,8 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, ProxyO
             Name = name,
             RoutingError = routingError,
             Protocol = endpoint?.Protocol ?? default,
-            Rule = policy.Access,
+            Endpoint = endpoint,
+            Policy = policy,
             IsPrivate = policy.IsPrivate && port is null,
         };
     }

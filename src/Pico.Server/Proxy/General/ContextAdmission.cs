@@ -65,16 +65,11 @@ internal readonly record struct ContextAdmission(
         }
 
         facts.Token = token;
-        var error = Admission.Decide(facts);
-        if (Admission.IsHidden(facts))
-            (endpoint, policy) = (null, EndpointPolicy.None);
+        var verdict = Admission.Decide(facts, endpoints.Offline);
         headers.Remove(ClientCredential.HeaderName);
-        if (error == ProxyError.None && hops.IsForwarded)
+        if (verdict.Error == ProxyError.None && hops.IsForwarded)
             headers.Append(LoopCount.HeaderName, LoopCount.MemberOf(endpoint!.EndpointId));
-        return ValueTask.FromResult(new ContextAdmission(error, policy, Admission.IsTokenError(error) ? null : endpoint, token, facts.Client)
-        {
-            Offline = endpoints.FindOffline(name.Span, error),
-        });
+        return ValueTask.FromResult(new ContextAdmission(verdict.Error, verdict.Policy, verdict.Endpoint, token, facts.Client) { Offline = verdict.Offline });
     }
 
     // The endpoint and its rule can change while keys are fetched.

@@ -249,11 +249,7 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
             return IntakeStep.Verify;
 
         facts.Token = Token;
-        var error = Admission.Decide(facts);
-        if (Admission.IsHidden(facts))
-            (endpoint, Policy) = (null, EndpointPolicy.None);
-        Endpoint = Admission.IsTokenError(error) ? null : endpoint;
-        Offline = endpoints.FindOffline(name.Span, error);
+        (var error, Policy, Endpoint, Offline) = Admission.Decide(facts, endpoints.Offline);
         if (error != ProxyError.None)
             return Refuse(error);
         if (facts.Protocol == EndpointProtocol.H2C)

@@ -11,6 +11,9 @@ namespace Pico.Server.Proxy.Routing;
 /// </summary>
 internal sealed class EndpointFinder(EndpointResolver resolver, RouteTable routes)
 {
+    /// <inheritdoc cref="RouteTable.Offline"/>
+    public OfflineEndpoints Offline => routes.Offline;
+
     /// <summary>Finds it by a name that a header may have given already (<see cref="EndpointResolver.TakeHeader"/>), else by <paramref name="host"/>. Allocates nothing.</summary>
     public ProxyError Find(ref EndpointName name, ReadOnlySpan<byte> host, out EndpointUpstreams? endpoint)
     {
@@ -25,10 +28,6 @@ internal sealed class EndpointFinder(EndpointResolver resolver, RouteTable route
         var error = port is not null && name.TrySet(port.EndpointId) ? ProxyError.None : resolver.Resolve(headers[EndpointResolver.HeaderName], headers.Host, ref name);
         return Find(error, ref name, out endpoint);
     }
-
-    /// <summary>The offline endpoint under whose name a request counts that ends with <paramref name="error"/>; null if there is none.</summary>
-    public OfflineEndpoint? FindOffline(ReadOnlySpan<char> name, ProxyError error) =>
-        error == ProxyError.NoAvailableUpstreams ? routes.Offline.Find(name) : null;
 
     private ProxyError Find(ProxyError error, ref EndpointName name, out EndpointUpstreams? endpoint)
     {

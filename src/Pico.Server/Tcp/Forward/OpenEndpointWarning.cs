@@ -30,7 +30,7 @@ internal sealed partial class OpenEndpointWarning(RouteTable routes, ClientAcces
         if (endpoint.Protocol != EndpointProtocol.Tcp)
             return;
         var anonymous = access.FactsOf(port: null, endpoint.EndpointId, endpoint, endpoint.Policy, ProxyError.None) with { IsTcp = true };
-        if (Admission.Decide(anonymous) != ProxyError.None)
+        if (Admission.Decide(anonymous, routes.Offline).Error != ProxyError.None)
             return;
         lock (_lock)
         {

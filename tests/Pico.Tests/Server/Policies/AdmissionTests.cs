@@ -3,6 +3,8 @@ using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Proxy.Access;
+using Pico.Server.Upstreams;
+using Pico.Tests.Server.Upstreams;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Policies;
@@ -63,8 +65,51 @@ public sealed class AdmissionTests
     [InlineData("open", "", "anonymous tcp", "h2c", "protocol_mismatch")]
     public void Client_AtThisPortAndEndpoint_HasThisOutcome(string port, string rule, string client, string endpoint, string? outcome)
     {
+        Assert.Equal(outcome, CodeOf(Decide(port, rule, client, endpoint).Error));
+    }
+
+    [Theory]
+    // port, client, endpoint, outcome, where the client counts, whether the endpoint's policy shapes the answer
+    [InlineData("open", "permitted", "http", null, "endpoint", true)]
+    [InlineData("open", "permitted", "tcp", "protocol_mismatch", "endpoint", true)]
+    [InlineData("open", "anonymous", "http", "unauthorized", "nowhere", true)]
+    [InlineData("open", "expired", "http", "token_expired", "nowhere", true)]
+    [InlineData("open", "foreign", "http", "endpoint_not_permitted", "nowhere", true)]
+    [InlineData("open", "foreign tcp", "tcp", "endpoint_not_permitted", "endpoint", true)]
+
+    // Offline and unknown endpoints
+    [InlineData("open", "anonymous", "absent", "no_available_upstreams", "nowhere", false)]
+    [InlineData("open", "anonymous", "absent offline", "no_available_upstreams", "offline", false)]
+    [InlineData("open", "anonymous tcp", "absent offline", "no_available_upstreams", "offline", false)]
+    [InlineData("tokens", "anonymous", "absent offline", "unauthorized", "nowhere", false)]
+
+    // A private endpoint is absent for all whose token does not name it.
+    [InlineData("open", "permitted", "http private", null, "endpoint", true)]
+    [InlineData("open", "permitted tcp", "tcp private", null, "endpoint", true)]
+    [InlineData("open", "anonymous", "http private", "no_available_upstreams", "nowhere", false)]
+    [InlineData("open", "wildcard", "http private", "no_available_upstreams", "nowhere", false)]
+    [InlineData("open", "foreign tcp", "tcp private", "no_available_upstreams", "nowhere", false)]
+    [InlineData("open", "anonymous", "http private offline", "no_available_upstreams", "offline", false)]
+    [InlineData("tokens", "anonymous", "http private", "unauthorized", "nowhere", false)]
+    [InlineData("tokens", "foreign tcp", "tcp private", "endpoint_not_permitted", "nowhere", false)]
+    public void Client_ThatIsJudged_CountsOnlyWhereItMay(string port, string client, string endpoint, string? outcome, string counts, bool hasPolicy)
+    {
+        var verdict = Decide(port, endpoint.StartsWith("absent", StringComparison.Ordinal) ? "" : "basic", client, endpoint);
+
+        Assert.Equal((outcome, hasPolicy), (CodeOf(verdict.Error), verdict.Policy.Access.TakesBasic));
+        Assert.Equal((counts == "endpoint", counts == "offline"), (verdict.Endpoint is not null, verdict.Offline is not null));
+    }
+
+    private static string? CodeOf(ProxyError error) => error == ProxyError.None ? null : ProxyErrors.Code(error);
+
+    private static AdmissionVerdict Decide(string port, string rule, string client, string endpointTraits)
+    {
         Assert.True(EndpointPolicy.TryParse(rule == "" ? "" : $"access={rule}", out var policy, out _));
-        var traits = client.Split(' ');
+        var (traits, states) = (client.Split(' '), endpointTraits.Split(' '));
+        var endpoint = states[0];
+        var offline = new RouteTable().Offline;
+        if (states.Contains("offline"))
+            offline.Expect(["web"]);
         var facts = new AdmissionFacts
         {
             PortNeedsToken = port.StartsWith("tokens", StringComparison.Ordinal),
@@ -78,13 +123,16 @@ public sealed class AdmissionTests
                 _ => ProxyError.None,
             },
             Protocol = endpoint switch { "tcp" => EndpointProtocol.Tcp, "h2c" => EndpointProtocol.H2C, _ => EndpointProtocol.Http },
-            Rule = policy.Access,
+            Endpoint = endpoint is "unnamed" or "absent" ? null : new EndpointUpstreams(new TestUpstream("web")),
+            Policy = policy,
+            IsPrivate = states.Contains("private"),
             IsTcp = traits.Contains("tcp"),
             IsPreflight = traits.Contains("preflight"),
             Client = traits.Contains("doubtful") ? null : IPAddress.Parse("10.1.2.3"),
             Token = traits[0] switch
             {
                 "permitted" => TokenFor("web"),
+                "wildcard" => TokenFor("w*"),
                 "foreign" => TokenFor("other"),
                 "expired" => TokenResult.Refused(TokenFailure.Expired, "expired"),
                 "invalid" => TokenResult.Refused(TokenFailure.Signature, "forged"),
@@ -92,9 +140,7 @@ public sealed class AdmissionTests
             },
         };
 
-        var error = Admission.Decide(facts);
-
-        Assert.Equal(outcome, error == ProxyError.None ? null : ProxyErrors.Code(error));
+        return Admission.Decide(facts, offline);
     }
 
     private static TokenResult TokenFor(string endpoint)

@@ -1,0 +1,13 @@
+using Pico.Options.Endpoints;
+using Pico.Server.Errors;
+using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Restarts;
+
+namespace Pico.Server.Proxy.Access;
+
+/// <summary>What <see cref="Admission"/> has decided. It says nothing of an endpoint that is hidden from the client.</summary>
+/// <param name="Error">Why the client is refused; <see cref="ProxyError.None"/> if it is admitted.</param>
+/// <param name="Policy">The policy that holds for the client and its answer.</param>
+/// <param name="Endpoint">Where an admitted client goes, and where a refused one counts; null if it counts for no endpoint.</param>
+/// <param name="Offline">Where the client counts if it is refused because its endpoint is offline.</param>
+internal readonly record struct AdmissionVerdict(ProxyError Error, EndpointPolicy Policy, EndpointUpstreams? Endpoint, OfflineEndpoint? Offline);
