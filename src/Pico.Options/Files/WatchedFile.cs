@@ -11,6 +11,9 @@ public sealed class WatchedFile(string path, TimeProvider time, int maxSize = In
 {
     private static readonly TimeSpan WritingTime = TimeSpan.FromSeconds(1);
 
+    /// <summary>Five seconds, less a margin for a watcher that polls at just that interval.</summary>
+    private static readonly TimeSpan EmptyCountsAfter = TimeSpan.FromSeconds(5) - FileWatcher.SettleTime;
+
     private byte[]? _content;
     private long _changedAt;
     private bool _wasMissing;
@@ -20,6 +23,11 @@ public sealed class WatchedFile(string path, TimeProvider time, int maxSize = In
 
     /// <summary>For how long <see cref="Read"/> has found the same content without a failure. A file that is half written does not stay the same.</summary>
     public TimeSpan UnchangedFor => time.GetElapsedTime(_changedAt);
+
+    /// <summary>
+    /// True if <see cref="Read"/> has found the file empty, but not yet for five seconds. A shell empties a file before the command that fills it runs.
+    /// </summary>
+    public bool IsJustEmptied => UnchangedFor < EmptyCountsAfter && _content is not null && !_content.AsSpan().ContainsAnyExcept(Blank);
 
     /// <summary>True if the file was written less than a second ago. A program that writes in place empties the file first.</summary>
     public bool IsBeingWritten
@@ -34,6 +42,9 @@ public sealed class WatchedFile(string path, TimeProvider time, int maxSize = In
             return age >= TimeSpan.Zero && age < WritingTime; // a file of the future has another clock, which tells nothing
         }
     }
+
+    /// <summary>The bytes of white space and of byte order marks, in UTF-8 and UTF-16.</summary>
+    private static ReadOnlySpan<byte> Blank => [0x20, 0x09, 0x0A, 0x0D, 0x00, 0xEF, 0xBB, 0xBF, 0xFE, 0xFF];
 
     /// <summary>
     /// Reads the file. While its content stays the same, so does the array: compare references to see a change.

@@ -19,8 +19,6 @@ internal sealed partial class ListFile(string name, WatchedFile file, Action<str
     /// <summary>How often strangers may cause a reading.</summary>
     private static readonly TimeSpan LeastInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>A shell empties a file before the command that fills it runs.</summary>
-    private static readonly TimeSpan EmptyCountsAfter = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RereadDelay = TimeSpan.FromMilliseconds(250);
 
     private readonly Lock _lock = new();
@@ -96,8 +94,7 @@ internal sealed partial class ListFile(string name, WatchedFile file, Action<str
         for (var rereads = 0; rereads < MaxRereads; rereads++)
         {
             var content = file.Read();
-            var isAtRest = content.Length == 0 ? file.UnchangedFor >= EmptyCountsAfter : !file.IsBeingWritten;
-            if (content == _content || isAtRest)
+            if (content == _content || file is { IsJustEmptied: false, IsBeingWritten: false })
                 return content;
             await Task.Delay(RereadDelay, time);
         }

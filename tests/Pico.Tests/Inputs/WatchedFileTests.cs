@@ -44,6 +44,25 @@ public sealed class WatchedFileTests : IDisposable
         Assert.Empty(file.Read());
     }
 
+    [Theory]
+    [InlineData("", true)]
+    [InlineData(" \r\n", true)]
+    [InlineData("\uFEFF", true)]
+    [InlineData("# nothing", false)]
+    public void File_WithoutText_IsJustEmptiedForFiveSeconds(string text, bool isEmpty)
+    {
+        var file = new WatchedFile(_folder.Write("list", text), _clock);
+        file.Read();
+
+        _clock.Advance(TimeSpan.FromSeconds(4));
+        file.Read();
+        Assert.Equal(isEmpty, file.IsJustEmptied);
+
+        _clock.Advance(TimeSpan.FromSeconds(1));
+        file.Read();
+        Assert.False(file.IsJustEmptied);
+    }
+
     [Fact]
     public async Task Watcher_OfAFolder_PollsSoonAfterAChangeAndAtItsInterval()
     {

@@ -18,9 +18,6 @@ internal sealed partial class PortsFile(EndpointPorts ports, ProxyOptions option
     /// <summary>A change counts when two polls agree: half of a file that is being written would close ports.</summary>
     private static readonly TimeSpan ChangeCountsAfter = PollInterval / 2;
 
-    /// <summary>A shell empties a file before the command that fills it runs.</summary>
-    private static readonly TimeSpan EmptyCountsAfter = TimeSpan.FromSeconds(5);
-
     private readonly WatchedFile _file = new(options.PortsFile, time) { IsEmptyWhenRemoved = true };
     private readonly Dictionary<PortOptions, EndpointPort> _open = [];
     private byte[] _parsed = [];
@@ -50,7 +47,7 @@ internal sealed partial class PortsFile(EndpointPorts ports, ProxyOptions option
     private void Poll()
     {
         var error = TryRead(out var content);
-        if (error is null && content != _parsed && _file.UnchangedFor >= (content.Length == 0 ? EmptyCountsAfter : ChangeCountsAfter))
+        if (error is null && content != _parsed && !_file.IsJustEmptied && _file.UnchangedFor >= ChangeCountsAfter)
         {
             (_parsed, _parseError) = (content, TryParse(content));
             Apply();

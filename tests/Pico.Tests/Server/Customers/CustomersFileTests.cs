@@ -86,6 +86,7 @@ public sealed class CustomersFileTests : IDisposable
 
     [Theory(Timeout = 120_000)]
     [InlineData("", 3)]
+    [InlineData("\n", 3)]
     [InlineData("# the first half", 0)]
     public async Task File_ThatIsBeingWritten_DisconnectsNobody(string half, int secondsAgo)
     {
