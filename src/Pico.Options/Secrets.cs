@@ -53,12 +53,7 @@ public static class Secrets
     }
 
     /// <summary>An accepted URL as a log may show it: without its query, and without what <see cref="MayHavePassword"/> doubts.</summary>
-    public static string HideInUrl(string url)
-    {
-        if (MayHavePassword(url))
-            return UrlText.HideSecrets(url);
-        return url.AsSpan().IndexOfAny('?', '#') is >= 0 and var query ? url[..(query + 1)] + "…" : url;
-    }
+    public static string HideInUrl(string url) => MayHavePassword(url) ? UrlText.HideSecrets(url) : UrlText.HideQuery(url);
 
     /// <summary>
     /// True if the text before an <c>@</c> could be a user and a password. In <c>https://ann:123/x@host</c>, they look like a host, a port and a path.

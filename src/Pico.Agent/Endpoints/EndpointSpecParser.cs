@@ -1,4 +1,5 @@
 using Pico.Options;
+using Pico.Options.Net;
 
 namespace Pico.Agent.Endpoints;
 
@@ -81,7 +82,7 @@ public static class EndpointSpecParser
         // The first slash may be that of a scheme or of a setting.
         if (slash <= 0 || slash == text.Length - 1 || text[slash - 1] == ':' || (question >= 0 && question < slash))
         {
-            errors.Add($"\"{WithoutSettings(text)}\" is no endpoint: give ID/ADDRESS, such as {Example}.");
+            errors.Add($"\"{UrlText.HideQuery(text)}\" is no endpoint: give ID/ADDRESS, such as {Example}.");
             return null;
         }
 
@@ -109,7 +110,7 @@ public static class EndpointSpecParser
                 ? (setting[..equals], Uri.UnescapeDataString(setting[(equals + 1)..]))
                 : (setting, "");
             if (!builder.TrySet(key, value, out var error))
-                (shown, error) = (WithoutSettings(text), $"\"{key}\" is no setting: give {EndpointBuilder.SettingNames}");
+                (shown, error) = (UrlText.HideQuery(text), $"\"{key}\" is no setting: give {EndpointBuilder.SettingNames}");
             Report(error);
         }
 
@@ -119,7 +120,4 @@ public static class EndpointSpecParser
                 found.Add(error);
         }
     }
-
-    // The URL of a database can have its password in the query.
-    private static string WithoutSettings(string text) => text.Split('?') is [var start, _, ..] ? start + "?…" : text;
 }

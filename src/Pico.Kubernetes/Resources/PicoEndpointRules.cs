@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Pico.Options;
 using Pico.Options.Endpoints;
+using Pico.Options.Net;
 
 namespace Pico.Kubernetes.Resources;
 
@@ -58,7 +59,7 @@ internal static partial class PicoEndpointRules
             if (spec.Server is not null && !(Uri.TryCreate(spec.Server, UriKind.Absolute, out var server)
                 && server.Scheme is "ws" or "wss" or "http" or "https" && server.Host.Length > 0 && server.UserInfo.Length + server.Query.Length + server.Fragment.Length == 0))
             {
-                problems.Add($"spec.server is \"{spec.Server}\": give the upstream port of a server, such as wss://pico.example.com");
+                problems.Add($"spec.server is \"{UrlText.HideSecrets(spec.Server)}\": give the upstream port of a server, such as wss://pico.example.com");
             }
 
             if (spec.TokenSecretRef is { } secret && (secret.Name is null || !DnsName().IsMatch(secret.Name)))

@@ -13,15 +13,19 @@ public static class UrlText
         return credentials is null ? text : $"{scheme}…@{rest}";
     }
 
-    /// <summary>As <see cref="HideCredentials"/>, for a URL whose query or fragment may hold a token.</summary>
-    public static string HideSecrets(string text)
+    /// <summary>The text without its query and fragment, which may hold a token: <c>host/a?key=secret</c> becomes <c>host/a?…</c>.</summary>
+    public static string HideQuery(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        var query = text.AsSpan().IndexOfAny('?', '#');
-        if (query < 0)
-            return HideCredentials(text);
+        return text.AsSpan().IndexOfAny('?', '#') is >= 0 and var mark ? text[..(mark + 1)] + "…" : text;
+    }
+
+    /// <summary>Does both <see cref="HideCredentials"/> and <see cref="HideQuery"/>.</summary>
+    public static string HideSecrets(string text)
+    {
+        var (scheme, credentials, _) = Split(text);
         // An @ after the mark may end a password or be part of a token, so neither side is safe to show.
-        return text.LastIndexOf('@') > query ? $"{Split(text).Scheme}…@…" : HideCredentials(text[..(query + 1)]) + "…";
+        return credentials.AsSpan().ContainsAny('?', '#') ? $"{scheme}…@…" : HideCredentials(HideQuery(text));
     }
 
     /// <summary>The scheme with its <c>://</c>, or empty; the credentials, or null; and what follows them.</summary>

@@ -51,6 +51,16 @@ public sealed class PicoEndpointPolicyTests
         Assert.Equal(fields.Contains("access", StringComparison.Ordinal) ? "access=nobody" : "", PolicyOf(resource));
     }
 
+    [Theory]
+    [InlineData("wss://ann:hunter2@pico.example.com", "wss://…@pico.example.com")]
+    [InlineData("wss://pico.example.com?token=hunter2", "wss://pico.example.com?…")]
+    public void Server_WithASecret_IsRefusedWithoutIt(string server, string shown)
+    {
+        var resource = Manifests.Resource($"serviceRef: {{name: app, port: 80}}, server: '{server}'");
+
+        Assert.StartsWith($"spec.server is \"{shown}\":", Assert.Single(PicoEndpointRules.Problems(resource.Spec)), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Networks_TooManyToPassOn_AreRefused()
     {
