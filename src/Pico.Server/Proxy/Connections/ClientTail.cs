@@ -5,7 +5,7 @@ using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Connections;
 
-/// <summary>What was written to a client's connection last, and is still on its way when Kestrel is done with it.</summary>
+/// <summary>What was written to a client's connection last, and is still on its way when its writer is done with it.</summary>
 internal sealed class ClientTail(ConnectionContext connection, TimeSpan idleTimeout, TimeProvider time)
 {
     /// <summary>How often the kernel is asked what the client has taken.</summary>
@@ -14,10 +14,16 @@ internal sealed class ClientTail(ConnectionContext connection, TimeSpan idleTime
     /// <summary>How long Kestrel's last write may take to reach the kernel.</summary>
     private static readonly TimeSpan LastWrite = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Completes when the client has all that was written, or did not take it in time. A reset throws away what is on its way, so it comes after this.</summary>
+    /// <summary>As <see cref="FlushedTakenAsync"/>, after a write by Kestrel, which may not have reached the kernel yet.</summary>
     public async Task TakenAsync()
     {
         await Task.Delay(LastWrite, time);
+        await FlushedTakenAsync();
+    }
+
+    /// <summary>Completes when the client has all that the kernel was given, or did not take it in time. A reset would throw that away.</summary>
+    public async Task FlushedTakenAsync()
+    {
         if (connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } && !TcpState.IsAtRest(socket))
             await WaitAsync(TcpState.HasTakenAll);
     }

@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Pico.Server.Errors;
+using Pico.Server.Proxy.Connections;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Http1;
@@ -19,7 +20,6 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
     private volatile bool _waitsForReader; // for the client to take a piece of the response
     private readonly CancellationTokenSource _leaving = CancellationTokenSource.CreateLinkedTokenSource(CancellationToken.None); // the heartbeat may have it at the end, so nobody disposes of it
     private volatile ProxyError _pumpEnd;
-    private TaskCompletionSource? _taken;
     private bool _leftover;
     private bool _isOver = true;
 
@@ -54,12 +54,6 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
             case Waiting.Close:
                 _path.Heartbeat.Remove(this);
                 _connection.Abort(new ConnectionAbortedException("The client did not take the end of the response."));
-                break;
-            case Waiting.Reset when TakesMore && StillTakes(_path.IdleTicks):
-                _timeouts.LookIn(1);
-                break;
-            case Waiting.Reset:
-                _taken?.TrySetResult();
                 break;
             case Waiting.Exchange when _timeouts.IsClientClosed && !_timeouts.IsUpgraded && IsSocketClosed:
                 OnClientGone();
@@ -132,9 +126,6 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
 
     private bool IsSocketClosed => _connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } && TcpState.IsOver(socket);
 
-    /// <summary>True while the client has not received all output.</summary>
-    private bool TakesMore => _connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } && !TcpState.HasTakenAll(socket);
-
     /// <summary>
     /// Extends the deadline to <paramref name="ticks"/> from now if the client has acknowledged more bytes. Returns false once the deadline has
     /// passed.
@@ -156,15 +147,9 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
     /// </summary>
     private async ValueTask ResetAsync(string reason)
     {
+        _timeouts.Wait(Waiting.Reset, 0);
         // The transport sends inline, so the kernel knows of the last flush already.
-        if (_connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } && !TcpState.IsAtRest(socket))
-        {
-            _taken = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _timeouts.Wait(Waiting.Reset, _path.IdleTicks);
-            _timeouts.LookIn(1);
-            await _taken.Task;
-        }
-
+        await new ClientTail(_connection, _path.Options.IdleTimeout, _path.Heartbeat.Time).FlushedTakenAsync();
         _connection.Abort(new ConnectionAbortedException(reason));
     }
 

@@ -15,7 +15,7 @@ internal enum Waiting
     /// <summary>For the client to take what was written last; then the connection closes.</summary>
     Close,
 
-    /// <summary>For the same; then the connection is reset.</summary>
+    /// <summary>For the same; then the connection is reset. <see cref="Connections.ClientTail"/> limits this wait, and not the heartbeat.</summary>
     Reset,
 }
 

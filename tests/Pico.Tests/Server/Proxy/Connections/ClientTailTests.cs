@@ -75,10 +75,7 @@ public sealed class ClientTailTests : IAsyncLifetime
     [Fact]
     public async Task Tail_IsTakenWhenTheClientHasAllOfIt()
     {
-        _server.Blocking = false;
-        var (sent, error) = (0, SocketError.Success);
-        while (error == SocketError.Success)
-            sent += _server.Send(new byte[64 * 1024], 0, 64 * 1024, SocketFlags.None, out error);
+        var sent = FillSocket();
 
         var taken = new ClientTail(_connection, TimeSpan.Zero, _time).TakenAsync();
         _time.Advance(Step);
@@ -86,6 +83,36 @@ public sealed class ClientTailTests : IAsyncLifetime
         await _client.GetStream().ReadExactlyAsync(new byte[sent], Cancel);
 
         await _time.FireTimersUntilAsync(taken, left => left == Step);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task BrokenResponse_OfTheLeanPath_IsResetWhenTheClientHasAllOfIt()
+    {
+        var sent = FillSocket();
+        var service = new TaskCompletionSource<ServiceStream>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var harness = await Http1Harness.StartAsync(
+            async stream =>
+            {
+                await stream.ReadHeadAsync();
+                await stream.WriteAsync("HTTP/1.1 200 OK\r\n\r\nhalf");
+                service.SetResult(stream);
+            },
+            new ProxyOptions { IdleTimeout = TimeSpan.Zero },
+            _time);
+        var client = harness.Connect();
+        client.Features.Set(_connection.Features.Get<IConnectionSocketFeature>());
+        await client.SendAsync("GET / HTTP/1.0\r\nHost: orders.test\r\n\r\n");
+        await client.ReadToAsync("half");
+
+        (await service.Task).Reset();
+
+        await _time.WhenTimerAsync(Step, count: 2); // the heartbeat has the other
+        _time.Advance(Step);
+        await _time.WhenTimerAsync(Step, count: 2);
+        Assert.False(client.IsAborted);
+        await _client.GetStream().ReadExactlyAsync(new byte[sent], Cancel);
+        await _time.FireTimersUntilAsync(client.Served, left => left == Step);
+        Assert.True(client.IsAborted);
     }
 
     [Fact]
@@ -108,6 +135,15 @@ public sealed class ClientTailTests : IAsyncLifetime
 
         Advance(40);
         Assert.True(client.IsAborted);
+    }
+
+    private int FillSocket()
+    {
+        _server.Blocking = false;
+        var (sent, error) = (0, SocketError.Success);
+        while (error == SocketError.Success)
+            sent += _server.Send(new byte[64 * 1024], 0, 64 * 1024, SocketFlags.None, out error);
+        return sent;
     }
 
     private void Advance(int steps)
