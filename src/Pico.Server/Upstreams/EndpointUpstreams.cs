@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Pico.Options;
 using Pico.Options.Endpoints;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
@@ -15,6 +16,7 @@ internal sealed class EndpointUpstreams(Upstream first) : ILimitedEndpoint
     private Load? _load;
     private EndpointTraffic? _traffic;
     private Absence? _absence;
+    private ChangeSignal? _changed; // made by the first who waits
     private LogThrottle _faultLog;
     private volatile EndpointPolicy _policy = first.Policy;
     private volatile EndpointProtocol _protocol = first.Protocol;
@@ -58,6 +60,9 @@ internal sealed class EndpointUpstreams(Upstream first) : ILimitedEndpoint
 
     /// <summary>The upstreams at this moment, the nearest first.</summary>
     public ReadOnlySpan<Upstream> Upstreams => _upstreams;
+
+    /// <summary>Completes when an upstream next comes, is withdrawn or falls silent. Take it before looking at them.</summary>
+    public Task Changed => LazyInitializer.EnsureInitialized(ref _changed, static () => new ChangeSignal()).Next;
 
     /// <summary>
     /// Chooses an upstream that is not in <paramref name="tried"/>, closed or ejected. If only ejected ones remain, picks the one that returns
@@ -110,6 +115,13 @@ internal sealed class EndpointUpstreams(Upstream first) : ILimitedEndpoint
     /// <summary>An upstream has come, or has given a stream.</summary>
     public void NotePresent() => Absence.End(ref _absence);
 
+    /// <summary>Completes <see cref="Changed"/>. Call it after the change.</summary>
+    public void NoteChanged()
+    {
+        Interlocked.MemoryBarrier(); // a first waiter that this call misses must see the change
+        Volatile.Read(ref _changed)?.Raise();
+    }
+
     /// <summary>True if <paramref name="error"/> is not the client's fault, and no other fault of this endpoint was logged lately.</summary>
     public bool MayLogFault(ProxyError error, TimeProvider time) =>
         error is not (ProxyError.None or ProxyError.ClientGone or ProxyError.BadRequest or ProxyError.RequestTimeout or ProxyError.BodyTooLarge)
@@ -145,5 +157,6 @@ internal sealed class EndpointUpstreams(Upstream first) : ILimitedEndpoint
         }
 
         _upstreams = upstreams;
+        NoteChanged();
     }
 }

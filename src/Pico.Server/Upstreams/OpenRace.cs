@@ -7,16 +7,18 @@ namespace Pico.Server.Upstreams;
 /// <summary>
 /// The opens of one request that are under way: usually one, and another for each share of the time in which nobody said anything. Used by one caller at a time.
 /// </summary>
+/// <param name="endpoint">Whose upstreams they go to.</param>
 /// <param name="client">The client's address, if the stream is for this client's connection alone.</param>
 /// <param name="trace">The span that the stream is for, if any.</param>
 /// <param name="cancel">Ends those that are under way; the caller disposes of it.</param>
 /// <param name="time">The clock.</param>
-internal sealed class OpenRace(IPEndPoint? client, ActivityContext trace, CancellationTokenSource cancel, TimeProvider time)
+internal sealed class OpenRace(EndpointUpstreams endpoint, IPEndPoint? client, ActivityContext trace, CancellationTokenSource cancel, TimeProvider time)
 {
-    /// <summary>How often a slow open asks whether its tunnel has lost its connection, and then whether another upstream has come.</summary>
-    private static readonly TimeSpan HopeInterval = TimeSpan.FromMilliseconds(100);
+    /// <summary>Each open has this time to itself. An agent that leaves still answers, and a second open would cost a service a connection.</summary>
+    private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(100);
 
     private readonly List<OpenAttempt> _running = new(1);
+    private Task? _changed; // the endpoint's next change; null during a head start
 
     /// <summary>True while none is under way.</summary>
     public bool IsOver => _running.Count == 0;
@@ -28,20 +30,25 @@ internal sealed class OpenRace(IPEndPoint? client, ActivityContext trace, Cancel
     public bool HasHopeIn(ulong agent) => agent != 0 && _running.Exists(a => a.Upstream.AgentKey == agent && IsHopeful(a));
 
     /// <summary>Begins an open.</summary>
-    public void Begin(Upstream upstream) => _running.Add(new OpenAttempt(upstream, time.GetTimestamp(), OpenAsync(upstream)));
+    public void Begin(Upstream upstream)
+    {
+        _changed = null;
+        _running.Add(new OpenAttempt(upstream, time.GetTimestamp(), OpenAsync(upstream)));
+    }
 
     /// <summary>
     /// Gives one that has ended, which is none of those under way any more. Null if nobody has said anything for <paramref name="share"/>,
-    /// or sooner if all wait for a tunnel to resume.
+    /// or sooner if all wait for a tunnel to resume and another upstream may be there.
     /// </summary>
     public async ValueTask<OpenAttempt?> NextAsync(TimeSpan share)
     {
         Task ended = _running.Count == 1 ? _running[0].Stream : Task.WhenAny(_running.Select(a => a.Stream));
-        var interval = _running.Exists(static a => a.Upstream.MayResume()) && HopeInterval < share ? HopeInterval : share;
+        var mayStall = HeadStart < share && _running.Exists(static a => a.Upstream.MayResume());
         var began = time.GetTimestamp();
-        do
-            await ended.WaitAsync(interval, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        while (!ended.IsCompleted && interval < share && HasHope && time.GetElapsedTime(began) < share);
+        if (!mayStall || _changed is null)
+            await ended.WaitAsync(mayStall ? HeadStart : share, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (mayStall)
+            await FollowChangesAsync(ended, began, share);
 
         var index = _running.FindIndex(a => a.Stream.IsCompletedSuccessfully);
         if (index < 0)
@@ -66,6 +73,25 @@ internal sealed class OpenRace(IPEndPoint? client, ActivityContext trace, Cancel
     }
 
     private static bool IsHopeful(OpenAttempt attempt) => !attempt.Upstream.IsSilent && !attempt.Upstream.IsWithdrawn;
+
+    /// <summary>Waits until an open has ended, the share is over, or a change of the endpoint leaves no open with hope.</summary>
+    private async Task FollowChangesAsync(Task ended, long began, TimeSpan share)
+    {
+        while (!ended.IsCompleted && share - time.GetElapsedTime(began) is { Ticks: > 0 } left)
+        {
+            if (_changed is not { IsCompleted: false })
+            {
+                _changed = endpoint.Changed;
+                if (!HasHope)
+                    return;
+            }
+
+            // A timer drops parts of a millisecond, and would fire too early.
+            var wait = TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds));
+            Task woken = Task.WhenAny(ended, _changed);
+            await woken.WaitAsync(wait, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
 
     // In a method of its own an upstream that throws at once fails as any other.
     private async Task<TunnelStream> OpenAsync(Upstream upstream) => await upstream.OpenAsync(client, trace, cancel.Token);

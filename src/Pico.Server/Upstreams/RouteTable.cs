@@ -189,8 +189,10 @@ internal sealed class RouteTable
     /// <summary>Removes an upstream and ends it: first out of the table, so that a request that finds it closed does not find it again.</summary>
     public void Withdraw(Upstream upstream)
     {
+        _endpoints.TryGetValue(upstream.EndpointId, out var endpoint);
         Remove(upstream);
         upstream.Withdraw();
+        endpoint?.NoteChanged();
     }
 
     /// <summary>An upstream of this node has become silent, or answers again. Other nodes close their idle streams, which may lead to it.</summary>
@@ -199,7 +201,10 @@ internal sealed class RouteTable
         lock (_writing)
         {
             if (upstream.IsSilent && _endpoints.TryGetValue(upstream.EndpointId, out var endpoint))
+            {
                 endpoint.Withdrawals = ++_withdrawals;
+                endpoint.NoteChanged();
+            }
         }
 
         ChangedHere?.Invoke(upstream.EndpointId);

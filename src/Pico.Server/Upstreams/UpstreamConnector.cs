@@ -164,7 +164,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         var share = onlyHere ? _share / 2 : _share; // the node that asked has not lost its patience yet when another is tried here
         var tried = new TriedUpstreams { Wanted = agent };
-        var opens = new OpenRace(client, trace, cancel, time);
+        var opens = new OpenRace(endpoint, client, trace, cancel, time);
         Upstream? upstream = first;
         Exception? failure = null;
         var beside = 0;

@@ -95,7 +95,8 @@ internal sealed partial class LinkAcceptor(
             if (peer.IsGone)
                 Leave(peer); // since its certificate was looked at
             var end = await link.Completion; // 4
-            LogEnded(peer.Life.NodeId, link.RemoteAddress, end.Error, end.Message);
+            var reason = LinkConnection.NameReason(end);
+            LogEnded(peer.Life.NodeId, link.RemoteAddress, reason, end.Message);
         }
         finally
         {
@@ -107,7 +108,7 @@ internal sealed partial class LinkAcceptor(
     private partial void LogAccepted(string node, string address);
 
     [LoggerMessage(2612, LogLevel.Information, "The peer link of {Node} at {Address} ended: {Reason}. {Message}")]
-    private partial void LogEnded(string node, string address, TunnelError reason, string message);
+    private partial void LogEnded(string node, string address, string reason, string message);
 
     [LoggerMessage(2613, LogLevel.Debug, "Rejected a peer link from {Address} on the gossip port: {Reason}")]
     private partial void LogRefused(string address, string reason);

@@ -1,6 +1,8 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using Pico.Server.Upstreams.Tunnels;
+using Pico.Tunnel;
 using Pico.Tunnel.Tls;
 
 namespace Pico.Server.Cluster.Links;
@@ -55,4 +57,7 @@ internal static class LinkConnection
             throw;
         }
     }
+
+    /// <summary>What logs call the reason for which a link has ended.</summary>
+    public static string NameReason(TunnelEnd end) => TunnelRecord.NameReason(end, peer: "the other node", self: "this node");
 }

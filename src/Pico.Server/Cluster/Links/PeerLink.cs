@@ -50,6 +50,9 @@ internal sealed partial class PeerLink : ITunnelHandler
         _dialling = LinkOptions.Dialling.Pipeline(time, Fail);
     }
 
+    /// <summary>Raised by a timer when the node has left a ping unanswered.</summary>
+    public event Action? FellSilent;
+
     /// <summary>True while the node is known not to answer.</summary>
     public bool IsDown => _down;
 
@@ -117,6 +120,13 @@ internal sealed partial class PeerLink : ITunnelHandler
             if (_current == tunnel)
                 _replace?.TrySetResult();
         }
+    }
+
+    /// <inheritdoc/>
+    public void OnSilenceChanged(TunnelConnection tunnel, bool isSilent)
+    {
+        if (isSilent)
+            FellSilent?.Invoke();
     }
 
     private StreamException Gone() => new(StreamError.TunnelLost, $"the node {_nodeId} is gone");
@@ -210,9 +220,10 @@ internal sealed partial class PeerLink : ITunnelHandler
     {
         await used;
         await Task.WhenAny(link.Completion, link.WhenIdleAsync(CancellationToken.None));
-        await link.DisposeAsync();
+        await link.CloseAsync(TunnelError.None, _over.IsCancellationRequested ? "the link is not needed any more" : "the link was replaced");
         var end = await link.Completion;
-        LogEnded(_nodeId, end.Error, end.Message);
+        var reason = LinkConnection.NameReason(end);
+        LogEnded(_nodeId, reason, end.Message);
     }
 
     private void Fail(Exception exception, int failures)
@@ -253,7 +264,7 @@ internal sealed partial class PeerLink : ITunnelHandler
     private partial void LogConnected(string node, string address);
 
     [LoggerMessage(2602, LogLevel.Information, "A peer link to {Node} ended: {Reason}. {Message}")]
-    private partial void LogEnded(string node, TunnelError reason, string message);
+    private partial void LogEnded(string node, string reason, string message);
 
     [LoggerMessage(2603, LogLevel.Warning, "No peer link to {Node}: {Reason}")]
     private partial void LogFailed(string node, string reason);

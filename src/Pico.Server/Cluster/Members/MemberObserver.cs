@@ -15,7 +15,12 @@ internal sealed partial class MemberObserver(
     public ILifeAnchor Anchor => peers.Anchor;
 
     /// <inheritdoc/>
-    public void OnMemberUp(Member member) => peers.Add(new PeerNode(member) { Link = MakeLink(member) });
+    public void OnMemberUp(Member member)
+    {
+        var peer = new PeerNode(member) { Link = MakeLink(member) };
+        peer.Link.FellSilent += () => routes.NoteChanged(peer);
+        peers.Add(peer);
+    }
 
     /// <inheritdoc/>
     public void OnMemberDown(Member member, MemberDownReason reason)
@@ -60,8 +65,11 @@ internal sealed partial class MemberObserver(
         }
 
         var drained = facts.Draining && !peer.IsDraining;
+        var wasUsable = peer.IsUsable;
         if (peers.Learn(peer, facts))
             routes.Sort(peer);
+        else if (!wasUsable)
+            routes.NoteChanged(peer);
         if (!drained)
             return;
         LogDrains(peer.Life.NodeId);

@@ -61,6 +61,9 @@ internal sealed partial class RemoteRoutes(RouteTable routes, TimeProvider time,
     /// <summary>A node is nearer or farther than it was. Any thread.</summary>
     public void Sort(PeerNode peer) => WithEach(peer, (endpoint, _) => routes.Sort(endpoint));
 
+    /// <summary>A node has become usable or silent: opens that wait may choose anew. Any thread.</summary>
+    public void NoteChanged(PeerNode peer) => WithEach(peer, static (endpoint, _) => endpoint.NoteChanged());
+
     /// <summary>A node drains: what is idle there would keep it waiting.</summary>
     public void CloseIdle(PeerNode peer) => WithEach(peer, static (_, upstream) => upstream.CloseIdle());
 

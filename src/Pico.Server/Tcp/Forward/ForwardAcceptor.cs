@@ -60,7 +60,8 @@ internal sealed partial class ForwardAcceptor(ClientAccess access, TcpRelay rela
                     GoAway(tunnel);
                 _ = TunnelExpiry.TellAsync(tunnel, admitted.Token, time, over.Token);
                 var end = await tunnel.Completion;
-                LogEnded(tunnel.RemoteAddress, end.Error, end.Message);
+                var reason = TunnelRecord.NameReason(end, peer: "the client");
+                LogEnded(tunnel.RemoteAddress, reason, end.Message);
             }
             finally
             {
@@ -109,7 +110,7 @@ internal sealed partial class ForwardAcceptor(ClientAccess access, TcpRelay rela
     private partial void LogConnected(string address, string software);
 
     [LoggerMessage(2432, LogLevel.Debug, "The forward client at {Address} disconnected: {Reason}. {Message}")]
-    private partial void LogEnded(string address, TunnelError reason, string message);
+    private partial void LogEnded(string address, string reason, string message);
 
     [LoggerMessage(2434, LogLevel.Debug, "A forward client at {Address} was refused ({Failure}): {Reason}")]
     private partial void LogUnauthorized(IPAddress? address, TokenFailure failure, string reason);

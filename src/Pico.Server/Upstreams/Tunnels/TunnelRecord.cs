@@ -35,11 +35,11 @@ internal sealed class TunnelRecord(TunnelConnection connection, VerifiedToken to
     /// <summary>Its upstreams by the agent's numbers. Changed by the tunnel's reader only, and at its end.</summary>
     public ConcurrentDictionary<uint, LocalUpstream> Upstreams { get; } = new(concurrencyLevel: 1, capacity: 1);
 
-    /// <summary>What logs and events call the reason of <paramref name="end"/>.</summary>
-    public static string NameReason(TunnelEnd? end) => end?.Error switch
+    /// <summary>What logs and events call the reason of <paramref name="end"/>. The other parameters name the two sides.</summary>
+    public static string NameReason(TunnelEnd? end, string peer = "the agent", string self = "the node") => end?.Error switch
     {
-        TunnelError.None => "closed by the agent",
-        null or TunnelError.Disposed => "closed by the node",
+        TunnelError.None => $"closed by {peer}",
+        null or TunnelError.Disposed => $"closed by {self}",
         var error => $"{error}",
     };
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Gossip;
 using Pico.Server.Auth;
@@ -25,7 +26,9 @@ internal sealed class LinkedNode : IAsyncDisposable
     private readonly ServiceProvider _services;
     private readonly List<TunnelPair> _agents = [];
 
-    public LinkedNode(string id, string zone = "", IPeerAnswers? answers = null, INodeDiscovery? discovery = null, TimeProvider? time = null, IPEndPoint? advertised = null)
+    public LinkedNode(
+        string id, string zone = "", IPeerAnswers? answers = null, INodeDiscovery? discovery = null, TimeProvider? time = null, IPEndPoint? advertised = null,
+        ILoggerFactory? loggers = null)
     {
         var options = new ServerOptions { NodeId = id };
         options.Cluster.Join = ["127.0.0.1"];
@@ -36,7 +39,7 @@ internal sealed class LinkedNode : IAsyncDisposable
             .AddSingleton(options.Proxy)
             .AddSingleton(options.Upstream)
             .AddSingleton(time ?? TimeProvider.System)
-            .AddSingleton<Microsoft.Extensions.Logging.ILoggerFactory>(NullLoggerFactory.Instance)
+            .AddSingleton(loggers ?? NullLoggerFactory.Instance)
             .AddLogging()
             .AddMetrics()
             .AddSingleton(TestMetrics.Create())

@@ -6,6 +6,7 @@ using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Errors;
 using Pico.Server.Upstreams;
+using Pico.Tests.Agent;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -276,6 +277,44 @@ public sealed class PeerLinkTests : IAsyncDisposable
 
         await Eventually.TrueAsync(() => link.Current is { } current && current != lost);
         Assert.True((await _a.ConnectAsync("db")).IsConnected);
+    }
+
+    [Fact]
+    public async Task Link_ThatIsLeft_IsLoggedAtBothEndsWithItsReason()
+    {
+        using var log = new RecordingLogger();
+        await using var c = new LinkedNode("node-c", loggers: log);
+        await using var d = new LinkedNode("node-d", loggers: log);
+        c.MeetEachOther(d);
+        await d.ServeAsync("db");
+        c.Hear(d, "db");
+        var running = await c.ConnectAsync("db");
+
+        c.Observer.OnMemberDown(d.Member, MemberDownReason.Left);
+        running.Stream!.Abort(StreamError.Cancelled);
+
+        string[] ends = ["ended: closed by this node. the link is not needed any more", "ended: closed by the other node. the link is not needed any more"];
+        await Eventually.TrueAsync(() => ends.All(end => log.Messages.Any(m => m.Message.EndsWith(end, StringComparison.Ordinal))));
+    }
+
+    [Fact]
+    public async Task Node_ThatBecomesUsableOrFallsSilent_WakesTheOpensOfItsEndpoints()
+    {
+        _b.Meet(_a);
+        await _b.ServeAsync("db");
+        _a.Observer.OnMemberUp(_b.Member);
+        _a.Hear(_b, "db");
+        Assert.True(_a.Routes.TryGet("db", out var endpoint));
+        var changed = endpoint.Changed;
+        _a.Meet(_b, zone: "far");
+        Assert.True(changed.IsCompleted);
+
+        Assert.True((await _a.ConnectAsync("db")).IsConnected);
+        var link = Peer(_a, _b).Link;
+        changed = endpoint.Changed;
+        link.OnSilenceChanged(link.Current!, isSilent: true);
+
+        Assert.True(changed.IsCompleted);
     }
 
     [Fact]

@@ -126,6 +126,22 @@ public sealed class ResumingTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 180_000)]
+    public async Task Post_ThatHasWaitedLongForAKilledAgent_GoesToItsSuccessorWhileTheClockStandsStill()
+    {
+        await using var server = await TestServer.StartAsync(loggers: _log, time: _clock);
+        using var balancer = new TestBalancer(server.Server.UpstreamAddress);
+        await using var killed = await StartAgentAsync(balancer.Url);
+        await KillAsync(balancer);
+        var posting = PostAsync(server, "/");
+        await _clock.ElapseAsync(TimeSpan.FromMilliseconds(100));
+        await _clock.WhenTimerAsync(TimeSpan.FromSeconds(3.3), TimeSpan.FromSeconds(3.4)); // its share of the connect time-out
+
+        await using var successor = await StartAgentAsync(new Uri($"ws://{server.Server.UpstreamAddress}"));
+
+        Assert.Equal(HttpStatusCode.OK, await posting);
+    }
+
+    [Fact(Timeout = 180_000)]
     public async Task Request_ThatTimesOutWhileTheTunnelHasNoConnection_BlamesTheLine()
     {
         var timeout = TimeSpan.FromSeconds(3);

@@ -26,6 +26,15 @@ internal sealed class TestUpstream(string endpointId, TimeProvider? time = null,
 
     public ulong Agent { get; set; }
 
+    /// <summary>The node that it is at; empty for this one.</summary>
+    public string Node { get; set; } = "";
+
+    public bool Silent { get; set; }
+
+    public override string NodeId => Node;
+
+    public override bool IsSilent => Silent;
+
     public override ulong AgentKey => Agent;
 
     public override bool IsOpen => Open;

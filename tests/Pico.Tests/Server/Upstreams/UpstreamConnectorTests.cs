@@ -199,6 +199,31 @@ public sealed class UpstreamConnectorTests
         Assert.Equal(ProxyError.UpstreamTimeout, (await next).Error);
     }
 
+    [Theory(Timeout = 120_000)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Connect_SlowUpstreamFallsSilentOrIsWithdrawn_TriesAnotherWhileTheClockStandsStill(bool fallsSilent)
+    {
+        await using var pair = await TunnelPair.CreateAsync();
+        var (accepted, _) = await pair.OpenAsync(TestContext.Current.CancellationToken);
+        var slow = Add(1)[0];
+        (slow.Node, slow.OnOpen) = ("other", Never);
+        var connecting = Connect(TestContext.Current.CancellationToken);
+        var spare = Add(1)[0];
+        spare.OnOpen = _ => new(accepted);
+        await _time.ElapseAsync(TimeSpan.FromMilliseconds(100));
+        await _time.WhenTimerAsync(TimeSpan.FromSeconds(3.2), TimeSpan.FromSeconds(3.3)); // the rest of its share
+        Assert.Equal(0, spare.Opens);
+
+        slow.Silent = fallsSilent;
+        if (fallsSilent)
+            _routes.NoteSilenceChanged(slow);
+        else
+            _routes.Withdraw(slow);
+
+        Assert.Same(accepted, (await connecting).Stream);
+    }
+
     [Fact]
     public async Task Connect_AgentOfTheSessionIsSlow_HedgesOnlyAtItsOtherTunnel()
     {
