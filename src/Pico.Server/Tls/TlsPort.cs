@@ -44,7 +44,16 @@ internal static class TlsPort
             connection.Transport = new RecordPipes(connection.Transport.Input, new RecordWriter(connection.Transport.Output));
             return next(connection);
         });
-        listening.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = context => ValueTask.FromResult(handshakeOf(context.Connection)) });
+        var queue = new HandshakeQueue(threads: (Environment.ProcessorCount + 1) / 2);
+        listening.UseHttps(new TlsHandshakeCallbackOptions
+        {
+            // The client's hello has come, and the dear part of the handshake follows.
+            OnConnection = async context =>
+            {
+                await queue.WaitAsync(context.CancellationToken);
+                return handshakeOf(context.Connection);
+            },
+        });
     }
 
     private sealed record RecordPipes(PipeReader Input, PipeWriter Output) : IDuplexPipe;
