@@ -80,13 +80,21 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
                 // A segment at a time: what was sent is given back before the next is, so that the peer sees how fast the service is.
                 var segment = result.Buffer.First;
                 reading = false;
-                if (delivered?.TryBegin(segment.Length) == false)
-                    return SendEnd.ServiceClosed;
-                if (!segment.IsEmpty)
-                    await service.SendAsync(segment); // (1)
-                reading = true;
-                statistics.CountToService(segment.Length);
-                input.AdvanceTo(result.Buffer.GetPosition(segment.Length));
+                try
+                {
+                    if (delivered?.TryBegin(segment.Length) == false)
+                        return SendEnd.ServiceClosed;
+                    if (!segment.IsEmpty)
+                        await service.SendAsync(segment); // (1)
+                    reading = true;
+                    statistics.CountToService(segment.Length);
+                }
+                finally
+                {
+                    // Also after a failure: blocks that are still lent at the stream's end do not return to their pool.
+                    input.AdvanceTo(result.Buffer.GetPosition(reading ? segment.Length : 0));
+                }
+
                 if (!result.IsCompleted || segment.Length < result.Buffer.Length)
                     continue;
                 reading = false;

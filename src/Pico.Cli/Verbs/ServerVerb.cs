@@ -7,12 +7,16 @@ using Pico.Configuration.Loading;
 using Pico.Server.Errors;
 using Pico.Server.Hosting;
 using Pico.Server.Observing.Tracing;
+using Pico.Tunnel.Buffers;
 
 namespace Pico.Cli.Verbs;
 
 /// <summary><c>pico server</c>: one node.</summary>
 internal static class ServerVerb
 {
+    /// <summary>How often the pools give back what they did not need. Otherwise the memory would grow with each new peak, and stay there.</summary>
+    private static readonly TimeSpan TrimInterval = TimeSpan.FromSeconds(5);
+
     public static Verb Create() => new Verb<ServerSettings>(
         new VerbText
         {
@@ -61,6 +65,7 @@ internal static class ServerVerb
         settings.Server.Proxy.ReadPortsFile = YamlMapping.ToJson;
         settings.Server.Upstream.Auth.ReadDocuments = YamlDocuments.Read;
         settings.Server.Tracing.Variables = TracingVariables();
+        await using var trimming = TimeProvider.System.CreateTimer(static _ => BlockPool.TrimAll(), null, TrimInterval, TrimInterval);
         try
         {
             using var kubernetes = KubernetesJoint.Join(settings, loggers, TimeProvider.System);

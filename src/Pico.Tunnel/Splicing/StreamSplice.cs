@@ -73,19 +73,27 @@ public sealed class StreamSplice
             {
                 var result = await from.Input.ReadAsync();
                 NoteBytes();
-                for (var rest = result.Buffer; !rest.IsEmpty;) // 1
+                try
                 {
-                    var piece = rest.Slice(0, Math.Min(rest.Length, MaxPiece));
-                    _bytes?.Begin(from == _a, piece.FirstSpan);
-                    inUse = to;
-                    await to.WriteAsync(piece);
-                    NoteBytes();
-                    _bytes?.Add(from == _a, piece.Length);
-                    rest = rest.Slice(piece.End);
+                    for (var rest = result.Buffer; !rest.IsEmpty;) // 1
+                    {
+                        var piece = rest.Slice(0, Math.Min(rest.Length, MaxPiece));
+                        _bytes?.Begin(from == _a, piece.FirstSpan);
+                        inUse = to;
+                        await to.WriteAsync(piece);
+                        NoteBytes();
+                        _bytes?.Add(from == _a, piece.Length);
+                        rest = rest.Slice(piece.End);
+                    }
+
+                    inUse = from;
+                }
+                finally
+                {
+                    // Also after a failure: blocks that are still lent at a stream's end do not return to their pool.
+                    from.Input.AdvanceTo(result.Buffer.End);
                 }
 
-                inUse = from;
-                from.Input.AdvanceTo(result.Buffer.End);
                 if (!result.IsCompleted)
                     continue;
                 inUse = to;
