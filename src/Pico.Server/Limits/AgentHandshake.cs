@@ -8,7 +8,7 @@ internal sealed class AgentHandshake : IDisposable
     private readonly ConnectionContext _connection;
     private readonly KeyedLoad? _address;
     private readonly LimitMetrics _metrics;
-    private readonly ITimer _timer;
+    private ITimer? _timer; // null once it is over: this object lives as long as the tunnel
     private int _isOver;
 
     /// <param name="connection">The connection.</param>
@@ -26,7 +26,7 @@ internal sealed class AgentHandshake : IDisposable
     /// <summary>The connection is a tunnel from now on.</summary>
     public void Complete()
     {
-        _timer.Dispose();
+        Interlocked.Exchange(ref _timer, null)?.Dispose();
         TryEnd();
     }
 

@@ -33,13 +33,17 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "It holds nothing.")]
     private readonly PipeBlocks _blocks = new();
 
+    // Both are null once a tunnel has taken the socket itself.
+    private PipeReader? _input;
+    private PipeWriter? _output;
+
     /// <summary>Takes ownership of an accepted socket.</summary>
     public DirectConnection(Socket socket)
     {
         (Socket, LocalEndPoint, RemoteEndPoint) = (socket, socket.LocalEndPoint, socket.RemoteEndPoint);
         _stream = new HttpStream(this);
-        Input = PipeReader.Create(_stream, new StreamPipeReaderOptions(_blocks, leaveOpen: true, useZeroByteReads: true));
-        Output = PipeWriter.Create(_stream, new StreamPipeWriterOptions(_blocks, leaveOpen: true));
+        _input = PipeReader.Create(_stream, new StreamPipeReaderOptions(_blocks, leaveOpen: true, useZeroByteReads: true));
+        _output = PipeWriter.Create(_stream, new StreamPipeWriterOptions(_blocks, leaveOpen: true));
         Transport = this;
         ConnectionClosed = _closed.Token;
         Features.Set(this);
@@ -50,10 +54,10 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     public Socket Socket { get; }
 
     /// <inheritdoc/>
-    public PipeReader Input { get; }
+    public PipeReader Input => _input ?? throw Bypassed();
 
     /// <inheritdoc/>
-    public PipeWriter Output { get; }
+    public PipeWriter Output => _output ?? throw Bypassed();
 
     /// <inheritdoc/>
     public override IDuplexPipe Transport { get; set; }
@@ -89,6 +93,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
         try
         {
             var line = new LineStream(Socket, ownsSocket: false);
+            (_input, _output) = (null, null);
             return (line, line);
         }
         catch (IOException)
@@ -121,6 +126,8 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
         await _closed.CancelAsync();
         await base.DisposeAsync();
     }
+
+    private static InvalidOperationException Bypassed() => new("The connection is a tunnel, and has no pipes any more.");
 
     /// <summary>A tunnel's TLS reads and writes a whole batch at once. A stranger who never ends his request must not hold that much.</summary>
     private sealed class PipeBlocks : MemoryPool<byte>
