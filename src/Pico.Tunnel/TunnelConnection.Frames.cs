@@ -46,6 +46,8 @@ public sealed partial class TunnelConnection
                     continue;
                 }
 
+                if (_resumable?.TakeSignOfLife() == true)
+                    _keepAlive.OnReceived(_time.GetTimestamp());
                 Exception? failure = null;
                 try
                 {

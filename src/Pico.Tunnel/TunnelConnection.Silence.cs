@@ -1,3 +1,4 @@
+using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tunnel;
@@ -52,7 +53,7 @@ public sealed partial class TunnelConnection
                 : TimeSpan.FromSeconds(Math.Max(ProbeInterval.TotalSeconds, Volatile.Read(ref _watchedTunnels) / MaxProbesPerSecond));
             var heard = _keepAlive.LastReceived;
             if (_time.GetElapsedTime(heard) < interval / 2)
-                await Task.Delay(interval, _time);
+                await PauseAsync(interval);
             else
                 await ProbeAsync(heard, interval, patience);
             if (Bytes != bytes)
@@ -71,17 +72,11 @@ public sealed partial class TunnelConnection
     /// <summary>Pings, and completes when the peer was heard after <paramref name="heard"/>, or the tunnel has ended.</summary>
     private async Task ProbeAsync(long heard, TimeSpan interval, TimeSpan patience)
     {
-        lock (Sender.Gate)
-        {
-            // With the stamp 0 it does not start the time-out that ends the tunnel. A busy peer answers only its newest ping, so none may follow one that counts.
-            if (!_keepAlive.AwaitsPong && !IsResuming)
-                Sender.AppendControl(FrameType.Ping, 0, [0, 0, 0, 0, 0, 0, 0, 0]);
-        }
-
+        Probe();
         // Rounds are counted, not time: a pause of this process is not the peer's silence.
         for (var waited = interval; ; waited += interval)
         {
-            await Task.Delay(interval, _time);
+            await PauseAsync(interval);
             if (Volatile.Read(ref _ending) != 0)
                 return;
             var isAnswered = _keepAlive.LastReceived != heard;
@@ -100,4 +95,23 @@ public sealed partial class TunnelConnection
             return;
         }
     }
+
+    private void Probe()
+    {
+        if (_resumable is not null)
+        {
+            _resumable.Probe();
+            return;
+        }
+
+        lock (Sender.Gate)
+        {
+            // With the stamp 0 it does not start the time-out that ends the tunnel.
+            // A busy peer answers only its newest ping, so none may follow one that counts.
+            if (!_keepAlive.AwaitsPong)
+                Sender.AppendControl(FrameType.Ping, 0, [0, 0, 0, 0, 0, 0, 0, 0]);
+        }
+    }
+
+    private Task PauseAsync(TimeSpan interval) => Task.Delay(SharedTicks.After(interval - (SharedTicks.Step / 2), _time), _time);
 }

@@ -229,16 +229,25 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     private void CheckAlive()
     {
         var (ping, timedOut, wait) = (false, false, _options.PingInterval);
-        lock (Sender.Gate)
+        // This thread sends the ping. Otherwise all tunnels of one tick would each hold a batch until the pool comes to them.
+        Burst.Begin();
+        try
         {
-            var now = _time.GetTimestamp();
-            var next = now;
-            if (!IsResuming)
-                (ping, timedOut, next) = _keepAlive.Check(now);
-            if (next > now)
-                wait = _time.GetElapsedTime(now, next);
-            if (ping)
-                Ping(now);
+            lock (Sender.Gate)
+            {
+                var now = _time.GetTimestamp();
+                var next = now;
+                if (!IsResuming)
+                    (ping, timedOut, next) = _keepAlive.Check(now);
+                if (next > now)
+                    wait = _time.GetElapsedTime(now, next);
+                if (ping)
+                    Ping(now);
+            }
+        }
+        finally
+        {
+            Burst.End();
         }
 
         if (ping && DialsToResume)
@@ -248,7 +257,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         if (timedOut && !TryDropSilentConnection())
             BeginEnd(TimedOut, sayWhy: false);
         else
-            _timer?.Change(wait + TimeSpan.FromMilliseconds(1), Timeout.InfiniteTimeSpan);
+            _timer?.Change(SharedTicks.After(wait + TimeSpan.FromMilliseconds(1), _time), Timeout.InfiniteTimeSpan);
     }
 
     private TunnelEnd TimedOut => new(TunnelError.PingTimeout, $"the peer was silent for more than {_options.PingTimeout.TotalSeconds:0.#} s");

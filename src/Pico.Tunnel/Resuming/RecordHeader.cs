@@ -19,7 +19,7 @@ internal readonly record struct RecordHeader(byte Flags, int Length, uint Positi
     /// <summary>The size of a header in bytes. It is a multiple of a WebSocket's mask.</summary>
     public const int Size = 12;
 
-    /// <summary>The sender's log fills up: acknowledge this record at once.</summary>
+    /// <summary>Acknowledge this record at once: the sender's log fills up, or it wants a sign of life.</summary>
     public const byte Acknowledge = 0x01;
 
     /// <summary>The sender ends the tunnel: nobody shall resume it.</summary>

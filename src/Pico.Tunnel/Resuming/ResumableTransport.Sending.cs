@@ -2,12 +2,13 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Pico.Tunnel.Buffers;
+using Pico.Tunnel.Connections;
 
 namespace Pico.Tunnel.Resuming;
 
 /// <summary>
 /// Two writers share the connection, one at a time. (1) The tunnel's sender puts a batch into the log and writes it; its header acknowledges for free.
-/// (2) The pump writes what the sender does not: the log after a resume, an acknowledgement that found no batch, and the end.
+/// (2) The pump writes what the sender does not: the log after a resume, an acknowledgement that found no batch, a probe, and the end.
 /// </summary>
 internal sealed partial class ResumableTransport
 {
@@ -16,7 +17,7 @@ internal sealed partial class ResumableTransport
     /// <summary>Without a connection the log takes small batches up to this, which frees their blocks. More would be in the way after the resume.</summary>
     private const int MaxUnwritten = 16 * 1024;
 
-    private static readonly TimeSpan AnswerDelay = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan AnswerDelay = TimeSpan.FromMilliseconds(200) - SharedTicks.Step;
 
     // Guarded by _lock.
     private readonly ReplayLog _log = new(budget);
@@ -33,11 +34,14 @@ internal sealed partial class ResumableTransport
     private (long Acknowledged, int Resumes, long Since)? _stall;
     private bool _isAnswerDue;
     private bool _isAnswerTimed;
+    private bool _isProbeDue;
     private bool _isPumping;
     private bool _isEndDue;
     private bool _hasSentEnd;
 
-    private bool NeedsPump => _current is not null && _writing is null && !_hasSentEnd && (_written < _log.End || _isAnswerDue || _isEndDue || IsAskDue);
+    private bool NeedsPump => _current is not null && _writing is null && !_hasSentEnd && (_written < _log.End || IsHeaderDue);
+
+    private bool IsHeaderDue => _isAnswerDue || _isProbeDue || _isEndDue || IsAskDue;
 
     private bool IsAskDue => _awaited > Math.Max(_acknowledged, _askedAt) && _written >= _awaited;
 
@@ -54,6 +58,16 @@ internal sealed partial class ResumableTransport
             else if (_stall?.Acknowledged != _acknowledged || _stall.Value.Resumes != _resumes)
                 _stall = (_acknowledged, _resumes, time.GetTimestamp());
             return _stall is { } stall ? time.GetElapsedTime(stall.Since) : TimeSpan.Zero;
+        }
+    }
+
+    /// <summary>Makes the peer answer at once. Unlike a PING and its PONG, neither of these two records has to be kept and acknowledged.</summary>
+    public void Probe()
+    {
+        lock (_lock)
+        {
+            _isProbeDue = true;
+            Proceed();
         }
     }
 
@@ -134,13 +148,13 @@ internal sealed partial class ResumableTransport
     {
         var position = _written;
         _written += length;
-        byte flags = 0;
+        var flags = _isProbeDue ? RecordHeader.Acknowledge : default;
         var needsRoom = !_log.HasRoom || (_log.IsFilling && _askedAt <= _acknowledged);
         if (IsAskDue || (length > 0 && needsRoom))
             (flags, _askedAt, _askTime) = (RecordHeader.Acknowledge, _written, null);
         if (_isEndDue && _written == _log.End)
             (flags, _hasSentEnd) = (RecordHeader.End, true);
-        (_writing, _answered, _isAnswerDue) = (connection, _records.Received, false);
+        (_writing, _answered, _isAnswerDue, _isProbeDue) = (connection, _records.Received, false, false);
         new RecordHeader(flags, length, unchecked((uint)position), unchecked((uint)_answered)).Write(block.Bytes.AsSpan(HeaderStart));
     }
 
@@ -221,10 +235,11 @@ internal sealed partial class ResumableTransport
         if (_isAnswerTimed || _answered == _records.Received)
             return;
         (_isAnswerTimed, _timedAt) = (true, _records.Received);
+        var delay = SharedTicks.After(AnswerDelay, time);
         if (_answerTimer is null)
-            _answerTimer = time.CreateTimer(static state => ((ResumableTransport)state!).OnAnswerTime(), this, AnswerDelay, Timeout.InfiniteTimeSpan);
+            _answerTimer = time.CreateTimer(static state => ((ResumableTransport)state!).OnAnswerTime(), this, delay, Timeout.InfiniteTimeSpan);
         else
-            _answerTimer.Change(AnswerDelay, Timeout.InfiniteTimeSpan);
+            _answerTimer.Change(delay, Timeout.InfiniteTimeSpan);
     }
 
     private void OnAnswerTime()

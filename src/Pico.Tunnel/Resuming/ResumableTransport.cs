@@ -34,6 +34,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
     private long _acknowledgedAtBreak;
 
     private int _unwrapped; // the reader's: bytes that the connection has unwrapped, and that were not looked at
+    private bool _hasSignOfLife; // the reader's
 
     /// <inheritdoc/>
     public override string RemoteAddress => _address;
@@ -152,6 +153,13 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
         return TryTakeConnection();
     }
 
+    /// <summary>On the reader: true if a record without new bytes has come since the last call. It shows that the peer is alive, as a frame does.</summary>
+    public bool TakeSignOfLife()
+    {
+        (var hasCome, _hasSignOfLife) = (_hasSignOfLife, false);
+        return hasCome;
+    }
+
     /// <inheritdoc/>
     public override ValueTask<int> ReceiveAsync(Memory<byte> buffer) => _reading?.ReceiveAsync(buffer) ?? ValueTask.FromResult(0);
 
@@ -170,6 +178,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
         {
             _records.Read(received.Slice(skip, _unwrapped), out var framing, out payload);
             _unwrapped -= framing + payload;
+            _hasSignOfLife |= payload == 0;
             skip += framing;
             _isLast |= _records.HasEnded;
             var acknowledged = RecordHeader.Widen(_records.Acknowledged, _acknowledged);

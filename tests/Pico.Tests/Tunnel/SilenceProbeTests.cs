@@ -1,0 +1,48 @@
+using Pico.Tunnel.Connections;
+using Pico.Tunnel.Resuming;
+
+namespace Pico.Tests.Tunnel;
+
+/// <summary>What it costs to watch many tunnels for silence.</summary>
+public sealed class SilenceProbeTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    [Fact]
+    public async Task Probe_OfATunnelThatCanResume_IsAnsweredAtOnce_AndLeavesNothingToAcknowledge()
+    {
+        var (wire, clock, budget) = (new Wire(), new TestClock(), new ReplayBudget(0));
+        await using var agent = new ResumableTransport(wire.Client, budget, clock);
+        await using var node = new ResumableTransport(wire.Server, budget, clock);
+
+        node.Probe();
+
+        foreach (var side in new[] { agent, node })
+        {
+            var receiver = new FrameReceiver(side, keepsBlock: true);
+            while (!side.TakeSignOfLife())
+            {
+                Assert.True(receiver.EndRead(await receiver.BeginRead().AsTask().WaitAsync(Patience, TimeProvider.System)));
+                Assert.False(receiver.TryUnwrap());
+            }
+        }
+
+        Assert.Equal((0L, 0L, 0L), (agent.Received, node.Received, budget.Held));
+        Assert.Empty(clock.Timers);
+    }
+
+    [Theory]
+    [InlineData(0, 150, 150)]
+    [InlineData(1, 150, 199)]
+    [InlineData(49, 150, 151)]
+    [InlineData(0, 375, 400)]
+    [InlineData(3, 375, 397)]
+    [InlineData(48, 375, 402)]
+    public void Timers_SetAtDifferentTimes_FireAtTheSameMoments_AndNeverEarly(int now, int delay, int expected)
+    {
+        var clock = new TestClock();
+        clock.Advance(TimeSpan.FromMilliseconds(now));
+
+        Assert.Equal(TimeSpan.FromMilliseconds(expected), SharedTicks.After(TimeSpan.FromMilliseconds(delay), clock));
+    }
+}
