@@ -1,17 +1,18 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.IntegrationTests.Fixtures;
+using Pico.IntegrationTests.Trouble;
 
 namespace Pico.IntegrationTests.Cluster;
 
-/// <summary>Two thousand tunnels, when the node that a third of them ended at is killed and comes back.</summary>
+/// <summary>500 tunnels, or 2,000 with PICO_TEST_FULL_SIZE set. The node that has a third of them is killed and comes back.</summary>
 [Collection(nameof(Alone))]
 public sealed class ManyTunnelsTests(ITestOutputHelper output)
 {
-    private const int Agents = 1000;
-    private const int Tunnels = 2 * Agents;
     private const double MostAboveMean = 1.3;
 
+    private static readonly int Agents = BalancedRestartTests.IsFullSize ? 1000 : 250;
+    private static readonly int Tunnels = 2 * Agents;
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
     [Fact(Timeout = 600_000)]

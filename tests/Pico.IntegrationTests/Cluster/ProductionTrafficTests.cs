@@ -1,21 +1,22 @@
 using System.Text.RegularExpressions;
 using Pico.IntegrationTests.Fixtures;
+using Pico.IntegrationTests.Trouble;
 
 namespace Pico.IntegrationTests.Cluster;
 
-/// <summary>Up to 500 exchanges a second go on while nodes and agents come and go.</summary>
+/// <summary><see cref="Traffic"/> goes on while nodes and agents come and go. With PICO_TEST_FULL_SIZE set each node restarts three times.</summary>
 [Collection(nameof(Alone))]
 public sealed class ProductionTrafficTests(ITestOutputHelper output)
 {
     private const int Sigkill = 9;
     private const int Sigterm = 15;
-    private const int Rounds = 3;
     private const int ExchangesToNotice = 500;
 
+    private static readonly int Rounds = BalancedRestartTests.IsFullSize ? 3 : 1;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     [Fact(Timeout = 600_000)]
-    public async Task EveryNode_RestartedThreeTimes_LosesNothing()
+    public async Task EveryNode_RestartedInTurn_LosesNothing()
     {
         await using var busy = await BusyCluster.StartAsync("web,tcp", "web,tcp", "solo");
         var (cluster, traffic) = (busy.Cluster, busy.Traffic);

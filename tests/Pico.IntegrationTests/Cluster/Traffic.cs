@@ -1,18 +1,21 @@
 using Pico.IntegrationTests.Fixtures;
+using Pico.IntegrationTests.Trouble;
 
 namespace Pico.IntegrationTests.Cluster;
 
 /// <summary>
-/// 500 exchanges a second, spread over the ready nodes, while fewer than 1,000 requests wait: 400 HTTP requests (one in 80 of them takes a second, one in ten has a body), 5 new WebSockets and
-/// 5 new TCP connections of ten exchanges each. The endpoints are <c>web</c>, <c>solo</c> (HTTP) and <c>tcp</c>.
+/// Exchanges that are spread over the ready nodes, while fewer than 1,000 requests wait. Each second has 100 HTTP requests (400 with PICO_TEST_FULL_SIZE set),
+/// 5 new WebSockets and 5 new TCP connections of ten exchanges each. Five of the requests take a second, and one in ten has a body.
+/// The endpoints are <c>web</c>, <c>solo</c> (HTTP) and <c>tcp</c>.
 /// </summary>
 internal sealed class Traffic : IAsyncDisposable
 {
-    private const int RequestsPerSecond = 400;
     private const int MaxOpenRequests = 1_000;
     private const int SessionsPerSecond = 5;
-    private const int OneInIsSlow = 80;
+    private const int SlowPerSecond = 5;
     private const int OneInHasABody = 10;
+    private static readonly int RequestsPerSecond = BalancedRestartTests.IsFullSize ? 400 : 100;
+    private static readonly int OneInIsSlow = RequestsPerSecond / SlowPerSecond;
 
     private readonly ReadyNodes _nodes;
     private readonly ForwardProcess[] _forwards;

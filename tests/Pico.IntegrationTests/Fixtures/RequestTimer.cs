@@ -1,9 +1,12 @@
+using Pico.IntegrationTests.Trouble;
+
 namespace Pico.IntegrationTests.Fixtures;
 
 /// <summary>Measures how long requests take, one after the other on a kept connection.</summary>
 internal static class RequestTimer
 {
-    private const int Requests = 1_000;
+    // Tests print the times and assert none, so only the long run needs exact ones.
+    private static readonly int Requests = BalancedRestartTests.IsFullSize ? 1_000 : 200;
 
     /// <summary>The 99th percentile of the times of GETs of a response without a body: the least of some rounds, so that a busy machine counts less.</summary>
     public static async Task<TimeSpan> P99Async(Uri proxy, string endpointId, int rounds)

@@ -1,30 +1,32 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Pico.IntegrationTests.Fixtures;
+using Pico.IntegrationTests.Trouble;
 
 namespace Pico.IntegrationTests.Load;
 
-/// <summary>Bodies of 1 GiB pass through processes whose memory stays flat.</summary>
+/// <summary>Bodies of 256 MiB, or 1 GiB with PICO_TEST_FULL_SIZE set, pass through processes whose memory stays flat.</summary>
 [Collection(nameof(Alone))]
 public sealed class LargeBodyTests
 {
-    private const long Gibibyte = 1L << 30;
     private const long WarmUp = 256L << 20;
 
     // A stream's window (at most 16 MiB), the buffers around it, and what the garbage collector has not yet given back.
     private const long AllowedMiB = 64;
 
+    private static readonly long Length = BalancedRestartTests.IsFullSize ? 1L << 30 : (4 * AllowedMiB) << 20;
+
     [Theory(Timeout = 180_000)]
     [InlineData("--http1.1")]
     [InlineData("--http2-prior-knowledge")]
-    public async Task Download_OfOneGibibyte_ArrivesWholeWithFlatMemory(string version)
+    public async Task Download_OfALargeBody_ArrivesWholeWithFlatMemory(string version)
     {
         await using var service = await StartServiceAsync();
         await using var pico = await Deployment.StartAsync($"big/http://127.0.0.1:{service.Port}");
         Assert.Equal(WarmUp, await DownloadAsync(pico, version, WarmUp));
 
         await using var memory = MemoryWatch.Start(pico);
-        Assert.Equal(Gibibyte, await DownloadAsync(pico, version, Gibibyte));
+        Assert.Equal(Length, await DownloadAsync(pico, version, Length));
 
         memory.GrewAtMost(AllowedMiB);
     }
@@ -32,14 +34,14 @@ public sealed class LargeBodyTests
     [Theory(Timeout = 180_000)]
     [InlineData("--http1.1")]
     [InlineData("--http2-prior-knowledge")]
-    public async Task Upload_OfOneGibibyte_ArrivesWholeWithFlatMemory(string version)
+    public async Task Upload_OfALargeBody_ArrivesWholeWithFlatMemory(string version)
     {
         await using var service = await StartServiceAsync();
         await using var pico = await Deployment.StartAsync($"big/http://127.0.0.1:{service.Port}");
         Assert.Equal($"{WarmUp}", await UploadAsync(pico, version, WarmUp));
 
         await using var memory = MemoryWatch.Start(pico);
-        Assert.Equal($"{Gibibyte}", await UploadAsync(pico, version, Gibibyte));
+        Assert.Equal($"{Length}", await UploadAsync(pico, version, Length));
 
         memory.GrewAtMost(AllowedMiB);
     }

@@ -3,7 +3,7 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Released;
 
-/// <summary>A cluster of a release becomes one of today's, node by node, while up to 500 exchanges a second go on.</summary>
+/// <summary>A cluster of a release becomes one of today's, node by node, while its traffic goes on.</summary>
 [Collection(nameof(Alone))]
 public sealed class UpgradedClusterTests(ITestOutputHelper output)
 {

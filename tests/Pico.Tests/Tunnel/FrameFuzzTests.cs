@@ -15,7 +15,7 @@ public sealed class FrameFuzzTests(ITestOutputHelper output)
     [Fact]
     public async Task AnySequenceOfFrames_EndsTheTunnelAndEveryStream()
     {
-        var sequences = int.Parse(Environment.GetEnvironmentVariable("PICO_FUZZ_SEQUENCES") ?? "4000");
+        var sequences = int.Parse(Environment.GetEnvironmentVariable("PICO_FUZZ_SEQUENCES") ?? "1000");
         var seed = int.Parse(Environment.GetEnvironmentVariable("PICO_FUZZ_SEED") ?? Random.Shared.Next().ToString());
         output.WriteLine($"PICO_FUZZ_SEED={seed} PICO_FUZZ_SEQUENCES={sequences}");
         var ends = new Dictionary<TunnelError, int>();

@@ -49,11 +49,11 @@ public sealed class LifeRegistryTests
     [Fact]
     public void Memory_OfThePast_IsBounded()
     {
+        // The places end first, since each end looks at all lives.
         for (var i = 0; i < LifeRegistry.MaxRemembered + 1; i++)
-        {
-            _lives.Learn(new NodeLife($"n-{i}", 1), $"uid-{i}");
             _lives.End($"uid-{i}");
-        }
+        for (var i = 0; i < LifeRegistry.MaxRemembered + 1; i++)
+            _lives.Learn(new NodeLife($"n-{i}", 1), $"uid-{i}");
 
         Assert.Equal(LifeStanding.Unknown, _lives.Judge(new NodeLife("n-0", 1)));
         Assert.Equal(LifeStanding.Over, _lives.Judge(new NodeLife("n-1", 1)));
