@@ -17,6 +17,9 @@ internal static class Helm
     /// <summary>The chart's folder.</summary>
     public static string Chart { get; } = Path.Combine(Repository.Root, "charts", "pico");
 
+    /// <summary>Helm and kubectl end soon, so they need not collect their garbage as often as Go does by default.</summary>
+    public static IReadOnlyDictionary<string, string> Environment { get; } = new Dictionary<string, string> { ["GOGC"] = "400" };
+
     /// <summary>The chart as it is rendered with a set of values for a version of Kubernetes; once for all tests.</summary>
     public static Task<Rendering> RenderAsync(string values, string kubernetes) => Renderings.GetOrAdd(
         (values, kubernetes),
@@ -42,10 +45,11 @@ internal static class Helm
     }
 
     /// <summary>Runs Helm 3. All other calls are Helm 4's.</summary>
-    public static Task<CommandResult> RunOlderAsync(params string[] arguments) => Command.RunAsync(new("helm3", "helm"), arguments);
+    public static Task<CommandResult> RunOlderAsync(params string[] arguments) =>
+        new Command(new("helm3", "helm"), arguments) { Environment = Environment }.RunAsync();
 
     /// <summary>Runs Helm.</summary>
-    public static Task<CommandResult> RunAsync(params string[] arguments) => Command.RunAsync(Program, arguments);
+    public static Task<CommandResult> RunAsync(params string[] arguments) => new Command(Program, arguments) { Environment = Environment }.RunAsync();
 
     /// <summary>The arguments that render a set of values for a version of Kubernetes and the APIs that it serves.</summary>
     private static IEnumerable<string> Template(string values, string kubernetes) =>

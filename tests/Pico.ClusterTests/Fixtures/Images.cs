@@ -5,9 +5,11 @@ namespace Pico.ClusterTests.Fixtures;
 /// <summary>The images under test. PICO_TEST_IMAGES is put before each name, for clusters that pull them, such as <c>registry.example.com/me/</c>.</summary>
 internal static class Images
 {
+    /// <summary>True if PICO_TEST_ARTIFACTS names the release that they belong to.</summary>
+    public static bool AreOfANamedRelease => Environment.GetEnvironmentVariable("PICO_TEST_ARTIFACTS") is { Length: > 0 };
+
     /// <summary>The tag of Pico's own images, which are those of a release.</summary>
-    public static string Version { get; } =
-        Environment.GetEnvironmentVariable("PICO_TEST_ARTIFACTS") is { Length: > 0 } ? ReleaseFolder.Version : ChartVersion;
+    public static string Version { get; } = AreOfANamedRelease ? ReleaseFolder.Version : ChartVersion;
 
     /// <summary>The tag that the chart takes by default.</summary>
     public static string ChartVersion => typeof(Cli.YamlJson).Assembly.GetName().Version!.ToString(3);

@@ -42,6 +42,7 @@ internal sealed class KubernetesCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await Kubectl.DisposeAsync();
         if (_container is null)
             return;
         await _container.DisposeAsync();

@@ -8,7 +8,7 @@ namespace Pico.ClusterTests.Fixtures;
 
 /// <summary>
 /// The one installation of the chart, with its defaults, that all tests share: made by the first test that needs it, gone at the end. With PICO_TEST_KEEP=1 it stays,
-/// and the next run finds it.
+/// and the next run finds it. Where PICO_TEST_ARTIFACTS names a release, it is that release's packaged chart.
 /// </summary>
 public sealed class PicoRelease : IAsyncDisposable
 {
@@ -25,7 +25,6 @@ public sealed class PicoRelease : IAsyncDisposable
 
     private static readonly TimeSpan InstallTimeout = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(500);
     private static readonly bool Keeps = Environment.GetEnvironmentVariable("PICO_TEST_KEEP") == "1";
 
     private readonly Lazy<Task<KubernetesCluster>> _cluster = new(KubernetesCluster.StartAsync);
@@ -60,7 +59,7 @@ public sealed class PicoRelease : IAsyncDisposable
         try
         {
             if (!_isInstalled)
-                await InstallAsync();
+                await (Images.AreOfANamedRelease ? InstallPackageAsync() : InstallAsync());
         }
         finally
         {
@@ -103,19 +102,9 @@ public sealed class PicoRelease : IAsyncDisposable
     internal Task InstallAsync(params IEnumerable<string> values) => InstallFromAsync(null, values);
 
     /// <summary>Like <see cref="InstallAsync"/>, on top of a file of values.</summary>
-    internal async Task InstallFromAsync(string? file, IEnumerable<string> values)
-    {
-        var settings = Images.ChartValues.Concat(values).SelectMany(v => (string[])["--set", v]).Concat(file is null ? [] : ["--values", file]);
-        var result = await HelmAsync(
-        [
-            "upgrade", Name, Path.Combine(Repository.Root, "charts", "pico"), "--install", "--namespace", Namespace, "--create-namespace",
-            "--wait", "--timeout", $"{(int)InstallTimeout.TotalSeconds}s", .. settings,
-        ]);
-        if (result.ExitCode != 0)
-            Assert.Fail($"{result.Error}\n{result.Text}\n{(await Kubectl.TryAsync("get", "pods,events", "--namespace", Namespace)).Text}");
-        await UntilLedAsync();
-        _isInstalled = true;
-    }
+    internal Task InstallFromAsync(string? file, IEnumerable<string> values) => InstallChartAsync(
+        Path.Combine(Repository.Root, "charts", "pico"),
+        Images.ChartValues.Concat(values).SelectMany(v => (string[])["--set", v]).Concat(file is null ? [] : ["--values", file]));
 
     /// <summary>Goes back to the revision before the last one, and waits until that is ready.</summary>
     internal async Task RollBackAsync() =>
@@ -132,8 +121,7 @@ public sealed class PicoRelease : IAsyncDisposable
     }
 
     /// <summary>Until no controller is there any more, also none that is asked to end: its webhook answers for a while.</summary>
-    internal Task UntilNoControllersAsync() =>
-        Deadline.UntilAsync("no controller is there", ChangeTimeout, async _ => (await Kubectl.ListAsync(Namespace, ControllerPods)).Count == 0);
+    internal Task UntilNoControllersAsync() => Kubectl.UntilGoneAsync(Namespace, ControllerPods, ChangeTimeout);
 
     /// <summary>Uninstalls it; the next test that needs it installs it anew.</summary>
     internal async Task UninstallAsync()
@@ -165,16 +153,9 @@ public sealed class PicoRelease : IAsyncDisposable
     /// <summary>Until so many servers are ready, of the Deployment's present form, and those before them have ended.</summary>
     internal async Task UntilServersAsync(int count)
     {
-        await Kubectl.RunAsync("rollout", "status", "deployment/pico-server", "--namespace", Namespace, $"--timeout={(int)ChangeTimeout.TotalSeconds}s");
-        // Not by a watch, which tells of what is there one after the other: three that are ready may be followed by one that ends.
-        await Deadline.UntilAsync($"{count} servers are ready, and no others there", ChangeTimeout, async token =>
-        {
-            var pods = await Kubectl.ListAsync(Namespace, ServerPods);
-            if (pods.Count == count && pods.All(IsReady))
-                return true;
-            await Task.Delay(BetweenLooks, TimeProvider.System, token);
-            return false;
-        });
+        await Kubectl.UntilRolledOutAsync(Namespace, "pico-server", ChangeTimeout);
+        await Kubectl.UntilAsync($"{count} servers are ready, and no others there", Namespace, ServerPods, ChangeTimeout, pods =>
+            pods.Count == count && pods.All(IsReady));
     }
 
     /// <summary>Until there are <paramref name="count"/> ready servers and no others, and each knows as many nodes.</summary>
@@ -184,7 +165,7 @@ public sealed class PicoRelease : IAsyncDisposable
         foreach (var server in await ServersAsync())
         {
             await using var admin = await PodPort.ForwardAsync(Kubectl, Namespace, server.Target, 8003);
-            await Deadline.UntilAsync($"{server.Target} knows {count} ready nodes", time, async _ =>
+            await Poll.UntilAsync($"{server.Target} knows {count} ready nodes", time, async _ =>
             {
                 var nodes = (await PicoProgram.RunAsync("status", "nodes", "--server", admin.Address.ToString(), "--output", "json")).Succeeded().Text;
                 return JsonNode.Parse(nodes)!.AsArray().Count(node => node!["state"]!.GetValue<string>() == "ready") == count;
@@ -209,5 +190,27 @@ public sealed class PicoRelease : IAsyncDisposable
             await UninstallAsync();
         await _cluster.Value.Result.DisposeAsync();
         _installing.Dispose();
+    }
+
+    // Without --reset-values, Helm would reuse the values of a kept installation.
+    private Task InstallPackageAsync() => InstallChartAsync(
+        Path.Combine(ReleaseFolder.Source, $"pico-{ReleaseFolder.Version}.tgz"),
+        Images.Registry.Length == 0 ? ["--reset-values"] : ["--set", $"images.registry={Images.Registry}"]);
+
+    private async Task InstallChartAsync(string chart, IEnumerable<string> settings)
+    {
+        var result = await HelmAsync(
+        [
+            "upgrade", Name, chart, "--install", "--namespace", Namespace, "--create-namespace",
+            "--wait", "--timeout", $"{(int)InstallTimeout.TotalSeconds}s", .. settings,
+        ]);
+        if (result.ExitCode != 0)
+            Assert.Fail($"{result.Error}\n{result.Text}\n{(await Kubectl.TryAsync("get", "pods,events", "--namespace", Namespace)).Text}");
+        await UntilLedAsync();
+        // Until then the API server admits pods without an agent.
+        await Kubectl.UntilAsync(
+            "the webhook has an address", Namespace, $"endpointslices -l kubernetes.io/service-name={Name}-webhook", InstallTimeout,
+            slices => slices.SelectMany(slice => slice["endpoints"]?.AsArray() ?? []).Any(endpoint => (bool?)endpoint!["conditions"]?["ready"] == true));
+        _isInstalled = true;
     }
 }

@@ -1,5 +1,4 @@
 using System.Net;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Fixtures;
 
@@ -24,7 +23,7 @@ internal sealed class TestNamespace : IAsyncDisposable
     public static async Task<TestNamespace> CreateAsync(PicoRelease pico)
     {
         var name = $"{Prefix}{Guid.NewGuid().ToString("N")[..8]}";
-        await pico.Kubectl.RunAsync("create", "namespace", name);
+        await pico.Kubectl.Api.CallAsync(HttpMethod.Post, "/api/v1/namespaces", new { apiVersion = "v1", kind = "Namespace", metadata = new { name } });
         // Pods are refused until it is there.
         await pico.Kubectl.UntilAsync("the namespace has its ServiceAccount", name, "serviceaccount/default", TimeSpan.FromSeconds(30), (System.Text.Json.Nodes.JsonNode _) => true);
         return new(pico, name);
@@ -40,7 +39,7 @@ internal sealed class TestNamespace : IAsyncDisposable
     public async Task DeployAsync(string manifest, string deployment)
     {
         await ApplyAsync(manifest);
-        await Kubectl.RunAsync("rollout", "status", $"deployment/{deployment}", "--namespace", Name, "--timeout=60s");
+        await Kubectl.UntilRolledOutAsync(Name, deployment, TimeSpan.FromSeconds(90));
     }
 
     /// <summary>
@@ -57,7 +56,7 @@ internal sealed class TestNamespace : IAsyncDisposable
             var last = "nothing";
             try
             {
-                await Deadline.UntilAsync($"{server.Target} answers for {endpoint}", time, async token =>
+                await Poll.UntilAsync($"{server.Target} answers for {endpoint}", time, async token =>
                 {
                     try
                     {
@@ -106,5 +105,5 @@ internal sealed class TestNamespace : IAsyncDisposable
     public Task<TimeSpan> UntilNoneServesAsync(string endpoint, TimeSpan time) =>
         UntilAllAnswerAsync(endpoint, time + RestartWait, (status, _) => status == HttpStatusCode.BadGateway);
 
-    public async ValueTask DisposeAsync() => await Kubectl.RunAsync("delete", "namespace", Name, "--wait=false");
+    public async ValueTask DisposeAsync() => await Kubectl.Api.CallAsync(HttpMethod.Delete, $"/api/v1/namespaces/{Name}");
 }

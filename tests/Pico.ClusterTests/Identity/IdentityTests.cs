@@ -1,6 +1,5 @@
 using System.Net;
 using Pico.ClusterTests.Fixtures;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Identity;
 
@@ -47,7 +46,7 @@ public sealed class IdentityTests(PicoRelease pico)
         }
 
         await scene.UntilAllServeAsync(good, Patience);
-        await Deadline.UntilAsync("a server tells why it refuses the agent's token", Patience, async _ =>
+        await Poll.UntilAsync("a server tells why it refuses the agent's token", Patience, async _ =>
         {
             var pod = Assert.Single(await scene.Kubectl.ListAsync(scene.Name, "pods -l app=bad"));
             return pod["status"]?["podIP"]?.GetValue<string>() is { } address && (await pico.EventsAsync()).Any(e =>
@@ -64,7 +63,7 @@ public sealed class IdentityTests(PicoRelease pico)
         var last = "";
         try
         {
-            await Deadline.UntilAsync(wish, Patience, async token => condition(last = await port.Http.GetStringAsync("/status", token)));
+            await Poll.UntilAsync(wish, Patience, async token => condition(last = await port.Http.GetStringAsync("/status", token)));
         }
         catch (TimeoutException e)
         {

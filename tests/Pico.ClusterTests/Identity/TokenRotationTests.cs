@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
 using Pico.ClusterTests.Load;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Identity;
 
@@ -21,15 +20,16 @@ public sealed class TokenRotationTests(PicoRelease pico)
         await scene.DeployAsync(Manifests.Service("web", $"pico.dev/endpoints: {scene.Endpoint("web")}/8080, pico.dev/token-secret: token"), "web");
         var pod = Assert.Single(await scene.Kubectl.ListAsync(scene.Name, "pods"))["metadata"]!["name"]!.GetValue<string>();
         await using var agent = await PodPort.ForwardAsync(scene.Kubectl, scene.Name, $"pod/{pod}", AgentPort);
-        await using var load = await (await pico.LoadAsync()).Client.BeginAsync(scene.Endpoint("web"), RequestsPerSecond);
+        await using var client = await LoadClient.StartAsync(scene, PicoRelease.Namespace);
+        await using var load = await client.BeginAsync(scene.Endpoint("web"), RequestsPerSecond);
 
         for (var round = 1; round <= Rounds; round++)
         {
             var before = await TunnelsAsync(agent);
             await scene.ApplyAsync(Manifests.Token("token", await scene.Kubectl.CreateTokenAsync(scene.Name, "pico")));
             // The kubelet looks at a pod's volumes when the pod changes.
-            await scene.Kubectl.RunAsync("annotate", "pods", "--all", "--overwrite", $"pico.dev/test-round={round}", "--namespace", scene.Name);
-            await Deadline.UntilAsync($"the agent has tunnels by token {round} only", Patience, async _ =>
+            await scene.Kubectl.RunAsync("annotate", $"pod/{pod}", "--overwrite", $"pico.dev/test-round={round}", "--namespace", scene.Name);
+            await Poll.UntilAsync($"the agent has tunnels by token {round} only", Patience, async _ =>
                 await TunnelsAsync(agent) is { Count: > 0 } tunnels && !tunnels.Overlaps(before));
             await load.WaitAsync(TimeSpan.FromSeconds(3));
         }

@@ -111,8 +111,8 @@ public sealed class RemoteScene(PicoRelease pico) : IAsyncDisposable
         await DeleteAllAsync("picoendpoints");
         await pico.ClusterWithoutItAsync();
         await Kubectl.RunAsync("delete", "secret/pico-agent-keys", "--namespace", Home, "--ignore-not-found");
-        await Deadline.UntilAsync("the resources' Services and policies are gone", Patience, async _ =>
-            (await Kubectl.ListAsync(Home, "services,networkpolicies -l pico.dev/endpoint-uid")).Count == 0);
+        await Kubectl.UntilGoneAsync(Home, "services -l pico.dev/endpoint-uid", Patience);
+        await Kubectl.UntilGoneAsync(Home, "networkpolicies -l pico.dev/endpoint-uid", Patience);
     }
 
     private async Task BuildAsync()

@@ -71,14 +71,14 @@ public sealed partial class RemoteServiceTests
         Assert.True(JsonNode.DeepEquals(service["spec"]!["selector"], policy["spec"]!["podSelector"]!["matchLabels"]));
 
         await scene.Kubectl.RunAsync("delete", $"pep/{Name}", "--namespace", Home);
-        await Deadline.UntilAsync("the Service and the policy are gone", Patience, async _ =>
-            await scene.Kubectl.FindAsync(Home, $"service/{Name}") is null && await scene.Kubectl.FindAsync(Home, $"networkpolicy/pico-remote-{Name}") is null);
+        await scene.Kubectl.UntilGoneAsync(Home, $"service/{Name}", Patience);
+        await scene.Kubectl.UntilGoneAsync(Home, $"networkpolicy/pico-remote-{Name}", Patience);
     }
 
     private async Task MakeEditorAsync(string user, string resource)
     {
         await scene.Kubectl.RunAsync("create", "rolebinding", user, "--clusterrole=edit", $"--user={user}", "--namespace", scene.Tenant.Name);
-        await Deadline.UntilAsync($"{user} may create {resource}", Patience, async _ =>
+        await Poll.UntilAsync($"{user} may create {resource}", Patience, async _ =>
             (await scene.Kubectl.TryAsync("auth", "can-i", "create", resource, $"--as={user}", "--namespace", scene.Tenant.Name)).ExitCode == 0);
     }
 }

@@ -55,8 +55,7 @@ public sealed partial class RemoteServiceTests
         await UntilNoTunnelsAsync([.. ways.Select(way => way.Name)]);
         await scene.UntilCustomerAsync("suspended", "Suspended");
         await scene.UntilCustomerAsync("removed", "NoCredential");
-        await Deadline.UntilAsync("the deleted customer's Service is gone", Patience, async _ =>
-            await scene.Kubectl.FindAsync(Home, "service/deleted-db") is null);
+        await scene.Kubectl.UntilGoneAsync(Home, "service/deleted-db", Patience);
 
         // A refused agent waits for up to a minute, so new ones ask the new servers.
         foreach (var agent in agents)
@@ -183,16 +182,15 @@ public sealed partial class RemoteServiceTests
     private async Task DisconnectAsync(string name, Func<Task> disconnect, BackgroundProcess sessions)
     {
         await using var open = sessions;
-        var (kind, changed) = name == "revoked" ? ("configmaps", "pico-revoked") : ("pcu", name);
-        await using var watch = scene.Kubectl.Watch(Home, $"{kind} --field-selector metadata.name={changed}");
+        var changed = name == "revoked" ? "configmap/pico-revoked" : $"pcu/{name}";
         using var deadline = Deadline.After(Patience);
-        await using var changes = watch.ReadAsync(deadline.Token).GetAsyncEnumerator(deadline.Token);
+        await using var changes = scene.Kubectl.WatchAsync(Home, changed, deadline.Token).GetAsyncEnumerator(deadline.Token);
         await changes.MoveNextAsync();
-        var before = Content(changes.Current);
+        var before = Content(Assert.Single(changes.Current));
         Assert.DoesNotContain("ended", sessions.Log, StringComparison.Ordinal);
 
         var disconnecting = disconnect();
-        while (await changes.MoveNextAsync() && (string?)changes.Current["type"] != "DELETED" && Content(changes.Current) == before)
+        while (await changes.MoveNextAsync() && changes.Current is [var present] && Content(present) == before)
             continue;
         var start = TimeProvider.System.GetTimestamp();
         await Deadline.UntilAsync($"the sessions of {name} have ended", Patience, () => sessions.Log.Contains("ended", StringComparison.Ordinal));
@@ -200,7 +198,7 @@ public sealed partial class RemoteServiceTests
         Report($"{name}: psql has ended at every server {TimeProvider.System.GetElapsedTime(start).TotalSeconds:F2} s after the change");
         await disconnecting;
 
-        static string Content(JsonNode change) => $"{change["object"]!["spec"] ?? change["object"]!["data"]}";
+        static string Content(JsonNode item) => $"{item["spec"] ?? item["data"]}";
     }
 
     private async Task UntilNoTunnelsAsync(string[] subjects)
@@ -208,7 +206,7 @@ public sealed partial class RemoteServiceTests
         foreach (var pod in (await scene.Kubectl.ListAsync(Home, PicoRelease.ServerPods)).Where(PicoRelease.IsReady).Select(NameOf))
         {
             await using var admin = await PodPort.ForwardAsync(scene.Kubectl, Home, $"pod/{pod}", 8003);
-            await Deadline.UntilAsync($"{pod} has no tunnel of {string.Join(", ", subjects)}", Patience, async token =>
+            await Poll.UntilAsync($"{pod} has no tunnel of {string.Join(", ", subjects)}", Patience, async token =>
                 !JsonNode.Parse(await admin.Http.GetStringAsync("/status/tunnels?limit=1000", token))!["items"]!.AsArray()
                     .Any(tunnel => subjects.Contains((string?)tunnel!["tokenSubject"])));
         }

@@ -16,6 +16,7 @@ public sealed partial class RemoteServiceTests
     private const string FleetLabel = "fleet";
 
     [Fact]
+    [RunsLast(1)]
     public async Task ManyCustomers_AreEachListedAsTheyAre_CauseNoWritesWhileIdle_AndHoldUpNoNewOne()
     {
         await scene.StartAsync();

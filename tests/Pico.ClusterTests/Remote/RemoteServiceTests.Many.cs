@@ -11,7 +11,9 @@ public sealed partial class RemoteServiceTests
     private const int MaxBytesPerResource = 100_000;
     private static readonly bool IsFullSize = Environment.GetEnvironmentVariable("PICO_TEST_FULL_SIZE") is { Length: > 0 };
 
+    // Its Services stay. Kubernetes would rewrite the endpoints of each when a later test replaces the servers.
     [Fact]
+    [RunsLast(2)]
     public async Task ManyResources_EachLeadsToItsOwnEndpoint_AndNewControllersKeepEveryPort()
     {
         await scene.StartAsync();

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Pico.ClusterTests.Fixtures;
-using Pico.IntegrationTests.Fixtures;
 using static Pico.ClusterTests.Remote.RemoteScene;
 
 namespace Pico.ClusterTests.Remote;
@@ -8,6 +7,7 @@ namespace Pico.ClusterTests.Remote;
 /// <summary>Pods reach a customer's services by the names of Services. All parts of this class share one <see cref="RemoteScene"/>.</summary>
 [Collection(nameof(Alone))]
 [RunsLast(2)]
+[TestMethodOrderer(typeof(TestOrder))]
 public sealed partial class RemoteServiceTests(RemoteScene scene) : IClassFixture<RemoteScene>
 {
     private const int Sigkill = 9;
@@ -92,7 +92,7 @@ public sealed partial class RemoteServiceTests(RemoteScene scene) : IClassFixtur
         var table = "";
         try
         {
-            await Deadline.UntilAsync($"{command} shows {pattern}", Patience, async _ => Regex.IsMatch(table = await scene.ShellAsync(command), pattern));
+            await Poll.UntilAsync($"{command} shows {pattern}", Patience, async _ => Regex.IsMatch(table = await scene.ShellAsync(command), pattern));
         }
         catch (TimeoutException e)
         {

@@ -5,10 +5,9 @@ using Pico.ClusterTests.Fixtures;
 namespace Pico.ClusterTests.Scenarios;
 
 /// <summary>PicoEndpoints that cannot be served say why, and disturb nobody.</summary>
-[Collection(nameof(Alone))]
 public sealed class ConflictTests(PicoRelease pico)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
 
     [Fact]
     public async Task PicoEndpoint_WhoseIdAnotherNamespaceHas_IsRefusedUntilTheOwnerGoes()
@@ -64,9 +63,10 @@ public sealed class ConflictTests(PicoRelease pico)
     [InlineData("port: 8080", "serviceRef: {name: web, port: 80}", "spec")]
     public async Task PicoEndpoint_ThatTheSchemaForbids_IsRefusedAtOnceByName(string right, string wrong, string field)
     {
-        await using var scene = await pico.CreateNamespaceAsync();
+        await pico.EnsureInstalledAsync();
+        var manifest = Manifests.Endpoint("web", "web", "web").Replace(right, wrong, StringComparison.Ordinal);
 
-        var result = await scene.Kubectl.TryApplyAsync(scene.Name, Manifests.Endpoint("web", "web", "web").Replace(right, wrong, StringComparison.Ordinal));
+        var result = await pico.Kubectl.TryApplyAsync(Kubectl.DryRunNamespace, manifest, "--dry-run=server");
 
         Assert.NotEqual(0, result.ExitCode);
         Assert.Contains(field, result.Error, StringComparison.Ordinal);

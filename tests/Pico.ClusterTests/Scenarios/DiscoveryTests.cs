@@ -15,17 +15,17 @@ public sealed class DiscoveryTests(PicoRelease pico)
     [InlineData("rolebinding/pico-server-pods")]
     public async Task Servers_AllStartedAnewWithoutOneOfTheWays_FindEachOtherByTheOther(string way)
     {
-        await using var scene = await pico.CreateNamespaceAsync();
-        var kept = (await scene.Kubectl.FindAsync(PicoRelease.Namespace, way))!;
-        await scene.Kubectl.RunAsync("delete", way, "--namespace", PicoRelease.Namespace);
+        await pico.EnsureInstalledAsync();
+        var kept = (await pico.Kubectl.FindAsync(PicoRelease.Namespace, way))!;
+        await pico.Kubectl.RunAsync("delete", way, "--namespace", PicoRelease.Namespace);
         try
         {
-            await scene.Kubectl.RunAsync(["delete", .. PicoRelease.ServerPods.Split(' '), "--namespace", PicoRelease.Namespace, "--wait=false"]);
+            await pico.Kubectl.RunAsync(["delete", .. PicoRelease.ServerPods.Split(' '), "--namespace", PicoRelease.Namespace, "--wait=false"]);
             await pico.UntilJoinedAsync(Servers, InAMinute);
         }
         finally
         {
-            await scene.Kubectl.ApplyAsync(PicoRelease.Namespace, AsMade(kept).ToJsonString());
+            await pico.Kubectl.ApplyAsync(PicoRelease.Namespace, AsMade(kept).ToJsonString());
         }
     }
 

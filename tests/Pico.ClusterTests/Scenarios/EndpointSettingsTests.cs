@@ -4,10 +4,9 @@ using Pico.ClusterTests.Fixtures;
 namespace Pico.ClusterTests.Scenarios;
 
 /// <summary>What the owner of a PicoEndpoint asks of the servers.</summary>
-[Collection(nameof(Alone))]
 public sealed class EndpointSettingsTests(PicoRelease pico)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
 
     [Fact]
     public async Task Settings_OfAPicoEndpoint_AreInForceAtEveryServer()

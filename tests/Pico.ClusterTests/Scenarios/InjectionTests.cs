@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
 
@@ -8,6 +9,23 @@ namespace Pico.ClusterTests.Scenarios;
 public sealed class InjectionTests(PicoRelease pico)
 {
     private static readonly TimeSpan Starts = TimeSpan.FromSeconds(60);
+
+    [Fact]
+    public async Task AnnotatedDeployment_OnceReady_AnswersThroughEveryServer()
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+        var id = scene.Endpoint("orders");
+        await scene.DeployAsync(Manifests.Service("orders", $"pico.dev/inject: \"true\", pico.dev/endpoints: {id}/8080"), "orders");
+
+        await scene.UntilAllServeAsync(id, Starts);
+
+        foreach (var server in await pico.ServersAsync())
+        {
+            var (status, body) = await server.GetAsync(id, "/hello");
+            Assert.Equal(HttpStatusCode.OK, status);
+            Assert.Matches("^orders-[a-z0-9-]+:8080 /hello\n$", body);
+        }
+    }
 
     [Fact]
     public async Task Pod_WithoutAnnotation_IsNotTouched()

@@ -1,5 +1,4 @@
 using Pico.ClusterTests.Fixtures;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Scenarios;
 
@@ -43,7 +42,7 @@ public sealed class InstallationTests(PicoRelease pico)
         IReadOnlyList<string> left = [], missing = [];
         try
         {
-            await Deadline.UntilAsync("all of it is gone", InAMinute, async _ =>
+            await Poll.UntilAsync("all of it is gone", InAMinute, async _ =>
             {
                 var after = await ObjectsAsync(scene);
                 (left, missing) = ([.. after.Except(before)], [.. before.Except(after)]);

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
 
 namespace Pico.ClusterTests.Scenarios;
@@ -38,11 +37,12 @@ public sealed class MemoryTests(PicoRelease pico)
     private async Task AssertSettlesAsync(string @namespace, string pods, string container, long limit)
     {
         var settled = TimeProvider.System.GetUtcNow() + Calm;
+        await Task.Delay(Calm, TimeProvider.System, TestContext.Current.CancellationToken);
         foreach (var pod in (await pico.Kubectl.ListAsync(@namespace, pods)).Where(PicoRelease.IsReady))
         {
             var (name, node) = (pod["metadata"]!["name"]!.GetValue<string>(), pod["spec"]!["nodeName"]!.GetValue<string>());
             var last = 0L;
-            await IntegrationTests.Fixtures.Deadline.UntilAsync(
+            await Poll.UntilAsync(
                 $"{name} works in {limit} bytes", Settles, async _ => (last = await WorkingSetAsync(node, name, container, settled)) is > 0 and var bytes && bytes <= limit);
             TestContext.Current.SendDiagnosticMessage($"{name}, {container}: {last / Megabyte} MB of {limit / Megabyte}");
         }
@@ -51,7 +51,7 @@ public sealed class MemoryTests(PicoRelease pico)
     // As observed after a time; 0 if there is no such observation yet.
     private async Task<long> WorkingSetAsync(string node, string pod, string container, DateTimeOffset after)
     {
-        var summary = JsonNode.Parse(await pico.Kubectl.RunAsync("get", "--raw", $"/api/v1/nodes/{node}/proxy/stats/summary"))!;
+        var summary = await pico.Kubectl.Api.CallAsync(HttpMethod.Get, $"/api/v1/nodes/{node}/proxy/stats/summary");
         var stats = summary["pods"]!.AsArray().FirstOrDefault(p => p!["podRef"]!["name"]!.GetValue<string>() == pod);
         var memory = stats?["containers"]!.AsArray().FirstOrDefault(c => c!["name"]!.GetValue<string>() == container)?["memory"];
         return memory?["time"]!.GetValue<DateTimeOffset>() > after ? memory["workingSetBytes"]!.GetValue<long>() : 0;

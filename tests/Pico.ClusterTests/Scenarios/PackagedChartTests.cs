@@ -3,30 +3,21 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Scenarios;
 
-/// <summary>The chart and the images of <c>make release</c>. The nodes must have loaded these images.</summary>
-[Collection(nameof(Alone))]
-[RunsLast(2)]
+/// <summary>The chart and the images of <c>make release</c>, which <see cref="PicoRelease"/> installs. The nodes must have loaded these images.</summary>
 public sealed class PackagedChartTests(PicoRelease pico)
 {
     [Fact]
     public async Task Package_InstalledWithoutValues_ServesAnAnnotatedPod()
     {
-        using var folder = ReleaseFolder.Copy("*.tgz");
-        await pico.ClusterWithoutItAsync();
-        await using var scene = await TestNamespace.CreateAsync(pico);
-        try
-        {
-            var package = folder.File($"pico-{ReleaseFolder.Version}.tgz");
-            (await pico.HelmAsync("install", PicoRelease.Name, package, "--namespace", PicoRelease.Namespace, "--create-namespace", "--wait")).Succeeded();
-            await pico.UntilLedAsync();
+        var version = ReleaseFolder.Version;
+        await using var scene = await pico.CreateNamespaceAsync();
 
-            await scene.DeployAsync(Manifests.Service("web", $"pico.dev/endpoints: {scene.Endpoint("web")}/8080"), "web");
+        await scene.DeployAsync(Manifests.Service("web", $"pico.dev/endpoints: {scene.Endpoint("web")}/8080"), "web");
 
-            await scene.UntilAllServeAsync(scene.Endpoint("web"), TimeSpan.FromMinutes(1));
-        }
-        finally
-        {
-            await pico.ClusterWithoutItAsync();
-        }
+        await scene.UntilAllServeAsync(scene.Endpoint("web"), TimeSpan.FromMinutes(1));
+        var values = await pico.HelmAsync("get", "values", PicoRelease.Name, "--namespace", PicoRelease.Namespace);
+        Assert.DoesNotContain("tag:", values.Succeeded().Text, StringComparison.Ordinal);
+        var pod = Assert.Single(await scene.Kubectl.ListAsync(scene.Name, "pods"));
+        Assert.Contains($"pico-agent:{version}", pod["spec"]!.ToJsonString(), StringComparison.Ordinal);
     }
 }

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Charts;
 using Pico.ClusterTests.Fixtures;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Scenarios;
 
@@ -41,8 +40,8 @@ public sealed class RemovalTests(PicoRelease pico)
         }
 
         Assert.NotEqual(0, (await pico.HelmAsync("status", PicoRelease.Name, "--namespace", PicoRelease.Namespace)).ExitCode);
-        await Deadline.UntilAsync("the controller's objects are gone", Patience, async _ =>
-            (await kubectl.ListAsync(scene.Name, "configmaps,secrets -l app.kubernetes.io/managed-by=pico-controller")).Count == 0);
+        foreach (var resource in (string[])["configmaps", "secrets"])
+            await kubectl.UntilGoneAsync(scene.Name, $"{resource} -l app.kubernetes.io/managed-by=pico-controller", Patience);
     }
 
     private static async Task AssertServesWithThePullSecretAsync(TestNamespace scene)

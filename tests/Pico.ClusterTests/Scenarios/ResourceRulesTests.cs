@@ -33,9 +33,9 @@ public sealed class ResourceRulesTests(PicoRelease pico)
             (Pods + "access: {networks: [10.0.0.0/33]}", "at most 32 bits"),
             (Pods + "access: {networks: ['::/129']}", "at most 32 bits"),
         ];
-        await using var scene = await pico.CreateNamespaceAsync();
+        await pico.EnsureInstalledAsync();
 
-        var refusals = (await ApplyAsync(scene, cases.Select(c => c.Spec))).Error.Split("Error from server")[1..];
+        var refusals = (await ApplyAsync(cases.Select(c => c.Spec))).Error.Split("Error from server")[1..];
 
         Assert.Equal(cases.Length, refusals.Length);
         Assert.All(cases.Zip(refusals), pair =>
@@ -48,9 +48,9 @@ public sealed class ResourceRulesTests(PicoRelease pico)
     [Fact]
     public async Task Resource_AtTheEdgeOfEachRule_IsAdmitted()
     {
-        await using var scene = await pico.CreateNamespaceAsync();
+        await pico.EnsureInstalledAsync();
 
-        (await ApplyAsync(scene, [
+        (await ApplyAsync([
             Pods + "responseTimeout: 24h, idleTimeout: 1d, healthCheck: {interval: 100ms, timeout: 1m30s}",
             Pods + "responseTimeout: '0', idleTimeout: 0.5d, access: {token: false}",
             Pods + "access: {networks: [10.0.0.1/32, 10.0.0.1, '::1/128', '2001:db8::/48']}",
@@ -61,8 +61,8 @@ public sealed class ResourceRulesTests(PicoRelease pico)
         ])).Succeeded();
     }
 
-    private static Task<IntegrationTests.Fixtures.CommandResult> ApplyAsync(TestNamespace scene, IEnumerable<string> specs) => scene.Kubectl.TryApplyAsync(
-        scene.Name,
+    private Task<IntegrationTests.Fixtures.CommandResult> ApplyAsync(IEnumerable<string> specs) => pico.Kubectl.TryApplyAsync(
+        Kubectl.DryRunNamespace,
         string.Join("\n---\n",
             specs.Select((spec, i) => $"apiVersion: pico.dev/v1alpha1\nkind: PicoEndpoint\nmetadata: {{name: a{i}}}\nspec: {{endpointId: a, {spec} }}")),
         "--dry-run=server");

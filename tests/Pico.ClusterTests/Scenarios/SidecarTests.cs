@@ -3,29 +3,12 @@ using Pico.ClusterTests.Fixtures;
 
 namespace Pico.ClusterTests.Scenarios;
 
-/// <summary>Pods that serve endpoints by annotations and by PicoEndpoints.</summary>
+/// <summary>Pods that serve endpoints by PicoEndpoints.</summary>
 [Collection(nameof(Alone))]
 public sealed class SidecarTests(PicoRelease pico)
 {
     // Shorter than the minute after which a kubelet refreshes a pod's files by itself.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(40);
-
-    [Fact]
-    public async Task AnnotatedDeployment_OnceReady_AnswersThroughEveryServer()
-    {
-        await using var scene = await pico.CreateNamespaceAsync();
-        var id = scene.Endpoint("orders");
-        await scene.DeployAsync(Manifests.Service("orders", $"pico.dev/inject: \"true\", pico.dev/endpoints: {id}/8080"), "orders");
-
-        await scene.UntilAllServeAsync(id, Patience);
-
-        foreach (var server in await pico.ServersAsync())
-        {
-            var (status, body) = await server.GetAsync(id, "/hello");
-            Assert.Equal(HttpStatusCode.OK, status);
-            Assert.Matches("^orders-[a-z0-9-]+:8080 /hello\n$", body);
-        }
-    }
 
     [Fact]
     public async Task PicoEndpoint_AppliedChangedAndDeletedWhilePodsRun_HoldsWithoutARestart()
