@@ -47,7 +47,7 @@ public sealed partial class TunnelConnection
                 }
 
                 if (_resumable?.TakeSignOfLife() == true)
-                    _keepAlive.OnReceived(_time.GetTimestamp());
+                    OnSignOfLife();
                 Exception? failure = null;
                 try
                 {
@@ -336,7 +336,7 @@ public sealed partial class TunnelConnection
             throw new ProtocolViolationException($"PING has {payload.Length} bytes instead of 8");
         lock (Sender.Gate)
             Sender.AppendPong(BinaryPrimitives.ReadUInt64BigEndian(payload));
-        ReportLine();
+        ReportLine(ReportInterval);
     }
 
     private void OnPong(ReadOnlySpan<byte> payload)

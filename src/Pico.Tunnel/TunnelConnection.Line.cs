@@ -49,11 +49,18 @@ public sealed partial class TunnelConnection
         }
     }
 
+    /// <summary>A record without frames has come. While probes go to and fro no PING does, so the line is reported from here as often.</summary>
+    private void OnSignOfLife()
+    {
+        _keepAlive.OnReceived(_time.GetTimestamp());
+        ReportLine(_options.PingInterval);
+    }
+
     /// <summary>Only the sender's kernel knows a direction. So a client tells the node of the uplink, which is the thin one.</summary>
-    private void ReportLine()
+    private void ReportLine(TimeSpan interval)
     {
         var now = _keepAlive.LastReceived;
-        if (!_isClient || (_reported is not null && _time.GetElapsedTime(_reportedAt, now) < ReportInterval))
+        if (!_isClient || (_reported is not null && _time.GetElapsedTime(_reportedAt, now) < interval))
             return;
         _reportedAt = now;
         if (_transport.Line?.Measure() is not { } figures || figures == _reported)

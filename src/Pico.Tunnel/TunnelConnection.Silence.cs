@@ -28,7 +28,7 @@ public sealed partial class TunnelConnection
     private long _silentSince = NotSilent; // when the peer was last heard, once a ping has gone unanswered
 
     /// <summary>
-    /// True from a ping that went unanswered for <see cref="TunnelOptions.SilentAfter"/> until the peer's next frame, and while <see cref="IsResuming"/>.
+    /// True from a probe that went unanswered for <see cref="TunnelOptions.SilentAfter"/> until the peer is heard, and while <see cref="IsResuming"/>.
     /// </summary>
     public bool IsSilent => IsResuming || HasMissedProbe;
 
@@ -69,7 +69,7 @@ public sealed partial class TunnelConnection
         bool IsInUse() => DialsToResume ? StreamCount > 0 : _time.GetElapsedTime(usedAt) < (StreamCount > 0 ? WatchedFor : patience);
     }
 
-    /// <summary>Pings, and completes when the peer was heard after <paramref name="heard"/>, or the tunnel has ended.</summary>
+    /// <summary>Probes, and completes when the peer was heard after <paramref name="heard"/>, or the tunnel has ended.</summary>
     private async Task ProbeAsync(long heard, TimeSpan interval, TimeSpan patience)
     {
         Probe();

@@ -26,7 +26,8 @@ internal sealed class AgentHandshake : IDisposable
     /// <summary>The connection is a tunnel from now on.</summary>
     public void Complete()
     {
-        Interlocked.Exchange(ref _timer, null)?.Dispose();
+        _timer?.Dispose();
+        _timer = null;
         TryEnd();
     }
 

@@ -1,3 +1,5 @@
+using System.IO.Pipelines;
+
 namespace Pico.Server.Tls;
 
 /// <summary>
@@ -6,13 +8,14 @@ namespace Pico.Server.Tls;
 /// The newest goes first: under overload, the client of an old one would give up before the end, and that work would be lost.
 /// </summary>
 /// <param name="threads">How many handshakes may compute at once.</param>
-internal sealed class HandshakeQueue(int threads)
+/// <param name="pool">Has the threads.</param>
+internal sealed class HandshakeQueue(int threads, PipeScheduler pool)
 {
     private readonly Lock _lock = new();
     private readonly LinkedList<TaskCompletionSource> _waiting = []; // under _lock; the port's limits and time-out bound it
     private int _running; // under _lock
 
-    /// <summary>Completes on a thread of the pool. The turn lasts until the caller next has to wait.</summary>
+    /// <summary>A caller that awaits this goes on in its turn, which lasts until its next wait. A turn that comes before the await passes unused.</summary>
     public async ValueTask WaitAsync(CancellationToken cancellationToken)
     {
         var turn = new LinkedListNode<TaskCompletionSource>(new()); // the caller goes on inside SetResult
@@ -22,7 +25,7 @@ internal sealed class HandshakeQueue(int threads)
             if (_running < threads)
             {
                 _running++;
-                ThreadPool.UnsafeQueueUserWorkItem(static queue => queue.Run(), this, preferLocal: false);
+                ScheduleRun();
             }
         }
 
@@ -37,6 +40,8 @@ internal sealed class HandshakeQueue(int threads)
             throw;
         }
     }
+
+    private void ScheduleRun() => pool.Schedule(static queue => ((HandshakeQueue)queue!).Run(), this);
 
     private void Run()
     {
@@ -55,6 +60,6 @@ internal sealed class HandshakeQueue(int threads)
 
         turn.SetResult();
         // Timers and senders share the pool, so they get their turn between two handshakes.
-        ThreadPool.UnsafeQueueUserWorkItem(static queue => queue.Run(), this, preferLocal: false);
+        ScheduleRun();
     }
 }

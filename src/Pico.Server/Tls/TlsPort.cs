@@ -44,7 +44,7 @@ internal static class TlsPort
             connection.Transport = new RecordPipes(connection.Transport.Input, new RecordWriter(connection.Transport.Output));
             return next(connection);
         });
-        var queue = new HandshakeQueue(threads: (Environment.ProcessorCount + 1) / 2);
+        var queue = new HandshakeQueue(threads: (Environment.ProcessorCount + 1) / 2, PipeScheduler.ThreadPool);
         listening.UseHttps(new TlsHandshakeCallbackOptions
         {
             // The client's hello has come, and the dear part of the handshake follows.

@@ -64,11 +64,16 @@ internal sealed partial class ResumableTransport
     /// <summary>Makes the peer answer at once. Unlike a PING and its PONG, neither of these two records has to be kept and acknowledged.</summary>
     public void Probe()
     {
+        bool pumpsHere;
         lock (_lock)
         {
             _isProbeDue = true;
+            pumpsHere = TryTakePumpForHeader();
             Proceed();
         }
+
+        if (pumpsHere)
+            _ = PumpAsync();
     }
 
     /// <summary>Completes when the peer has the bytes up to <paramref name="position"/>, or the tunnel ends.</summary>
@@ -202,6 +207,18 @@ internal sealed partial class ResumableTransport
 
         _changed?.SetResult();
         _changed = null;
+    }
+
+    /// <summary>
+    /// With the lock held: true if only a header is to be written, and the caller has to start the pump after the lock.
+    /// So a probe and its answer wake no thread, and a busy pool does not look like silence.
+    /// </summary>
+    private bool TryTakePumpForHeader()
+    {
+        if (_isPumping || !NeedsPump || _written < _log.End)
+            return false;
+        _isPumping = true;
+        return true;
     }
 
     private async Task PumpAsync() // 2

@@ -174,6 +174,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
             return false;
         if (_unwrapped == 0)
             return true;
+        bool pumpsHere;
         lock (_lock)
         {
             _records.Read(received.Slice(skip, _unwrapped), out var framing, out payload);
@@ -192,9 +193,12 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
             }
 
             ScheduleAnswer();
+            pumpsHere = payload == 0 && TryTakePumpForHeader();
             Proceed();
         }
 
+        if (pumpsHere)
+            _ = PumpAsync();
         return true;
     }
 

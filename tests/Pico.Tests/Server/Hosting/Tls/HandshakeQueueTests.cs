@@ -1,60 +1,62 @@
-using System.Collections.Concurrent;
+using System.IO.Pipelines;
 using Pico.Server.Tls;
 
 namespace Pico.Tests.Server.Hosting.Tls;
 
-/// <summary>In which order, and where, the handshakes of a storm compute.</summary>
+/// <summary>How many handshakes of a storm compute at once, and in which order.</summary>
 public sealed class HandshakeQueueTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    [Fact]
-    public async Task Handshakes_BehindOneThatComputes_GoNewestFirst_AndOneThatTimedOutNeverComputes()
-    {
-        var queue = new HandshakeQueue(threads: 1);
-        var order = new ConcurrentQueue<string>();
-        using var timeout = new CancellationTokenSource();
-        using var release = new ManualResetEventSlim();
-        await HoldAsync(queue, release).WaitAsync(Patience, TimeProvider.System);
+    private readonly HeldPool _pool = new();
 
-        var (old, late, newest) = (TakeTurnAsync("old", default), TakeTurnAsync("late", timeout.Token), TakeTurnAsync("newest", default));
+    [Fact]
+    public async Task Handshakes_ThatWait_GoNewestFirst_AndOneThatTimedOutTakesNoTurn()
+    {
+        var queue = new HandshakeQueue(threads: 1, _pool);
+        using var timeout = new CancellationTokenSource();
+        var old = queue.WaitAsync(default).AsTask();
+        var late = queue.WaitAsync(timeout.Token).AsTask();
+        var newest = queue.WaitAsync(default).AsTask();
         await timeout.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => late);
-        Assert.Empty(order);
-        release.Set();
 
-        await Task.WhenAll(old, newest).WaitAsync(Patience, TimeProvider.System);
-        Assert.Equal(["newest", "old"], order);
+        _pool.RunOne();
+        await newest.WaitAsync(Patience, TimeProvider.System);
+        Assert.False(old.IsCompleted);
+        _pool.RunOne();
 
-        async Task TakeTurnAsync(string name, CancellationToken cancellationToken)
+        await old.WaitAsync(Patience, TimeProvider.System);
+    }
+
+    [Fact]
+    public async Task Storm_NeverTakesMoreThreadsThanItMay_AndLeavesNoneBehind()
+    {
+        var queue = new HandshakeQueue(threads: 2, _pool);
+
+        for (var storms = 0; storms < 2; storms++)
         {
-            await queue.WaitAsync(cancellationToken).ConfigureAwait(false);
-            order.Enqueue(name);
+            var storm = Task.WhenAll(Enumerable.Range(0, 500).Select(_ => queue.WaitAsync(default).AsTask()));
+            for (var turns = 0; turns < 500; turns++)
+            {
+                Assert.Equal(2, _pool.Work.Count);
+                _pool.RunOne();
+            }
+
+            await storm.WaitAsync(Patience, TimeProvider.System);
+            _pool.RunOne();
+            _pool.RunOne();
+            Assert.Empty(_pool.Work);
         }
     }
 
-    /// <summary>Completes when a handshake holds the queue's thread, which it does until <paramref name="release"/>.</summary>
-    private static async Task HoldAsync(HandshakeQueue queue, ManualResetEventSlim release)
+    /// <summary>A pool that works only when the test says so.</summary>
+    private sealed class HeldPool : PipeScheduler
     {
-        // A turn that comes before its caller waits for it passes at once. Then the next one is tried.
-        for (var isHeld = false; !isHeld;)
-        {
-            var held = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-            var caller = Environment.CurrentManagedThreadId;
-            var isReturned = false;
-            _ = queue.WaitAsync(default).AsTask().ContinueWith(
-                _ =>
-                {
-                    var isInTurn = Environment.CurrentManagedThreadId != caller || Volatile.Read(ref isReturned);
-                    held.SetResult(isInTurn);
-                    if (isInTurn)
-                        release.Wait(Patience);
-                },
-                default,
-                TaskContinuationOptions.ExecuteSynchronously,
-                TaskScheduler.Default);
-            Volatile.Write(ref isReturned, true);
-            isHeld = await held.Task;
-        }
+        public Queue<Action> Work { get; } = new();
+
+        public override void Schedule(Action<object?> action, object? state) => Work.Enqueue(() => action(state));
+
+        public void RunOne() => Work.Dequeue()();
     }
 }
