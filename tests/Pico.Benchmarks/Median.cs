@@ -1,6 +1,6 @@
 namespace Pico.Benchmarks;
 
-/// <summary>The median of repeated measurements, taken of each value for itself.</summary>
+/// <summary>The median of repeated measurements, of each value for itself. The processes' CPU is that of the round with the median sum.</summary>
 internal static class Median
 {
     /// <summary>Digits after the point: more than the measurement has.</summary>
@@ -9,6 +9,8 @@ internal static class Median
     public static Measurement Of(IReadOnlyList<Measurement> samples)
     {
         var rates = samples.Select(sample => sample.RequestsPerSecond).ToArray();
+        var byCpu = samples.OrderBy(sample => sample.TotalCpuPer1000).ToArray();
+        Measurement[] middle = [byCpu[(byCpu.Length - 1) / 2], byCpu[byCpu.Length / 2]];
         return samples[0] with
         {
             RequestsPerSecond = Of(rates),
@@ -16,8 +18,8 @@ internal static class Median
             P50Milliseconds = Of(samples.Select(sample => sample.P50Milliseconds)),
             P99Milliseconds = Of(samples.Select(sample => sample.P99Milliseconds)),
             MegabytesPerSecond = Of(samples.Select(sample => sample.MegabytesPerSecond)),
-            CpuPer1000 = Of(samples, sample => sample.CpuPer1000),
-            CpuPerGigabyte = Of(samples, sample => sample.CpuPerGigabyte),
+            CpuPer1000 = Of(middle, sample => sample.CpuPer1000),
+            CpuPerGigabyte = Of(middle, sample => sample.CpuPerGigabyte),
             Allocated = Of(samples, sample => sample.Allocated),
             Resident = Of(samples, sample => sample.Resident),
             ResidentPeak = Of(samples, sample => sample.ResidentPeak),

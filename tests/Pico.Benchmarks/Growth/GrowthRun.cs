@@ -7,7 +7,8 @@ using Pico.Benchmarks.Targets;
 namespace Pico.Benchmarks.Growth;
 
 /// <summary>The microseconds of CPU for a small request, of Pico's server and of nginx, while so many endpoints and agents are there.</summary>
-internal sealed record GrowthCost(int Endpoints, int Agents, double Server, double Nginx);
+/// <remarks>The server's figure includes its watching of the tunnels, which takes <c>Watching</c> of a core whatever the <c>Rate</c> of requests.</remarks>
+internal sealed record GrowthCost(int Endpoints, int Agents, double Server, double Nginx, double Rate, double Watching);
 
 /// <summary>
 /// The CPU of small requests at 64 connections while the number of endpoints, or of agents, grows. The server and nginx take turns.
@@ -47,13 +48,20 @@ internal sealed class GrowthRun(ScaleContext context, int servicePort)
 
         await WarmUpAsync(pico);
         await WarmUpAsync(nginx);
-        List<(double Server, double Nginx)> samples = [];
+        List<GrowthCost> rounds = [];
         for (var round = 0; round < Rounds; round++)
-            samples.Add((await SampleAsync(pico, node.ReadUsage), await SampleAsync(nginx, () => nginx.ReadUsage()["nginx"])));
+        {
+            var (server, rate) = await SampleAsync(pico, node.ReadUsage);
+            var (start, before) = (context.Time.GetTimestamp(), node.ReadUsage());
+            var (other, _) = await SampleAsync(nginx, () => nginx.ReadUsage()["nginx"]);
+            var watching = (node.ReadUsage().CpuSeconds - before.CpuSeconds) / context.Time.GetElapsedTime(start).TotalSeconds;
+            rounds.Add(new(endpoints, agents, server, other, rate, watching));
+            context.Say($"{endpoints,6:N0} endpoints, {agents,5:N0} agents: server {server:N1} µs at {rate:N0} requests/s, nginx {other:N1} µs");
+        }
 
-        var cost = new GrowthCost(endpoints, agents, Median.Of(samples.Select(s => s.Server)), Median.Of(samples.Select(s => s.Nginx)));
-        context.Say($"{endpoints,6:N0} endpoints, {agents,5:N0} agents: server {cost.Server:N1} µs, nginx {cost.Nginx:N1} µs");
-        return cost;
+        return new(endpoints, agents, MedianOf(r => r.Server), MedianOf(r => r.Nginx), MedianOf(r => r.Rate), MedianOf(r => r.Watching));
+
+        double MedianOf(Func<GrowthCost, double> value) => Median.Of(rounds.Select(value));
 
         // nginx opens its TLS connections to a service only when requests come. These handshakes must not fall into a round.
         async Task WarmUpAsync(RunningTarget target)
@@ -62,11 +70,11 @@ internal sealed class GrowthRun(ScaleContext context, int servicePort)
                 requests += (await Wrk.RunAsync(target, Small, Connections, Seconds, cancellation, ids)).Requests;
         }
 
-        async Task<double> SampleAsync(RunningTarget target, Func<ProcessUsage> read)
+        async Task<(double Microseconds, double Rate)> SampleAsync(RunningTarget target, Func<ProcessUsage> read)
         {
             var before = read().CpuSeconds;
             var load = await Wrk.RunAsync(target, Small, Connections, Seconds, cancellation, ids);
-            return (read().CpuSeconds - before) * 1e6 / load.Requests;
+            return ((read().CpuSeconds - before) * 1e6 / load.Requests, (double)load.Requests / Seconds);
         }
     }
 }

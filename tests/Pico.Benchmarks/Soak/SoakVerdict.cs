@@ -11,6 +11,10 @@ internal static class SoakVerdict
     /// <summary>The text of the goal for latency.</summary>
     public const string Latency = "p99 of small requests";
 
+    /// <summary>The text of the goal for the agent's memory at its highest.</summary>
+    public const string AgentPeak = "agent: peak so far";
+
+    private const double MaxAgentMegabytes = 40;
     private const double MemoryGrowth = 1.05;
     private const double LatencyGrowth = 1.2;
 
@@ -37,6 +41,8 @@ internal static class SoakVerdict
             Add("threads", held => held.Threads, first => first + FewThreads, "", "0");
         }
 
+        double Peak(IEnumerable<SoakSample> some) => some.Max(sample => sample.Processes["agent"].Memory) / 1e6;
+        goals.Add(Judge(AgentPeak, Peak(samples.Where(sample => sample.Progress < 0.2)), Peak(samples), MaxAgentMegabytes, " MB", "0.0"));
         var (before, after) = Compare(latencies, latency => latency.Progress, latency => latency.P99Milliseconds);
         goals.Add(Judge(Latency, before, after, before * LatencyGrowth, " ms", "0.00"));
         return goals;

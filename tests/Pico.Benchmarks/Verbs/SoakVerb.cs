@@ -68,7 +68,8 @@ internal static class SoakVerb
     /// <summary>The memory of server and agent, the latency, and whatever else has drifted.</summary>
     private static string Summary(IReadOnlyList<Goal> goals)
     {
-        var shown = goals.Where(goal => !goal.IsMet || goal.Text is "server: resident memory" or "agent: resident memory" or SoakVerdict.Latency);
+        var shown = goals.Where(goal =>
+            !goal.IsMet || goal.Text is "server: resident memory" or "agent: resident memory" or SoakVerdict.AgentPeak or SoakVerdict.Latency);
         var rows = shown.Select(goal => new[] { goal.Text, goal.Aimed, goal.IsMet ? goal.Measured : $"**{goal.Measured}**" });
         return MarkdownTable.Of(["what", "second tenth", "last tenth"], rows)
             + $"\n{goals.Count(goal => goal.IsMet)} of {goals.Count} figures stayed within their bounds.";

@@ -18,8 +18,8 @@ internal static class GrowthPart
     {
         int[] agents = context.Sizes == ScaleSizes.Quick ? [1, 10] : [1, 100, 1_000];
         var (result, costs) = await MeasureAsync(context, [.. agents.Select(count => (count, count, count))], cancellation);
-        var rows = costs.Select(cost => new[] { cost.Agents.ToString("N0", CultureInfo.InvariantCulture), Text(cost.Server), Text(cost.Nginx) });
-        return result with { Summary = MarkdownTable.Of(["agents or services", "Pico's server", "nginx"], rows) };
+        var rows = costs.Select(cost => new[] { $"{cost.Agents:N0}", Text(cost.Server), Text(cost.Nginx), $"{cost.Rate:N0}", $"{cost.Watching * 100:N0} %" });
+        return result with { Summary = MarkdownTable.Of(["agents or services", "Pico's server", "nginx", "Pico's requests/s", "probes"], rows) };
     }
 
     /// <summary>With up to 10,000 endpoints at as few agents as can have them. Requests go to a hundred at most: more would measure new connections.</summary>

@@ -22,7 +22,7 @@ internal static class IdlePart
         var many = await MeasureAsync(context, context.Sizes.Tunnels, servicePort, cancellation);
         string[][] rows =
         [
-            Row("time to register", cost => $"{cost.Seconds:N1} s"),
+            Row("time until all have registered", cost => $"{cost.Seconds:N1} s"),
             Row("CPU per registration", cost => $"{cost.RegistrationMilliseconds:N1} ms"),
             Row("memory per tunnel", cost => $"{cost.Kilobytes:N0} KB"),
             Row("idle share of a core", cost => $"{cost.IdleCores * 100:N1} %"),
@@ -35,6 +35,7 @@ internal static class IdlePart
             [
                 ScaleFigure.AtMost("server memory per idle tunnel", many.Kilobytes, RequiredKilobytes, AimedKilobytes, "0.0", " KB"),
                 Growth("time to register", cost => cost.Seconds / cost.Tunnels),
+                Growth("the server's CPU to register", cost => cost.RegistrationMilliseconds),
                 Growth("memory", cost => cost.Kilobytes),
                 new("server, resident: with all, at its peak", $"{many.Usage.ResidentBytes / 1e6:N0} MB, {many.Usage.PeakResidentBytes / 1e6:N0} MB"),
             ])
