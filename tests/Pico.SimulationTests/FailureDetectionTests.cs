@@ -5,9 +5,10 @@ namespace Pico.SimulationTests;
 /// <summary>Who is found dead, how soon, and who is not.</summary>
 public sealed class FailureDetectionTests(ITestOutputHelper output)
 {
-    /// <summary>Each seed takes a core for about a minute, so only CI runs all five.</summary>
+    /// <summary>Each seed takes a core for about a minute, so all five run only with PICO_TEST_FULL_SIZE set.</summary>
     public static IEnumerable<TheoryDataRow<int, int, int>> ThousandNodes() =>
-        Enumerable.Range(1, Environment.GetEnvironmentVariable("CI") == "true" ? 5 : 1).Select(seed => new TheoryDataRow<int, int, int>(1000, seed, 1));
+        Enumerable.Range(1, Environment.GetEnvironmentVariable("PICO_TEST_FULL_SIZE") is { Length: > 0 } ? 5 : 1)
+            .Select(seed => new TheoryDataRow<int, int, int>(1000, seed, 1));
 
     [Theory]
     [InlineData(10, 1, 20)]
