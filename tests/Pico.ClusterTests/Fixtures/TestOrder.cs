@@ -5,8 +5,9 @@ using Xunit.v3;
 namespace Pico.ClusterTests.Fixtures;
 
 /// <summary>
-/// Classes of the collection <see cref="Alone"/> that come after all others, by their numbers: those that begin without Pico and end without it, one after the other, so that it is not installed between them for
-/// nothing; then what has been running beside the others is awaited; last comes what breaks a machine of the cluster.
+/// Classes of the collection <see cref="Alone"/> that come after all others, by their numbers: those that begin without Pico and end without it,
+/// one after the other, so that it is not installed between them for nothing;
+/// then what has been running beside the others is awaited; last comes what breaks a machine of the cluster.
 /// On a method: it comes after the other methods of its class.
 /// </summary>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
