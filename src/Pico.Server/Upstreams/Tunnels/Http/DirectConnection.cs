@@ -36,6 +36,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     // Both are null once a tunnel has taken the socket itself.
     private PipeReader? _input;
     private PipeWriter? _output;
+    private volatile bool _hasReadFailed;
 
     /// <summary>Takes ownership of an accepted socket.</summary>
     public DirectConnection(Socket socket)
@@ -123,6 +124,9 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
         }
 
         Socket.Dispose();
+        // The pipe still has the block of that read. Only a failure proves that no read uses it any more.
+        if (_hasReadFailed && _input is not null)
+            await _input.CompleteAsync();
         await _closed.CancelAsync();
         await base.DisposeAsync();
     }
@@ -155,6 +159,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
             }
             catch (IOException exception)
             {
+                connection._hasReadFailed = true;
                 throw new ConnectionResetException(exception.Message, exception);
             }
         }

@@ -10,7 +10,7 @@ namespace Pico.Tests.Server.Upstreams.Tunnels;
 /// <summary>Odd clients on a real upstream port.</summary>
 public sealed class DirectConnectionTests
 {
-    private const string Upgrade = "GET /pico/v1/tunnel HTTP/1.1\r\nHost: pico\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+    internal const string Upgrade = "GET /pico/v1/tunnel HTTP/1.1\r\nHost: pico\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
         + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: pico.v1\r\n\r\n";
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
