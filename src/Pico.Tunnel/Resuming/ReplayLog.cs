@@ -18,6 +18,9 @@ internal sealed class ReplayLog(ReplayBudget budget)
     /// <summary>For each second of a round trip: a gigabit, twice, since an acknowledgement may be asked for only once in a round trip.</summary>
     private const double NeedPerSecond = 2 * 125_000_000;
 
+    /// <summary>For a ping or its answer. Thousands of idle tunnels hold one at a time, which in blocks of 4 KiB would overflow that pool.</summary>
+    private static readonly BlockPool Tiny = new(blockSize: 128, maxKept: 8192);
+
     private long _need; // 0 until a round trip is known
     private Block? _first;
     private Block? _last;
@@ -102,6 +105,9 @@ internal sealed class ReplayLog(ReplayBudget budget)
         return count;
     }
 
+    private static BlockPool PoolFor(long total) =>
+        total <= Tiny.MaxBufferSize ? Tiny : total <= BlockPool.Small.MaxBufferSize ? BlockPool.Small : BlockPool.Medium;
+
     private void Copy(ReadOnlySpan<byte> bytes)
     {
         End += bytes.Length;
@@ -109,7 +115,7 @@ internal sealed class ReplayLog(ReplayBudget budget)
         {
             var hasSpace = _last is { Entry.Start: 0 } && _last.Entry.End < _last.Bytes.Length;
             if (!hasSpace)
-                Link((bytes.Length <= BlockPool.Small.MaxBufferSize && _last is null ? BlockPool.Small : BlockPool.Medium).Rent(), 0, 0);
+                Link(PoolFor(Held + bytes.Length).Rent(), 0, 0);
             var count = Math.Min(bytes.Length, _last!.Bytes.Length - _last.Entry.End);
             bytes[..count].CopyTo(_last.Bytes.AsSpan(_last.Entry.End));
             _last.Entry.End += count;

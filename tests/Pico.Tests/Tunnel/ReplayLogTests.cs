@@ -34,6 +34,25 @@ public sealed class ReplayLogTests
         Assert.Equal(23, Fill(log) / MiB);
     }
 
+    [Fact]
+    public void Log_ThatHasOnlyAPing_HoldsLittle_AndGivesItBackWithWhatFollows()
+    {
+        var log = new ReplayLog(new ReplayBudget(256 * MiB));
+        using var batch = BlockPool.Large.Rent();
+        new Random(1).NextBytes(batch.Bytes);
+
+        log.Add(batch, 0, 16);
+        Assert.Equal(128, log.Held);
+        log.Add(batch, 16, 300);
+        log.Add(batch, 300, 10_000);
+
+        var read = new byte[10_000];
+        Assert.Equal(read.Length, log.Read(0, read));
+        Assert.Equal(batch.Bytes[..read.Length], read);
+        log.Trim(log.End);
+        Assert.Equal(0, log.Held);
+    }
+
     private static long Fill(ReplayLog log)
     {
         var pool = new BlockPool(BlockPool.Large.MaxBufferSize, maxKept: 0);
