@@ -54,12 +54,12 @@ internal sealed record IdleCase(Transfer Transfer) : DistanceCase($"idle-{Word(T
         }
         while (pico.Line.Wire.Bytes - before > RestingBytes);
 
-        var (peak, broken) = (pico.Pico!.AgentPeakBytes / 1e6, uploads.Count(upload => upload.IsCompleted));
+        var (peak, broken) = (pico.Pico!.AgentPeakBytes / 1e6, Array.FindAll(uploads, upload => upload.IsCompleted));
         await stop.CancelAsync();
         await Task.WhenAll(uploads).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return broken == 0
+        return broken.Length == 0
             ? new("– all send, the service does not read: agent's peak, MB", null, peak, $"≤ {AgentMegabytes}", peak <= AgentMegabytes)
-            : throw new IOException($"{broken} connections broke while the service did not read.");
+            : throw new IOException($"{broken.Length} connections broke while the service did not read: {broken[0].Exception?.GetBaseException().Message}");
     }
 
     private async Task<double> MeasureAsync(Route route, CancellationToken cancellationToken)

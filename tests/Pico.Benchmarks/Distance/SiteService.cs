@@ -65,7 +65,8 @@ internal sealed class SiteService : IAsyncDisposable
         {
             // Otherwise the kernel would read megabytes in the service's place.
             context.Features.GetRequiredFeature<IConnectionSocketFeature>().Socket.ReceiveBufferSize = SmallBuffer;
-            await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, context.RequestAborted);
+            // Only this timer holds a connection that nobody reads. Without one the garbage collector would close its socket.
+            await Task.Delay(TimeSpan.FromHours(1), TimeProvider.System, context.RequestAborted);
         }
         else if (HttpMethods.IsPost(context.Request.Method))
         {
