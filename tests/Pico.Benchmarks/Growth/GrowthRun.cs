@@ -25,7 +25,7 @@ internal sealed class GrowthRun(ScaleContext context, int servicePort)
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     /// <summary>How long a round lasts.</summary>
-    public int Seconds { get; } = context.Sizes == ScaleSizes.Quick ? 1 : 2;
+    public int Seconds { get; } = context.Sizes == ScaleSizes.Quick ? 1 : 5;
 
     /// <summary>How many rounds each size gets.</summary>
     public int Rounds { get; } = context.Sizes == ScaleSizes.Quick ? 1 : 3;

@@ -21,6 +21,9 @@ internal static class AgentsVerb
 
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>The threads of <c>pico-agent</c> do not spin. Here they would take the server's cores.</summary>
+    private static readonly Dictionary<string, string> AsTheProgram = new() { ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0" };
+
     public static Command Create()
     {
         var servers = new Argument<string>("servers");
@@ -55,7 +58,7 @@ internal static class AgentsVerb
         return new ManagedProcess(
             $"agents from {first}", Path.Combine(AppContext.BaseDirectory, "Pico.Benchmarks"),
             [Name, string.Join(',', herd.Servers), herd.Service, Text(first), Text(count), Text(herd.Tunnels), Text(herd.EndpointsPerAgent), Text(perSecond),
-                context.Workspace.Credentials.Folder], context.Time,
+                context.Workspace.Credentials.Folder], context.Time, AsTheProgram,
             onLine: line =>
             {
                 if (line.StartsWith(Said, StringComparison.Ordinal))
