@@ -16,17 +16,9 @@ internal sealed class RunsLastAttribute(int order) : Attribute
     public int Order => order;
 }
 
-/// <summary>The longest of the tests that run beside others. They begin first, so that the others fill their waits.</summary>
-[CollectionDefinition(nameof(Longest))]
-public sealed class Longest;
-
-/// <summary>Puts <see cref="Longest"/> first, and what has <see cref="RunsLastAttribute"/> last.</summary>
-public sealed class TestOrder : ITestCollectionOrderer, ITestClassOrderer, ITestMethodOrderer
+/// <summary>Puts what has <see cref="RunsLastAttribute"/> last.</summary>
+public sealed class TestOrder : ITestClassOrderer, ITestMethodOrderer
 {
-    public IReadOnlyCollection<TTestCollection> OrderTestCollections<TTestCollection>(IReadOnlyCollection<TTestCollection> testCollections)
-        where TTestCollection : ITestCollection =>
-        [.. DefaultTestCollectionOrderer.Instance.OrderTestCollections(testCollections).OrderBy(static c => c.TestCollectionDisplayName != nameof(Longest))];
-
     public IReadOnlyCollection<TTestMethod?> OrderTestMethods<TTestMethod>(IReadOnlyCollection<TTestMethod?> testMethods)
         where TTestMethod : notnull, ITestMethod =>
         [.. testMethods.OrderBy(static m => (m as IXunitTestMethod)?.Method.GetCustomAttribute<RunsLastAttribute>()?.Order ?? 0)];

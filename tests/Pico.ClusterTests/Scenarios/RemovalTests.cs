@@ -10,7 +10,7 @@ namespace Pico.ClusterTests.Scenarios;
 public sealed class RemovalTests(PicoRelease pico)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-    private static readonly string[] Small = ["server.replicas=1", "controller.replicas=1"];
+    private static readonly string[] Small = ["server.replicas=1", "server.drainDelay=0s", "controller.replicas=1"];
 
     [Fact]
     public async Task Release_AfterAFailedAtomicInstall_Installs_AndUninstallsWithoutAWatchedNamespace()

@@ -5,6 +5,7 @@ namespace Pico.IntegrationTests.Cluster;
 
 /// <summary>A node and an agent are cut off from the others for two minutes, under traffic: connections between the sides hang, and nobody is told.</summary>
 [Slow(OnlyWaits = true)]
+[Collection(nameof(Longest))]
 public sealed partial class PartitionTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan Cut = TimeSpan.FromMinutes(2);

@@ -6,6 +6,7 @@ namespace Pico.IntegrationTests.Operation;
 
 /// <summary>Every credential is replaced while requests run, and no request notices.</summary>
 [Slow(OnlyWaits = true)]
+[Collection(nameof(Longest))]
 public sealed class CredentialRotationTests(ITestOutputHelper output)
 {
     private const int RequestsPerSecond = 200;

@@ -5,6 +5,8 @@ namespace Pico.IntegrationTests.Trouble;
 [Collection(nameof(Alone))]
 public sealed class BalancedKeyTests(ITestOutputHelper output)
 {
+    private const int Sighup = 1;
+
     [Fact(Timeout = 400_000)]
     public async Task GossipKeys_RotatedOnAllNodesAndThenWrongOnOne_FailNoRequest()
     {
@@ -35,7 +37,12 @@ public sealed class BalancedKeyTests(ITestOutputHelper output)
         foreach (var (step, keys) in steps.Index())
         {
             for (var i = 0; i < cluster.Nodes.Length; i++)
+            {
                 cluster.SetKeys(i, keys);
+                if (step > 0) // once is enough to show that a node reads its file by itself
+                    cluster.Nodes[i].Process.Signal(Sighup);
+            }
+
             foreach (var node in cluster.Nodes)
                 await node.Process.WaitUntilAsync("it has read the keys", () => node.Process.Log.AsSpan().Count("The gossip keys changed") > step);
         }
