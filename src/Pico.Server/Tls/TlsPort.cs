@@ -41,7 +41,7 @@ internal static class TlsPort
     {
         listening.Use(next => connection =>
         {
-            connection.Transport = new RecordPipes(connection.Transport.Input, new RecordWriter(connection.Transport.Output));
+            connection.Transport = new DuplexPipe(connection.Transport.Input, new RecordWriter(connection.Transport.Output));
             return next(connection);
         });
         var queue = new HandshakeQueue(threads: (Environment.ProcessorCount + 1) / 2, PipeScheduler.ThreadPool);
@@ -55,6 +55,4 @@ internal static class TlsPort
             },
         });
     }
-
-    private sealed record RecordPipes(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

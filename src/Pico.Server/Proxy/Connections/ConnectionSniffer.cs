@@ -37,8 +37,7 @@ internal sealed partial class ConnectionSniffer(
         switch (kind)
         {
             case FirstBytesKind.Http2: // 2
-                await http2.RunAsync(connection);
-                _ = new ClientTail(connection, options.IdleTimeout, time).WatchCloseAsync();
+                await ServeHttp2Async(connection);
                 break;
             case FirstBytesKind.Tls: // 3
                 LogTls(connection.ConnectionId, connection.RemoteEndPoint);
@@ -60,6 +59,17 @@ internal sealed partial class ConnectionSniffer(
                 // Nothing was asked, so nothing is answered.
                 break;
         }
+    }
+
+    private async Task ServeHttp2Async(ConnectionContext connection)
+    {
+        var output = connection.Features.Get<ISslStreamFeature>() is { } tls ? new Http2Output(tls.SslStream, time) : null;
+        if (output is not null)
+            connection.Transport = new DuplexPipe(connection.Transport.Input, output.Writer);
+        await http2.RunAsync(connection);
+        _ = new ClientTail(connection, options.IdleTimeout, time).WatchCloseAsync(); // it also limits the next wait
+        if (output is not null)
+            await output.CompleteAsync();
     }
 
     private async ValueTask<FirstBytesKind> PeekAsync(ConnectionContext connection)

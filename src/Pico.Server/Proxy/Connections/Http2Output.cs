@@ -1,0 +1,65 @@
+using System.IO.Pipelines;
+using Pico.Tunnel.Buffers;
+using Pico.Tunnel.Tls;
+
+namespace Pico.Server.Proxy.Connections;
+
+/// <summary>
+/// The output of an HTTP/2 connection with TLS. Kestrel flushes each response by itself, which would make it a record and a system call.
+/// Here a small flush that follows another at once lets Kestrel go on, and a thread of the pool sends all that has come by then.
+/// This pipe takes the place of Kestrel's own buffer above TLS, so it adds no copy.
+/// </summary>
+internal sealed class Http2Output
+{
+    /// <summary>About what waking a thread takes.</summary>
+    private static readonly TimeSpan AtOnce = TimeSpan.FromMicroseconds(50);
+
+    private static readonly PipeOptions Options = new(BlockPool.Medium, PipeScheduler.Inline, PipeScheduler.Inline, useSynchronizationContext: false);
+
+    private readonly Pipe _pipe = new(Options);
+    private readonly Task _sending;
+
+    /// <summary>Begins to send to <paramref name="tls"/>, which stays its owner's.</summary>
+    public Http2Output(Stream tls, TimeProvider time) => _sending = SendAsync(tls, time);
+
+    /// <summary>Where Kestrel writes.</summary>
+    public PipeWriter Writer => _pipe.Writer;
+
+    /// <summary>Completes when TLS has all that was written, or the connection has ended. Never throws.</summary>
+    public Task CompleteAsync()
+    {
+        _pipe.Writer.Complete();
+        return _sending;
+    }
+
+    private async Task SendAsync(Stream tls, TimeProvider time)
+    {
+        var reader = _pipe.Reader;
+        try
+        {
+            ReadResult read;
+            do
+            {
+                var sentAt = time.GetTimestamp();
+                read = await reader.ReadAsync();
+                if (read.Buffer.Length < RecordWriter.FullRecord && time.GetElapsedTime(sentAt) < AtOnce)
+                {
+                    reader.AdvanceTo(read.Buffer.Start);
+                    await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+                    read = await reader.ReadAsync();
+                }
+
+                foreach (var segment in read.Buffer)
+                    await tls.WriteAsync(segment);
+                await tls.FlushAsync();
+                reader.AdvanceTo(read.Buffer.End);
+            }
+            while (!read.IsCompleted);
+            await reader.CompleteAsync();
+        }
+        catch (Exception exception)
+        {
+            await reader.CompleteAsync(exception); // Kestrel's next flush fails, as it would without this pipe
+        }
+    }
+}
