@@ -1,19 +1,16 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
-using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Streams;
 
 namespace Pico.Tunnel;
 
 /// <summary>
-/// Reads and dispatches a tunnel's frames. The reader never waits for a stream's consumer, so a slow stream blocks no other. Each stream's window
+/// Dispatches a tunnel's frames. The reader never waits for a stream's consumer, so a slow stream blocks no other. Each stream's window
 /// bounds its unread data.
 /// </summary>
 public sealed partial class TunnelConnection
 {
-    private const int MaxStepsInARow = 32;
-
     // Owned by the reader.
     private readonly List<TunnelStream> _touched = [];
     [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "Its consumer owns the stream.")]
@@ -23,110 +20,6 @@ public sealed partial class TunnelConnection
     private uint _lastPeerId;
     private long _dataReceived;
     private TunnelEnd? _peerReason;
-
-    private async Task ReadAsync()
-    {
-        // Yield so that Start returns at once.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        try
-        {
-            // This loop awaits the transport itself, since each asynchronous method in between would cost every message.
-            for (var steps = 0; ; steps++)
-            {
-                if (steps > MaxStepsInARow)
-                {
-                    // Other sockets share this thread.
-                    steps = 0;
-                    await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-                }
-
-                if (_receiver.TryUnwrap())
-                {
-                    HandleReceived();
-                    continue;
-                }
-
-                if (_resumable?.TakeSignOfLife() == true)
-                    OnSignOfLife();
-                Exception? failure = null;
-                try
-                {
-                    var reading = _receiver.BeginRead();
-                    if (!reading.IsCompleted)
-                        steps = 0;
-                    if (_receiver.EndRead(await reading))
-                        continue;
-                }
-                catch (Exception e)
-                {
-                    failure = e;
-                }
-
-                if (await AwaitConnectionAsync(Lost(failure)) is { } end)
-                {
-                    BeginEnd(_peerReason ?? end, sayWhy: failure is null);
-                    return;
-                }
-            }
-        }
-        catch (ProtocolViolationException e)
-        {
-            await SayWhyAsync(new TunnelEnd(TunnelError.ProtocolError, e.Message));
-        }
-        catch (TunnelException e)
-        {
-            await SayWhyAsync(new TunnelEnd(e.Error, e.Message));
-        }
-        catch (HandlerException e)
-        {
-            TunnelLog.HandlerFailed(_logger, Remote.Name, RemoteAddress, e.InnerException!);
-            await SayWhyAsync(new TunnelEnd(TunnelError.Internal, "internal error"));
-        }
-        catch (Exception e)
-        {
-            BeginEnd(_peerReason ?? Lost(e), sayWhy: false);
-        }
-        finally
-        {
-            _transport.EndReceiving();
-            _receiver.Release();
-        }
-    }
-
-    private static TunnelEnd Lost(Exception? failure) =>
-        new(TunnelError.TransportLost, failure is null ? "the peer closed the connection" : $"receiving failed: {TransportFailure.Words(failure)}");
-
-    private void HandleReceived()
-    {
-        Burst.Begin();
-        try
-        {
-            Dispatch();
-            if (_touched.Count > 0)
-            {
-                WatchForSilence(); // the stream may be kept, also by another node
-                KeepAnswering();
-            }
-
-            foreach (var stream in _touched)
-                stream.Received.Flush();
-            _touched.Clear();
-        }
-        finally
-        {
-            Burst.End();
-        }
-
-        if (Sender.IsFlooded)
-            throw new TunnelException(TunnelError.Flood, "the peer causes more answers than it reads");
-    }
-
-    /// <summary>Closes the tunnel with a reason and discards further input. A peer that is blocked on sending might never read the reason.</summary>
-    private Task SayWhyAsync(TunnelEnd end)
-    {
-        BeginEnd(end, sayWhy: true);
-        return _receiver.DrainAsync();
-    }
 
     /// <summary>Dispatches all complete frames, and partial DATA payloads.</summary>
     private void Dispatch()

@@ -15,7 +15,7 @@ public sealed record TunnelEnd(TunnelError Error, string Message);
 /// <remarks>
 /// <code>
 ///  OpenAsync, stream writes ──▶ TunnelSender (gate, batch) ──▶ one loop ──▶ transport
-///  stream.Input ◀── StreamInput ◀── reader loop (TunnelConnection.Frames.cs) ◀── transport
+///  stream.Input ◀── StreamInput ◀── reader loop (TunnelConnection.Reading.cs) ◀── transport
 /// </code>
 /// Shutdown order: refuse new streams, fail open streams, send GO_AWAY, close the transport, await both loops, set <see cref="Completion"/>.
 /// </remarks>

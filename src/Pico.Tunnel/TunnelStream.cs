@@ -17,11 +17,14 @@ namespace Pico.Tunnel;
 /// </remarks>
 public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
 {
+    /// <summary>The cheapest size in which to pass bytes on. It fits into one batch, and into one large block with the overhead of TLS.</summary>
+    public const int FullPiece = 120 * 1024;
+
     private readonly StreamInput _input;
     private readonly TunnelOptions _windows;
 
     // Guarded by the gate.
-    private ManualResetValueTaskSourceCore<bool> _write = new() { RunContinuationsAsynchronously = true };
+    private ManualResetValueTaskSourceCore<bool> _write;
     private CancellationTokenRegistration _writeCancellation;
     private CancellationToken _writeToken;
     private ReceiveWindow _receiveWindow;
@@ -137,7 +140,7 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     /// Sends <paramref name="data"/>; completes when the tunnel has taken all of it (copied into what it sends next), which
     /// waits for the peer's window and for the stream's turn. The data must not change until then. A cancelled write leaves the
     /// stream in an unknown position: only <see cref="Abort"/> may follow. Throws <see cref="StreamException"/> when the stream was
-    /// reset or its tunnel lost.
+    /// reset or its tunnel lost. After a wait the writer goes on where the tunnel's sender stands, so it must not block.
     /// </summary>
     public ValueTask WriteAsync(ReadOnlySequence<byte> data, CancellationToken cancellationToken = default)
     {
@@ -156,6 +159,7 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
             if (!Pending.IsEmpty)
             {
                 _write.Reset();
+                _write.RunContinuationsAsynchronously = true; // a write fails with the gate held
                 _writeToken = cancellationToken;
                 if (cancellationToken.CanBeCanceled)
                     _writeCancellation = cancellationToken.UnsafeRegister(static (state, token) => ((TunnelStream)state!).CancelWrite(token), this);
@@ -237,11 +241,19 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
         _input.Complete();
     }
 
-    /// <summary>With the gate held: the pending write was taken whole.</summary>
-    internal void CompleteWrite()
+    /// <summary>With the gate held: nothing is pending any more. Only the caller can end the write from now on, and has to.</summary>
+    internal void EndWriteWait()
     {
         Pending = default;
-        EndWriteWait();
+        // Unregister does not wait for a running callback: that one finds nothing pending, or a write of another token.
+        _writeCancellation.Unregister();
+        _writeCancellation = default;
+    }
+
+    /// <summary>Without the gate, after <see cref="EndWriteWait"/>: the write was taken whole. The writer runs before this returns.</summary>
+    internal void CompleteWrite()
+    {
+        _write.RunContinuationsAsynchronously = false;
         _write.SetResult(true);
     }
 
@@ -267,7 +279,6 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
         _errorMessage = message;
         if (!Pending.IsEmpty)
         {
-            Pending = default;
             EndWriteWait();
             _write.SetException(new StreamException(error, message));
         }
@@ -329,13 +340,6 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
             _writeCancellation = default;
             _write.SetException(new OperationCanceledException(token));
         }
-    }
-
-    private void EndWriteWait()
-    {
-        // Unregister does not wait for a running callback: that one finds nothing pending, or a write of another token.
-        _writeCancellation.Unregister();
-        _writeCancellation = default;
     }
 
     /// <summary>With the gate held.</summary>

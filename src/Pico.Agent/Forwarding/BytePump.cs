@@ -77,25 +77,25 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
             while (true)
             {
                 var result = await input.ReadAsync();
-                // A segment at a time: what was sent is given back before the next is, so that the peer sees how fast the service is.
-                var segment = result.Buffer.First;
+                // A piece at a time: what was sent is given back before the next is, so that the peer sees how fast the service is.
+                var length = (int)Math.Min(result.Buffer.Length, TunnelStream.FullPiece);
                 reading = false;
                 try
                 {
-                    if (delivered?.TryBegin(segment.Length) == false)
+                    if (delivered?.TryBegin(length) == false)
                         return SendEnd.ServiceClosed;
-                    if (!segment.IsEmpty)
-                        await service.SendAsync(segment); // (1)
+                    if (length > 0)
+                        await service.SendAsync(result.Buffer.Slice(0, length)); // (1)
                     reading = true;
-                    statistics.CountToService(segment.Length);
+                    statistics.CountToService(length);
                 }
                 finally
                 {
                     // Also after a failure: blocks that are still lent at the stream's end do not return to their pool.
-                    input.AdvanceTo(result.Buffer.GetPosition(reading ? segment.Length : 0));
+                    input.AdvanceTo(result.Buffer.GetPosition(reading ? length : 0));
                 }
 
-                if (!result.IsCompleted || segment.Length < result.Buffer.Length)
+                if (!result.IsCompleted || length < result.Buffer.Length)
                     continue;
                 reading = false;
                 await service.CompleteSendAsync(); // (4)

@@ -1,3 +1,4 @@
+using Pico.Tunnel;
 using Pico.Tunnel.Buffers;
 
 namespace Pico.Agent.Forwarding;
@@ -6,7 +7,7 @@ namespace Pico.Agent.Forwarding;
 internal struct ReceiveSize
 {
     /// <summary>The largest read. It fits into one batch of a tunnel together with its headers; a whole block would need a second, small send.</summary>
-    public const int Max = 120 * 1024;
+    public const int Max = TunnelStream.FullPiece;
 
     private BlockPool? _pool;
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net;
 
 namespace Pico.Agent.Forwarding;
@@ -17,7 +18,7 @@ internal abstract class ServiceConnection : IDisposable
     public abstract ValueTask<int> TryReceiveAsync(Memory<byte> buffer);
 
     /// <summary>Sends all of <paramref name="data"/>.</summary>
-    public abstract ValueTask SendAsync(ReadOnlyMemory<byte> data);
+    public abstract ValueTask SendAsync(ReadOnlySequence<byte> data);
 
     /// <summary>Half-close: the peer comes to its end after all that was sent.</summary>
     public abstract ValueTask CompleteSendAsync();

@@ -1,5 +1,5 @@
+using System.Buffers;
 using System.Net.Sockets;
-using System.Runtime.CompilerServices;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
@@ -45,10 +45,5 @@ internal sealed class SocketConnection : TcpServiceConnection
 
     public override void Dispose() => Socket.Dispose();
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
-    protected override async ValueTask SendAllAsync(ReadOnlyMemory<byte> data)
-    {
-        while (!data.IsEmpty)
-            data = data[await Socket.SendAsync(data, SocketFlags.None)..];
-    }
+    protected override ValueTask SendAllAsync(ReadOnlySequence<byte> data) => Socket.SendAllAsync(data);
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
@@ -35,7 +36,7 @@ internal abstract class TcpServiceConnection(Socket socket) : ServiceConnection
     protected Socket Socket => socket;
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
-    public sealed override async ValueTask SendAsync(ReadOnlyMemory<byte> data)
+    public sealed override async ValueTask SendAsync(ReadOnlySequence<byte> data)
     {
         _isSending = true;
         try
@@ -69,5 +70,5 @@ internal abstract class TcpServiceConnection(Socket socket) : ServiceConnection
         error is SocketError.ConnectionReset or SocketError.TimedOut or SocketError.HostUnreachable or SocketError.NetworkUnreachable;
 
     /// <inheritdoc cref="SendAsync"/>
-    protected abstract ValueTask SendAllAsync(ReadOnlyMemory<byte> data);
+    protected abstract ValueTask SendAllAsync(ReadOnlySequence<byte> data);
 }

@@ -1,5 +1,7 @@
+using System.Buffers;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Pico.Tunnel.Transports;
 
@@ -34,7 +36,14 @@ internal sealed class TlsConnection(Socket socket, SslStream tls, Http2Scheme? s
 
     public override void Dispose() => tls.Dispose();
 
-    protected override ValueTask SendAllAsync(ReadOnlyMemory<byte> data)
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    protected override async ValueTask SendAllAsync(ReadOnlySequence<byte> data)
+    {
+        foreach (var segment in data)
+            await WriteAsync(segment);
+    }
+
+    private ValueTask WriteAsync(ReadOnlyMemory<byte> data)
     {
         // The bytes lie in the stream's own buffer, and are sent only once.
         scheme?.Rewrite(MemoryMarshal.AsMemory(data).Span);

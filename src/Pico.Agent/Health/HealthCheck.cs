@@ -46,8 +46,8 @@ internal static class HealthCheck
         var host = spec.Host.Contains(':', StringComparison.Ordinal) ? $"[{spec.Host}]" : HostName.ToAscii(spec.Host);
         // A virtual host must be asked by the name that its requests carry.
         var authority = spec.PolicyForNodes.Host ?? $"{host}:{spec.Port}";
-        await service.SendAsync(Encoding.ASCII.GetBytes(
-            $"GET {path} HTTP/1.1\r\nHost: {authority}\r\nUser-Agent: {UserAgent.Value}\r\nAccept: */*\r\nConnection: close\r\n\r\n"));
+        await service.SendAsync(new(Encoding.ASCII.GetBytes(
+            $"GET {path} HTTP/1.1\r\nHost: {authority}\r\nUser-Agent: {UserAgent.Value}\r\nAccept: */*\r\nConnection: close\r\n\r\n")));
         var buffer = ArrayPool<byte>.Shared.Rent(MaxInterimHeads);
         try
         {

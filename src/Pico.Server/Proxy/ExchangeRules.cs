@@ -2,6 +2,7 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Errors;
 using Pico.Server.Upstreams.Restarts;
+using Pico.Tunnel;
 using HttpMethod = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpMethod;
 
 namespace Pico.Server.Proxy;
@@ -13,7 +14,7 @@ internal static class ExchangeRules
     /// How much of a body is taken at once. More would only fill the client's pipe beyond what it holds back at, and so the memory of a node whose
     /// clients do not read.
     /// </summary>
-    public const int MaxPiece = 64 * 1024;
+    public const int MaxPiece = TunnelStream.FullPiece;
 
     private const string EventStream = "text/event-stream";
 

@@ -34,15 +34,7 @@ internal sealed class SocketClient(ConnectionContext connection, Socket socket, 
     public override PipeReader Input { get; } = connection is DirectConnection ? new SocketReader(socket) : connection.Transport.Input;
 
     /// <inheritdoc/>
-    public override async ValueTask WriteAsync(ReadOnlySequence<byte> data)
-    {
-        foreach (var segment in data)
-        {
-            var rest = segment;
-            while (!rest.IsEmpty)
-                rest = rest[await socket.SendAsync(rest, SocketFlags.None)..];
-        }
-    }
+    public override ValueTask WriteAsync(ReadOnlySequence<byte> data) => socket.SendAllAsync(data);
 
     /// <inheritdoc/>
     public override void CompleteOutput() => socket.Shutdown(SocketShutdown.Send);

@@ -3,7 +3,7 @@ using System.Threading.Tasks.Sources;
 namespace Pico.Tunnel.Connections;
 
 /// <summary>Wakes one waiting loop, without allocating. Each <see cref="Set"/> is paired with one <see cref="WaitAsync"/>, in either order.</summary>
-internal sealed class AsyncSignal : IValueTaskSource
+internal sealed class AsyncSignal : IValueTaskSource, IThreadPoolWorkItem
 {
     private ManualResetValueTaskSourceCore<bool> _source;
 
@@ -16,6 +16,9 @@ internal sealed class AsyncSignal : IValueTaskSource
         _source.RunContinuationsAsynchronously = !here;
         _source.SetResult(true);
     }
+
+    /// <summary>Its turn in an <see cref="EventRound"/> has come.</summary>
+    void IThreadPoolWorkItem.Execute() => Set(here: true);
 
     void IValueTaskSource.GetResult(short token)
     {

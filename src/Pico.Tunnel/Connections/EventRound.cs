@@ -4,9 +4,9 @@ using System.Runtime.InteropServices;
 namespace Pico.Tunnel.Connections;
 
 /// <summary>
-/// Lets a socket thread send its tunnels' batches after it has handled the events that are waiting. All their frames then share a batch, and no other
-/// thread has to wake. The runtime has no hook for that moment, so the thread queues an event behind the others: it writes a byte to a socket pair that it
-/// watches itself.
+/// Lets a socket thread go on with some work after it has handled the events that are waiting. Their frames then share a batch, a large transfer
+/// takes turns with them, and no other thread has to wake. The runtime has no hook for that moment, so the thread queues an event behind the others:
+/// it writes a byte to a socket pair that it watches itself.
 /// </summary>
 public sealed class EventRound
 {
@@ -17,10 +17,14 @@ public sealed class EventRound
     private static EventRound? _current;
 
     // Only its own thread uses a round.
-    private readonly List<TunnelSender> _senders = [];
+    private readonly Queue<IThreadPoolWorkItem> _waiting = new();
     private readonly Socket _bell;
+    private bool _hasRung;
 
     private EventRound(Socket bell) => _bell = bell;
+
+    /// <summary>True on a thread that has a round.</summary>
+    internal static bool IsOn => _current is not null;
 
     /// <summary>
     /// Gives up to <paramref name="threads"/> socket threads a round each, for the life of the process. It needs Linux and inline socket completions.
@@ -40,12 +44,13 @@ public sealed class EventRound
         static Socket Wrap(int descriptor) => new(new SafeSocketHandle(descriptor, ownsHandle: true));
     }
 
-    /// <summary>True if this thread will call <see cref="TunnelSender.SendJoined"/> after its waiting events.</summary>
-    internal static bool TryJoin(TunnelSender sender)
+    /// <summary>True if this thread will run <paramref name="work"/> after its waiting events.</summary>
+    internal static bool TryJoin(IThreadPoolWorkItem work)
     {
-        if (_current is not { } round || (round._senders.Count == 0 && !round.TryRing()))
+        if (_current is not { } round || !(round._hasRung || round.TryRing()))
             return false;
-        round._senders.Add(sender);
+        round._hasRung = true;
+        round._waiting.Enqueue(work);
         return true;
     }
 
@@ -65,23 +70,28 @@ public sealed class EventRound
             _current = this;
             try
             {
-                while (await ear.ReceiveAsync(ring) > 0)
-                    SendAll();
+                var ringing = ear.ReceiveAsync(ring);
+                while (await ringing > 0)
+                {
+                    // Before the work, which may ring again. A receive after it would find that byte at once, ahead of all other events.
+                    ringing = ear.ReceiveAsync(ring);
+                    RunWaiting();
+                }
             }
             finally
             {
                 _current = null;
-                SendAll();
+                RunWaiting();
             }
         }
     }
 
-    private void SendAll()
+    private void RunWaiting()
     {
-        // A sender may join while another one sends.
-        for (var i = 0; i < _senders.Count; i++)
-            _senders[i].SendJoined();
-        _senders.Clear();
+        _hasRung = false;
+        // What joins meanwhile belongs to the next round.
+        for (var count = _waiting.Count; count > 0; count--)
+            _waiting.Dequeue().Execute();
     }
 
     [DllImport("libc", EntryPoint = "socketpair")]

@@ -5,8 +5,8 @@ namespace Pico.Tunnel.Connections;
 /// <code>
 ///   Sending ──nothing is left──▶ Asleep ──a frame──────────────────────────────────────────────────▶ Sending
 ///                                  ├──a little, written alone──────────────────────▶ Lent ──taken──▶ Sending
-///                                  └──a little, in a burst──▶ Joined ──burst ends──▶ Lent
-///                                                               └──more than a little──────────────▶ Sending
+///                                  └──in a burst or a round─▶ Joined ──that ends───▶ Lent
+///                                                               └──much, and no round──────────────▶ Sending
 ///   any ──Close──▶ Closing
 /// </code>
 /// </summary>

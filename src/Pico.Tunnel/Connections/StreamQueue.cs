@@ -22,7 +22,16 @@ internal struct StreamQueue
         _last = stream;
     }
 
-    /// <summary>Takes the stream that has waited longest.</summary>
+    /// <summary>The same, ahead of all others.</summary>
+    public void Prepend(TunnelStream stream)
+    {
+        stream.IsQueued = true;
+        stream.NextQueued = _first;
+        _first = stream;
+        _last ??= stream;
+    }
+
+    /// <summary>Takes the stream that is next.</summary>
     public bool TryDequeue([NotNullWhen(true)] out TunnelStream? stream)
     {
         stream = _first;

@@ -10,13 +10,20 @@ namespace Pico.Tunnel.Connections;
 /// <code>
 ///   | control frames | 1 the first bytes of streams that were idle | 2 the other streams, in turn |
 /// </code>
-/// (2) A turn is one frame, or what a fast line carries in about a millisecond. The peer passes each turn on with one write.
+/// (2) A turn is one frame, or what a fast line carries in about a millisecond. The peer passes each turn on with few writes,
+/// so such a long turn goes on in the next batch, and with the stream's next write.
 /// (3) On a thin line the first two go without the third, since TLS gives the peer nothing before it has a whole record. The next batch then has a turn.
 /// </summary>
 internal sealed partial class TunnelSender
 {
     /// <summary>Less room than this ends a batch, so that data is not cut into crumbs.</summary>
     private const int MinDataRoom = 512;
+
+    /// <summary>With this much room left on a fast line, the writers may add more before the batch goes.</summary>
+    private const int MinTopUp = FrameHeader.MaxDataSent;
+
+    /// <summary>Also where nobody measures the line, as on a peer link.</summary>
+    private const int MaxTurn = 256 * 1024;
 
     /// <summary>How many bytes a stream that was idle may send ahead of the others.</summary>
     private const int MaxLead = 4 * 1024;
@@ -27,7 +34,10 @@ internal sealed partial class TunnelSender
     private ILine? _line;
     private int _allowance = int.MaxValue;
     private int _dataEnd = BatchEnd - ControlReserve;
+    private uint _turnHolder; // the stream whose long turn has begun; 0 for none
+    private int _turnLeft;
     private bool _wasTurnSkipped;
+    private bool _isToppingUp; // writers queue up, so that the first does not take all the room
     private long _now; // the timestamp of the last write or refill
     private long _dataSent;
     private long _windowWaits;
@@ -72,11 +82,10 @@ internal sealed partial class TunnelSender
     public void Resume(TunnelStream stream)
     {
         Debug.Assert(Gate.IsHeldByCurrentThread);
-        _now = time.GetTimestamp();
-        if (Append(stream))
-            Wake();
-        if (stream.Pending.IsEmpty)
-            stream.CompleteWrite();
+        if (_state == SenderState.Closing)
+            return;
+        Requeue(stream);
+        Wake();
     }
 
     /// <summary>Appends what can be; true if there is something to send.</summary>
@@ -85,7 +94,7 @@ internal sealed partial class TunnelSender
         if (_state == SenderState.Closing || stream.IsQueued)
             return false;
         var waitsForLine = IsThin && _state == SenderState.Sending && _line!.IsFull;
-        if (!HasWaitingStreams && !waitsForLine)
+        if (!HasWaitingStreams && !waitsForLine && !_isToppingUp)
         {
             while (TryAppendFrame(stream, FrameHeader.MaxDataSent))
             {
@@ -110,31 +119,40 @@ internal sealed partial class TunnelSender
 
     private void EndDataAfter(int start) => _dataEnd = (int)Math.Min((long)start + FrameHeader.Size + _allowance, BatchEnd - ControlReserve);
 
-    private void TakeTurns()
+    private void TakeTurns(ref StreamQueue served)
     {
         _now = time.GetTimestamp();
         while (HasDataRoom && _ahead.TryDequeue(out var stream))
-            TakeTurn(stream, stream.Lead); // 1
+            TakeTurn(stream, ref stream.Lead, ref served); // 1
         _wasTurnSkipped = IsThin && _length > BatchStart && !_wasTurnSkipped; // 3
         if (_wasTurnSkipped)
             return;
         EndDataAfter(_length);
-        var turn = Math.Max(_allowance / 16, FrameHeader.MaxDataSent); // 2
-        // A stream that got only the crumb at the end of each batch would lose all its long turns.
-        var leastRoom = turn > FrameHeader.MaxDataSent ? FrameHeader.MaxDataSent : 0;
-        while (HasDataRoom && _dataEnd - _length >= leastRoom && _inTurn.TryDequeue(out var stream))
-            TakeTurn(stream, turn);
+        var turn = Math.Clamp(_allowance / 16, FrameHeader.MaxDataSent, MaxTurn); // 2
+        while (HasDataRoom && _inTurn.TryDequeue(out var stream))
+        {
+            if (!HoldsTurn(stream))
+                (_turnHolder, _turnLeft) = (turn > FrameHeader.MaxDataSent ? stream.Id : 0, turn);
+            TakeTurn(stream, ref _turnLeft, ref served);
+            if (HoldsTurn(stream) && stream.SendWindow > 0 && !served.IsEmpty)
+                return; // its writer may have more
+        }
     }
 
-    private void TakeTurn(TunnelStream stream, int most)
+    private bool HoldsTurn(TunnelStream stream) => stream.Id == _turnHolder && _turnLeft > 0;
+
+    private void TakeTurn(TunnelStream stream, ref int most, ref StreamQueue served)
     {
         if (stream.Pending.IsEmpty)
             return;
+        var end = _dataSent + most;
         while (most > 0 && TryAppendFrame(stream, Math.Min(most, FrameHeader.MaxDataSent)))
-            most -= FrameHeader.MaxDataSent;
+            most = (int)(end - _dataSent);
         Requeue(stream);
-        if (stream.Pending.IsEmpty)
-            stream.CompleteWrite();
+        if (!stream.Pending.IsEmpty)
+            return;
+        stream.EndWriteWait();
+        served.Enqueue(stream);
     }
 
     /// <summary>Appends one DATA frame of at most <paramref name="most"/> bytes. False when nothing is left to send, or window or room are used up.</summary>
@@ -167,6 +185,8 @@ internal sealed partial class TunnelSender
             _windowWaits++;
         else if (stream.Lead > 0)
             _ahead.Enqueue(stream);
+        else if (HoldsTurn(stream))
+            _inTurn.Prepend(stream);
         else
             _inTurn.Enqueue(stream);
     }

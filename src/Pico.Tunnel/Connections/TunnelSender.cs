@@ -6,11 +6,11 @@ namespace Pico.Tunnel.Connections;
 
 /// <summary>
 /// A tunnel's single, batching writer. Writers copy frames into the next batch while the current one is sent, so small frames share a message.
-/// Streams that do not fit queue up and take turns (TunnelSender.Turns.cs). A pool thread sends large batches. The writing thread sends a small one: at once
-/// if the write is isolated (<see cref="WriteSpacing"/>), else at the end of its <see cref="Burst"/> or <see cref="EventRound"/>. This class
-/// owns the gate that guards all stream state.
+/// Streams that do not fit queue up and take turns (TunnelSender.Turns.cs). The writing thread sends a small batch: at once if the write is isolated
+/// (<see cref="WriteSpacing"/>), else at the end of its <see cref="Burst"/> or <see cref="EventRound"/>. Large batches go one in each round, or else on
+/// a thread of the pool. This class owns the gate that guards all stream state.
 /// </summary>
-internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvider time)
+internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvider time) : IThreadPoolWorkItem
 {
     private const int BatchStart = TunnelTransport.BatchStart;
 
@@ -25,7 +25,7 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
     /// <summary>Control frames beyond what a batch holds. A peer that makes more of them than it reads is flooding.</summary>
     private const int MaxOverflow = 1024 * 1024;
 
-    /// <summary>What a writer sends itself at the most; more takes so long that another thread is worth its wake-up.</summary>
+    /// <summary>What a writer sends at once at the most; more takes so long that other work goes first.</summary>
     private const int MaxHere = 16 * 1024;
 
     private readonly AsyncSignal _signal = new();
@@ -56,62 +56,38 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
     /// <summary>Sends batches until <see cref="Close"/>, including all frames appended before it. Transport exceptions propagate.</summary>
     public async Task RunAsync()
     {
-        var isBorrowed = false; // this runs on the thread of a writer, whose batch was sent
+        var isBorrowed = false; // the last batch was sent on a thread that has other work
         while (true)
         {
             Block? batch = null;
-            var length = 0;
-            var leaves = false;
+            var (length, givesWay, served) = (0, false, default(StreamQueue));
             lock (Gate)
             {
-                FollowLine();
-                if (IsThin || _length == BatchStart)
-                    Refill();
-                if (_length == BatchStart)
+                givesWay = isBorrowed && HasWork;
+                if (!givesWay)
+                    batch = TakeBatch(ref served, out length);
+                if (batch is null && !givesWay && served.IsEmpty)
                 {
                     if (_state == SenderState.Closing)
                         return;
                     _state = SenderState.Asleep;
                     if (isBorrowed)
                         _spacing.NoteSent(time.GetTimestamp());
-                    isBorrowed = false;
                 }
-                else if (isBorrowed)
-                {
-                    isBorrowed = false;
-                    leaves = true;
-                }
-                else
-                {
-                    isBorrowed = _state == SenderState.Lent;
-                    if (isBorrowed)
-                        _state = SenderState.Sending;
-                    batch = _batch;
-                    length = _length;
-                    _batch = null;
-                    _length = BatchStart;
-                    _batches++;
-                    _taken += length - BatchStart;
-                    // On a fast line writers fill the next batch while this one is sent. On a thin line that data would be in the way of small messages.
-                    FollowLine();
-                    if (!IsThin)
-                        Refill();
-                }
+
+                isBorrowed = batch is not null && (_state == SenderState.Lent || EventRound.IsOn);
+                if (isBorrowed && _state == SenderState.Lent)
+                    _state = SenderState.Sending;
             }
 
-            if (leaves)
-            {
-                await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-                continue;
-            }
-
-            if (batch is null)
-            {
+            if (batch is not null)
+                await SendAsync(batch, length, served);
+            else if (!served.IsEmpty)
+                Continue(served);
+            else if (!givesWay || EventRound.TryJoin(_signal))
                 await _signal.WaitAsync();
-                continue;
-            }
-
-            await transport.SendBatchAsync(batch, length);
+            else
+                await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         }
     }
 
@@ -198,10 +174,49 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
         _signal.Set(here: true);
     }
 
+    /// <summary>Its turn in an <see cref="EventRound"/> has come.</summary>
+    void IThreadPoolWorkItem.Execute() => SendJoined();
+
     private Block Batch => _batch ??= BlockPool.Large.Rent();
 
+    private bool HasWork => _length > BatchStart || HasWaitingStreams || _overflow.Count > 0;
+
+    /// <summary>
+    /// Fills the batch at the last moment, and takes it. Streams whose write it ends go into <paramref name="served"/>.
+    /// Null if it is empty, or if their writers are to add more first.
+    /// </summary>
+    private Block? TakeBatch(ref StreamQueue served, out int length)
+    {
+        FollowLine();
+        Refill(ref served);
+        length = _length;
+        _isToppingUp = !served.IsEmpty && !IsThin && _dataEnd - length >= MinTopUp;
+        if (length == BatchStart || _isToppingUp)
+            return null;
+        var batch = _batch;
+        (_batch, _length) = (null, BatchStart);
+        _batches++;
+        _taken += length - BatchStart;
+        EndDataAfter(BatchStart);
+        return batch;
+    }
+
+    private ValueTask SendAsync(Block batch, int length, StreamQueue served)
+    {
+        var sending = transport.SendBatchAsync(batch, length);
+        Continue(served);
+        return sending;
+    }
+
+    /// <summary>Without the gate. The writers go on here: on the pool each of their pieces would wake a thread, and pass to another core.</summary>
+    private static void Continue(StreamQueue served)
+    {
+        while (served.TryDequeue(out var stream))
+            stream.CompleteWrite();
+    }
+
     /// <summary>Fills the next batch: control frames first, then data.</summary>
-    private void Refill()
+    private void Refill(ref StreamQueue served)
     {
         while (_overflow.TryPeek(out var frame) && frame.Length <= BatchEnd - _length)
         {
@@ -214,18 +229,19 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
         if (_hasPong)
             AppendPong(_pong);
         if (HasWaitingStreams)
-            TakeTurns();
+            TakeTurns(ref served);
     }
 
     private void Wake()
     {
-        var isLittle = _length <= MaxHere;
+        var isLittle = _length <= MaxHere && !HasWaitingStreams;
         // A thread does not rely on another one that has joined: that one may be busy for long.
         var thread = Environment.CurrentManagedThreadId;
-        if (_length == BatchStart || (_state == SenderState.Joined ? isLittle && thread == _joinedBy : _state != SenderState.Asleep))
+        var staysJoined = thread == _joinedBy && (isLittle || EventRound.IsOn);
+        if (!HasWork || (_state == SenderState.Joined ? staysJoined : _state != SenderState.Asleep))
             return;
         _joinedBy = thread;
-        _state = isLittle && (Burst.TryJoin(this) || EventRound.TryJoin(this)) ? SenderState.Joined : SenderState.Sending;
+        _state = (isLittle && Burst.TryJoin(this)) || EventRound.TryJoin(this) ? SenderState.Joined : SenderState.Sending;
         if (_state == SenderState.Sending)
             _signal.Set(here: false);
     }

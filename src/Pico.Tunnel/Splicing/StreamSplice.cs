@@ -15,7 +15,7 @@ namespace Pico.Tunnel.Splicing;
 /// </summary>
 public sealed class StreamSplice
 {
-    /// <summary>What is written at once: a peer that takes so much within the idle time-out, however slowly, is alive.</summary>
+    /// <summary>What is written at once under an idle time-out: a peer that takes so much within it, however slowly, is alive.</summary>
     private const int MaxPiece = 64 * 1024;
 
     private readonly SpliceEnd _a;
@@ -77,7 +77,7 @@ public sealed class StreamSplice
                 {
                     for (var rest = result.Buffer; !rest.IsEmpty;) // 1
                     {
-                        var piece = rest.Slice(0, Math.Min(rest.Length, MaxPiece));
+                        var piece = rest.Slice(0, Math.Min(rest.Length, _idleTimeout > TimeSpan.Zero ? MaxPiece : TunnelStream.FullPiece));
                         _bytes?.Begin(from == _a, piece.FirstSpan);
                         inUse = to;
                         await to.WriteAsync(piece);

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -122,10 +123,10 @@ public sealed class BytePumpTests
             service.LingerState = new LingerOption(true, 0);
         service.Close();
         if (!isReset)
-            await connection.SendAsync("crossing"u8.ToArray());
+            await connection.SendAsync(new("crossing"u8.ToArray()));
         await Eventually.TrueAsync(() => TcpState.IsOver(near));
 
-        await Assert.ThrowsAsync<SocketException>(async () => await connection.SendAsync("late"u8.ToArray()));
+        await Assert.ThrowsAsync<SocketException>(async () => await connection.SendAsync(new("late"u8.ToArray())));
 
         Assert.Equal(0, await connection.ReceiveAsync(new byte[1]));
         Assert.Equal(isReset, await connection.FindResetAsync(TimeProvider.System) is not null);
@@ -141,7 +142,7 @@ public sealed class BytePumpTests
     {
         using var connection = new FailingConnection(error);
 
-        await Assert.ThrowsAsync<SocketException>(async () => await connection.SendAsync("lost"u8.ToArray()));
+        await Assert.ThrowsAsync<SocketException>(async () => await connection.SendAsync(new("lost"u8.ToArray())));
 
         Assert.Equal(isBreak, await connection.FindResetAsync(TimeProvider.System) is not null);
     }
@@ -374,6 +375,6 @@ public sealed class BytePumpTests
 
         public override void Dispose() => Socket.Dispose();
 
-        protected override ValueTask SendAllAsync(ReadOnlyMemory<byte> data) => ValueTask.FromException(new SocketException((int)error));
+        protected override ValueTask SendAllAsync(ReadOnlySequence<byte> data) => ValueTask.FromException(new SocketException((int)error));
     }
 }

@@ -31,7 +31,7 @@ public sealed class ServiceTlsTests : IDisposable
     {
         using var service = await ConnectAsync(new TlsSettings { CaFile = _caFile, ServerName = Name });
 
-        await service.SendAsync("hello"u8.ToArray());
+        await service.SendAsync(new("hello"u8.ToArray()));
         await service.CompleteSendAsync();
         var answer = new byte[16];
         await service.ReceiveAsync(Memory<byte>.Empty);
@@ -54,13 +54,13 @@ public sealed class ServiceTlsTests : IDisposable
             },
         };
         using var service = await ConnectAsync(new TlsSettings { Insecure = true }, closing);
-        await service.SendAsync("first"u8.ToArray());
+        await service.SendAsync(new("first"u8.ToArray()));
         var answer = new byte[16];
         Assert.Equal(5, await service.ReceiveAsync(answer));
         Assert.Equal(0, await service.ReceiveAsync(answer));
         Assert.True(service.TryGetTaken(out var before, out _));
 
-        await service.SendAsync("crossing"u8.ToArray());
+        await service.SendAsync(new("crossing"u8.ToArray()));
 
         long taken = 0;
         await Eventually.TrueAsync(() => service.TryGetTaken(out taken, out var isFinal) && isFinal);

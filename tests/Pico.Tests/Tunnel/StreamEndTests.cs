@@ -463,7 +463,7 @@ public sealed class StreamEndTests
 
         public override ValueTask<int> ReceiveAsync(Memory<byte> buffer) => new(_aborted.Task);
 
-        public override ValueTask SendAsync(ReadOnlyMemory<byte> data)
+        public override ValueTask SendAsync(ReadOnlySequence<byte> data)
         {
             StandsStill.TrySetResult();
             return new ValueTask(_aborted.Task);

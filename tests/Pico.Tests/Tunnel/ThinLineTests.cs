@@ -53,15 +53,31 @@ public sealed class ThinLineTests
         await using var line = await SteppedLine.CreateAsync(downloads: 8, allowance: Pacing.Max);
         await line.BeginBulkAsync(steps: 3);
 
+        // A whole write fits into one turn, which lasts for two batches or so.
         var longest = new List<(uint Id, int Length)>();
-        for (var i = 0; i < 4; i++)
+        for (var i = 0; i < 10; i++)
         {
             var turns = (await line.StepAsync()).GroupBy(frame => frame.Id, (id, frames) => (Id: id, Length: frames.Sum(frame => frame.Length)));
             longest.Add(turns.MaxBy(turn => turn.Length));
         }
 
         Assert.All(longest, turn => Assert.True(turn.Length > FrameHeader.MaxDataSent));
-        Assert.Distinct(longest.Select(turn => turn.Id));
+        Assert.Distinct(longest.Where((_, batch) => batch % 3 == 0).Select(turn => turn.Id));
+        Assert.Contains(longest.Zip(longest.Skip(1)), batches => batches.First.Id == batches.Second.Id);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task BulkStreams_WithLargeWindowsOnALineThatNobodyMeasures_StillTakeTurns()
+    {
+        const int Window = 2 * 1024 * 1024;
+        await using var line = await SteppedLine.CreateAsync(downloads: 2, allowance: int.MaxValue, TunnelOptions.Default with { InitialWindow = Window });
+        await line.BeginBulkAsync(steps: 3, bytes: Window);
+
+        var frames = new List<(uint Id, int Length)>();
+        for (var i = 0; i < 5; i++)
+            frames.AddRange(await line.StepAsync());
+
+        Assert.All(line.Bulk, bulk => Assert.InRange(frames.Where(frame => frame.Id == bulk.Id).Sum(frame => frame.Length), 200_000, 400_000));
     }
 
     [Fact(Timeout = 180_000)]
@@ -104,11 +120,11 @@ public sealed class ThinLineTests
 
         public bool IsFull => _isFull;
 
-        public static async Task<SteppedLine> CreateAsync(int downloads, int allowance = Allowance)
+        public static async Task<SteppedLine> CreateAsync(int downloads, int allowance = Allowance, TunnelOptions? options = null)
         {
             var (client, server) = MemoryTransport.CreatePair();
             var line = new SteppedLine(server, allowance);
-            line.Pair = await TunnelPair.CreateAsync(time: line._clock, transports: (client, line));
+            line.Pair = await TunnelPair.CreateAsync(options, line._clock, transports: (client, line));
             line.Small = (await line.Pair.OpenAsync(Cancel)).Server;
             for (var i = 0; i < downloads; i++)
                 line.Bulk.Add((await line.Pair.OpenAsync(Cancel)).Server);
@@ -117,11 +133,11 @@ public sealed class ThinLineTests
         }
 
         /// <summary>Completes when every bulk stream has used up its lead, and a batch of bulk alone waits.</summary>
-        public async Task BeginBulkAsync(int? steps = null)
+        public async Task BeginBulkAsync(int? steps = null, int bytes = 250_000)
         {
             _isFull = true;
             foreach (var stream in Bulk)
-                _ = stream.WriteAsync(new byte[250_000], Cancel).AsTask();
+                _ = stream.WriteAsync(new byte[bytes], Cancel).AsTask();
             await _batches.Reader.ReadAsync(Cancel);
             for (var i = 0; i < (steps ?? (2 * Bulk.Count) + 2); i++)
                 await StepAsync();

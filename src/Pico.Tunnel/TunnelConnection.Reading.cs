@@ -1,0 +1,144 @@
+using Pico.Tunnel.Connections;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Tunnel;
+
+/// <summary>The loop that reads a tunnel's connection. It shares its thread with other sockets, and takes turns with them.</summary>
+public sealed partial class TunnelConnection
+{
+    /// <summary>The length of a turn. A step is a read, a message, or <see cref="BytesPerStep"/>.</summary>
+    private const int MaxStepsInARow = 32;
+
+    private const int BytesPerStep = 16 * 1024;
+
+    /// <summary>After a read of this size more is likely to wait. Streams then get their data at the turn's end, in fewer and larger pieces.</summary>
+    private const int Backlog = 64 * 1024;
+
+    private async Task ReadAsync()
+    {
+        // Yield so that Start returns at once.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        AsyncSignal? turn = null;
+        var lastRead = 0;
+        try
+        {
+            // This loop awaits the transport itself, since each asynchronous method in between would cost every message.
+            for (var steps = 0; ; steps++)
+            {
+                if (steps > MaxStepsInARow)
+                {
+                    steps = 0;
+                    Deliver();
+                    if (EventRound.TryJoin(turn ??= new AsyncSignal()))
+                        await turn.WaitAsync();
+                    else
+                        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+                }
+
+                if (_receiver.TryUnwrap())
+                {
+                    steps += _receiver.Unread.Length / BytesPerStep;
+                    HandleReceived(delivers: lastRead < Backlog);
+                    continue;
+                }
+
+                if (_resumable?.TakeSignOfLife() == true)
+                    OnSignOfLife();
+                Exception? failure = null;
+                try
+                {
+                    var reading = _receiver.BeginRead();
+                    if (!reading.IsCompleted)
+                    {
+                        steps = 0;
+                        Deliver();
+                    }
+
+                    if (_receiver.EndRead(lastRead = await reading))
+                        continue;
+                }
+                catch (Exception e)
+                {
+                    failure = e;
+                }
+
+                Deliver();
+                if (await AwaitConnectionAsync(Lost(failure)) is { } end)
+                {
+                    BeginEnd(_peerReason ?? end, sayWhy: failure is null);
+                    return;
+                }
+            }
+        }
+        catch (ProtocolViolationException e)
+        {
+            await SayWhyAsync(new TunnelEnd(TunnelError.ProtocolError, e.Message));
+        }
+        catch (TunnelException e)
+        {
+            await SayWhyAsync(new TunnelEnd(e.Error, e.Message));
+        }
+        catch (HandlerException e)
+        {
+            TunnelLog.HandlerFailed(_logger, Remote.Name, RemoteAddress, e.InnerException!);
+            await SayWhyAsync(new TunnelEnd(TunnelError.Internal, "internal error"));
+        }
+        catch (Exception e)
+        {
+            BeginEnd(_peerReason ?? Lost(e), sayWhy: false);
+        }
+        finally
+        {
+            _transport.EndReceiving();
+            _receiver.Release();
+        }
+    }
+
+    private static TunnelEnd Lost(Exception? failure) =>
+        new(TunnelError.TransportLost, failure is null ? "the peer closed the connection" : $"receiving failed: {TransportFailure.Words(failure)}");
+
+    private void HandleReceived(bool delivers)
+    {
+        Burst.Begin();
+        try
+        {
+            Dispatch();
+            if (delivers)
+                Deliver();
+        }
+        finally
+        {
+            Burst.End();
+        }
+
+        if (Sender.IsFlooded)
+            throw new TunnelException(TunnelError.Flood, "the peer causes more answers than it reads");
+    }
+
+    /// <summary>Runs the consumers of the streams that have got data.</summary>
+    private void Deliver()
+    {
+        if (_touched.Count == 0)
+            return;
+        Burst.Begin();
+        try
+        {
+            WatchForSilence(); // the stream may be kept, also by another node
+            KeepAnswering();
+            foreach (var stream in _touched)
+                stream.Received.Flush();
+            _touched.Clear();
+        }
+        finally
+        {
+            Burst.End();
+        }
+    }
+
+    /// <summary>Closes the tunnel with a reason and discards further input. A peer that is blocked on sending might never read the reason.</summary>
+    private Task SayWhyAsync(TunnelEnd end)
+    {
+        BeginEnd(end, sayWhy: true);
+        return _receiver.DrainAsync();
+    }
+}
