@@ -52,8 +52,9 @@ public sealed partial class TunnelConnection
             var interval = DialsToResume ? AgentProbeInterval
                 : TimeSpan.FromSeconds(Math.Max(ProbeInterval.TotalSeconds, Volatile.Read(ref _watchedTunnels) / MaxProbesPerSecond));
             var heard = _keepAlive.LastReceived;
-            if (_time.GetElapsedTime(heard) < interval / 2)
-                await PauseAsync(interval);
+            var untilProbe = interval - _time.GetElapsedTime(heard);
+            if (untilProbe > SharedTicks.Step)
+                await PauseAsync(untilProbe);
             else
                 await ProbeAsync(heard, interval, patience);
             if (Bytes != bytes)

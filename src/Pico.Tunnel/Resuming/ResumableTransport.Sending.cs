@@ -8,7 +8,8 @@ namespace Pico.Tunnel.Resuming;
 
 /// <summary>
 /// Two writers share the connection, one at a time. (1) The tunnel's sender puts a batch into the log and writes it; its header acknowledges for free.
-/// (2) The pump writes what the sender does not: the log after a resume, an acknowledgement that found no batch, a probe, and the end.
+/// (2) The pump writes what the sender does not: the log after a resume, an answer that found no batch, a probe, and the end.
+/// No timer acknowledges. Every record does, and a peer that sends none is soon probed or pinged.
 /// </summary>
 internal sealed partial class ResumableTransport
 {
@@ -17,23 +18,19 @@ internal sealed partial class ResumableTransport
     /// <summary>Without a connection the log takes small batches up to this, which frees their blocks. More would be in the way after the resume.</summary>
     private const int MaxUnwritten = 16 * 1024;
 
-    private static readonly TimeSpan AnswerDelay = TimeSpan.FromMilliseconds(200) - SharedTicks.Step;
-
     // Guarded by _lock.
     private readonly ReplayLog _log = new(budget);
     [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "Its writer disposes of it.")]
     private TunnelTransport? _writing;
-    private ITimer? _answerTimer;
+    private AsyncSignal? _waitingSender;
     private long _written;      // where the current connection goes on
     private long _acknowledged; // what the peer has
     private long _askedAt;      // the end of the last record that asked for an answer
     private long? _askTime;     // when that was, if its bytes were new
     private long _awaited;      // somebody waits until the peer has this much
-    private long _answered;     // what the peer was told that this side has
-    private long _timedAt;      // what had come when the timer was set
     private (long Acknowledged, int Resumes, long Since)? _stall;
+    private volatile bool _isAsked; // the answer is due at the next read, unless a batch has given it by then
     private bool _isAnswerDue;
-    private bool _isAnswerTimed;
     private bool _isProbeDue;
     private bool _isPumping;
     private bool _isEndDue;
@@ -62,29 +59,13 @@ internal sealed partial class ResumableTransport
     }
 
     /// <summary>Makes the peer answer at once. Unlike a PING and its PONG, neither of these two records has to be kept and acknowledged.</summary>
-    public void Probe()
-    {
-        bool pumpsHere;
-        lock (_lock)
-        {
-            _isProbeDue = true;
-            pumpsHere = TryTakePumpForHeader();
-            Proceed();
-        }
-
-        if (pumpsHere)
-            _ = PumpAsync();
-    }
+    public void Probe() => SendHeader(isProbe: true);
 
     /// <summary>Completes when the peer has the bytes up to <paramref name="position"/>, or the tunnel ends.</summary>
     public Task WhenAcknowledgedAsync(long position)
     {
         lock (_lock)
-        {
-            _awaited = Math.Max(_awaited, position);
-            Proceed();
-        }
-
+            AskFor(position);
         return UntilAsync(() => _acknowledged >= position || _isLast);
     }
 
@@ -118,7 +99,7 @@ internal sealed partial class ResumableTransport
         TunnelTransport? connection;
         bool isKept;
         while (TryLog(batch, end, out connection, out isKept) is { } change)
-            await change;
+            await change.WaitAsync();
         if (connection is not null)
             await WriteAsync(connection, batch, end, isKept);
         if (!isKept)
@@ -126,7 +107,7 @@ internal sealed partial class ResumableTransport
     }
 
     /// <summary>Null if the log has the batch; it is to be written now if there is a <paramref name="connection"/>. Else what to wait for.</summary>
-    private Task? TryLog(Block batch, int end, out TunnelTransport? connection, out bool isKept)
+    private AsyncSignal? TryLog(Block batch, int end, out TunnelTransport? connection, out bool isKept)
     {
         lock (_lock)
         {
@@ -135,8 +116,11 @@ internal sealed partial class ResumableTransport
             var mayGo = connection is null ? _log.End - _written + length <= MaxUnwritten : _writing is null && _written == _log.End;
             if ((connection is null && _isLast) || (_records.HasEnded && !_log.HasRoom))
                 throw new IOException("the tunnel has no connection");
-            if (!mayGo || !_log.HasRoom)
-                return NextChange();
+            var hasRoom = _log.HasRoom;
+            if (!hasRoom)
+                AskFor(_log.End); // other tunnels may have taken the room since the last write
+            if (!mayGo || !hasRoom)
+                return _waitingSender = new AsyncSignal();
 
             isKept = _log.Add(batch, BatchStart, end);
             if (connection is null)
@@ -146,6 +130,13 @@ internal sealed partial class ResumableTransport
                 _askTime = time.GetTimestamp();
             return null;
         }
+    }
+
+    /// <summary>With the lock held: has the peer acknowledge <paramref name="position"/> at once, unless it was asked already.</summary>
+    private void AskFor(long position)
+    {
+        _awaited = Math.Max(_awaited, position);
+        Proceed();
     }
 
     /// <summary>With the lock held: the next <paramref name="length"/> bytes of the log lie in <paramref name="block"/>. Writes their header.</summary>
@@ -159,8 +150,8 @@ internal sealed partial class ResumableTransport
             (flags, _askedAt, _askTime) = (RecordHeader.Acknowledge, _written, null);
         if (_isEndDue && _written == _log.End)
             (flags, _hasSentEnd) = (RecordHeader.End, true);
-        (_writing, _answered, _isAnswerDue, _isProbeDue) = (connection, _records.Received, false, false);
-        new RecordHeader(flags, length, unchecked((uint)position), unchecked((uint)_answered)).Write(block.Bytes.AsSpan(HeaderStart));
+        (_writing, _isAsked, _isAnswerDue, _isProbeDue) = (connection, false, false, false);
+        new RecordHeader(flags, length, unchecked((uint)position), unchecked((uint)_records.Received)).Write(block.Bytes.AsSpan(HeaderStart));
     }
 
     /// <summary>Never throws: the log has the bytes, and the next connection gets them.</summary>
@@ -205,20 +196,27 @@ internal sealed partial class ResumableTransport
             ThreadPool.UnsafeQueueUserWorkItem(static transport => _ = transport.PumpAsync(), this, preferLocal: false);
         }
 
+        if (_waitingSender is { } sender && !EventRound.TryJoin(sender))
+            sender.Set(here: false);
         _changed?.SetResult();
-        _changed = null;
+        (_waitingSender, _changed) = (null, null);
     }
 
-    /// <summary>
-    /// With the lock held: true if only a header is to be written, and the caller has to start the pump after the lock.
-    /// So a probe and its answer wake no thread, and a busy pool does not look like silence.
-    /// </summary>
-    private bool TryTakePumpForHeader()
+    /// <summary>Writes a record without bytes, on this thread if nothing else waits. So it wakes no thread, and a busy pool does not look like silence.</summary>
+    private void SendHeader(bool isProbe)
     {
-        if (_isPumping || !NeedsPump || _written < _log.End)
-            return false;
-        _isPumping = true;
-        return true;
+        bool pumpsHere;
+        lock (_lock)
+        {
+            _isProbeDue |= isProbe;
+            _isAnswerDue |= _isAsked;
+            pumpsHere = NeedsPump && !_isPumping && _written == _log.End;
+            _isPumping |= pumpsHere;
+            Proceed();
+        }
+
+        if (pumpsHere)
+            _ = PumpAsync();
     }
 
     private async Task PumpAsync() // 2
@@ -242,35 +240,6 @@ internal sealed partial class ResumableTransport
             end += length;
             BeginWrite(_current!, block, length);
             return _current;
-        }
-    }
-
-    /// <summary>With the lock held, when something was received.</summary>
-    private void ScheduleAnswer()
-    {
-        _isAnswerDue |= _records.IsAnswerDue;
-        if (_isAnswerTimed || _answered == _records.Received)
-            return;
-        (_isAnswerTimed, _timedAt) = (true, _records.Received);
-        var delay = SharedTicks.After(AnswerDelay, time);
-        if (_answerTimer is null)
-            _answerTimer = time.CreateTimer(static state => ((ResumableTransport)state!).OnAnswerTime(), this, delay, Timeout.InfiniteTimeSpan);
-        else
-            _answerTimer.Change(delay, Timeout.InfiniteTimeSpan);
-    }
-
-    private void OnAnswerTime()
-    {
-        lock (_lock)
-        {
-            _isAnswerTimed = false;
-            _isAnswerDue |= _answered != _records.Received;
-            Proceed();
-            if (_timedAt != _records.Received)
-                return;
-            // Only a busy tunnel keeps its timer.
-            _answerTimer?.Dispose();
-            _answerTimer = null;
         }
     }
 }

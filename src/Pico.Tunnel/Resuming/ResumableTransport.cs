@@ -161,7 +161,12 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
     }
 
     /// <inheritdoc/>
-    public override ValueTask<int> ReceiveAsync(Memory<byte> buffer) => _reading?.ReceiveAsync(buffer) ?? ValueTask.FromResult(0);
+    public override ValueTask<int> ReceiveAsync(Memory<byte> buffer)
+    {
+        if (_isAsked)
+            SendHeader(isProbe: false);
+        return _reading?.ReceiveAsync(buffer) ?? ValueTask.FromResult(0);
+    }
 
     /// <inheritdoc/>
     public override void EndReceiving() => _reading?.EndReceiving();
@@ -174,7 +179,6 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
             return false;
         if (_unwrapped == 0)
             return true;
-        bool pumpsHere;
         lock (_lock)
         {
             _records.Read(received.Slice(skip, _unwrapped), out var framing, out payload);
@@ -192,13 +196,10 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
                 _askTime = null;
             }
 
-            ScheduleAnswer();
-            pumpsHere = payload == 0 && TryTakePumpForHeader();
+            _isAsked |= _records.IsAnswerDue;
             Proceed();
         }
 
-        if (pumpsHere)
-            _ = PumpAsync();
         return true;
     }
 
@@ -219,7 +220,6 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
             (connection, _reading) = (_reading, null);
             connection = IsUnused(connection) ? connection : null;
             _log.Trim(long.MaxValue);
-            _answerTimer?.Dispose();
         }
 
         await ReleaseAsync(connection);
@@ -256,10 +256,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
     /// <summary>With the lock held.</summary>
     private bool IsUnused(TunnelTransport? connection) => connection != _current && connection != _reading && connection != _writing;
 
-    /// <summary>With the lock held: completes at the next <see cref="Proceed"/>.</summary>
-    private Task NextChange() => (_changed ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
-
-    /// <summary>Completes when <paramref name="condition"/> holds. It is asked with the lock held.</summary>
+    /// <summary>Completes when <paramref name="condition"/> holds. It is asked with the lock held, after each <see cref="Proceed"/>.</summary>
     private async Task UntilAsync(Func<bool> condition)
     {
         while (true)
@@ -269,7 +266,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
             {
                 if (condition())
                     return;
-                changed = NextChange();
+                changed = (_changed ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             }
 
             await changed;

@@ -339,14 +339,36 @@ public sealed class ResumeTests
     }
 
     [Fact(Timeout = 180_000)]
-    public async Task Tunnel_AtRest_HoldsNothingForAResume()
+    public async Task Tunnel_AtRest_HoldsOnlyItsLastPongForAResume()
     {
         await using var pair = await ResumablePair.CreateAsync(new Wire());
+        await Task.WhenAll(Enumerable.Range(1, 100).Select(id =>
+            pair.Client.RegisterAsync(new Registration { Id = (uint)id, EndpointId = $"web-{id}", Protocol = EndpointProtocol.Http }, Cancel)));
         await Eventually.TrueAsync(() => pair.Server.RoundTripTime > TimeSpan.Zero && pair.Client.RoundTripTime > TimeSpan.Zero);
+        // The agent hears last, so only the node pings.
+        pair.Clock.Advance(pair.Options.PingInterval / 2);
+        pair.Server.GoAway(TunnelError.Rebalance, "");
+        await Eventually.TrueAsync(() => !pair.Client.IsOpen);
 
-        pair.Clock.Advance(TimeSpan.FromMilliseconds(200));
+        pair.Clock.Advance(pair.Options.PingInterval / 2);
 
-        await Eventually.TrueAsync(() => pair.Options.ReplayBudget.Held == 0);
+        await Eventually.TrueAsync(() => pair.Options.ReplayBudget.Held == 128);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Sender_WhoseRoomOtherTunnelsHaveTaken_AsksForAnAcknowledgement()
+    {
+        const int Budget = 16 * 1024 * 1024;
+        await using var pair = await ResumablePair.CreateAsync(new Wire(), budget: Budget);
+        var (server, client) = await pair.OpenAsync(Cancel);
+        await Eventually.TrueAsync(() => pair.Server.RoundTripTime > TimeSpan.Zero && pair.Client.RoundTripTime > TimeSpan.Zero);
+        await server.WriteAsync(new byte[20_000], Cancel); // too little for a WINDOW, but it keeps a large block
+        await ReadAsync(client, 20_000);
+
+        pair.Options.ReplayBudget.Add(Budget);
+        await server.WriteAsync("more"u8.ToArray(), Cancel);
+
+        Assert.Equal("more", await ReadAsync(client, 4));
     }
 
     [Fact(Timeout = 180_000)]

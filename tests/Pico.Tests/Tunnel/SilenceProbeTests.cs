@@ -17,6 +17,7 @@ public sealed class SilenceProbeTests
 
         node.Probe();
 
+        // A side answers before it reads on.
         foreach (var side in new[] { agent, node })
         {
             var receiver = new FrameReceiver(side, keepsBlock: true);
@@ -25,10 +26,29 @@ public sealed class SilenceProbeTests
                 Assert.True(receiver.EndRead(await receiver.BeginRead().AsTask().WaitAsync(Patience, TimeProvider.System)));
                 Assert.False(receiver.TryUnwrap());
             }
+
+            Assert.False(receiver.BeginRead().AsTask().IsCompleted);
         }
 
         Assert.Equal((0L, 0L, 0L), (agent.Received, node.Received, budget.Held));
         Assert.Empty(clock.Timers);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Agent_ThatHasHeardItsNode_ProbesOnlyAfterAWholeSecondOfSilence()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var pair = await ResumablePair.CreateAsync(new Wire());
+        var (server, client) = await pair.OpenAsync(cancel);
+        await pair.Clock.WhenTimerAsync(TimeSpan.FromSeconds(1));
+        pair.Clock.Advance(TimeSpan.FromMilliseconds(300));
+        await server.WriteAsync(new byte[1000], cancel);
+        await client.Input.ReadAtLeastAsync(1000, cancel);
+
+        pair.Clock.Advance(TimeSpan.FromMilliseconds(700));
+
+        await pair.Clock.ElapseAsync(TimeSpan.FromMilliseconds(300));
+        await Eventually.TrueAsync(() => pair.Options.ReplayBudget.Held == 0); // the probe and its answer acknowledge everything
     }
 
     [Theory]
