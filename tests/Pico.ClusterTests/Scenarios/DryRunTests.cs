@@ -1,7 +1,8 @@
+using Pico.ClusterTests.Charts;
 using Pico.ClusterTests.Fixtures;
 using Pico.Tests;
 
-namespace Pico.ClusterTests.Charts;
+namespace Pico.ClusterTests.Scenarios;
 
 /// <summary>What a real API server says of every rendered object that it serves (<c>kubectl apply --dry-run=server</c>). Nothing is changed.</summary>
 public sealed class DryRunTests(PicoRelease release)
