@@ -17,7 +17,7 @@ namespace Pico.Tunnel;
 /// </remarks>
 public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
 {
-    /// <summary>The cheapest size in which to pass bytes on. It fits into one batch, and into one large block with the overhead of TLS.</summary>
+    /// <summary>The cheapest size in which to pass bytes on. It fits into one batch together with its headers.</summary>
     public const int FullPiece = 120 * 1024;
 
     private readonly StreamInput _input;

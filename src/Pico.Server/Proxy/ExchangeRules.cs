@@ -2,7 +2,6 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Errors;
 using Pico.Server.Upstreams.Restarts;
-using Pico.Tunnel;
 using HttpMethod = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpMethod;
 
 namespace Pico.Server.Proxy;
@@ -12,9 +11,9 @@ internal static class ExchangeRules
 {
     /// <summary>
     /// How much of a body is taken at once. More would only fill the client's pipe beyond what it holds back at, and so the memory of a node whose
-    /// clients do not read.
+    /// clients do not read. Only the lean path's responses go in larger pieces, which saves writes.
     /// </summary>
-    public const int MaxPiece = TunnelStream.FullPiece;
+    public const int MaxPiece = 64 * 1024;
 
     private const string EventStream = "text/event-stream";
 

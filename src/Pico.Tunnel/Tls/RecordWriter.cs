@@ -19,8 +19,6 @@ public sealed class RecordWriter(PipeWriter output) : PipeWriter
         var isFull = source.Length >= FullRecord;
         if (!isFull && output.UnflushedBytes == 0)
             return output.WriteAsync(source, cancellationToken);
-        if (output.UnflushedBytes == 0)
-            output.GetSpan(source.Length); // two records get a large block, so that the whole batch lies in one
         output.Write(source.Span);
         return isFull ? default : output.FlushAsync(cancellationToken);
     }

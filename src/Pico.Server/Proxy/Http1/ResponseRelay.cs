@@ -4,6 +4,7 @@ using Pico.Server.Observing;
 using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Proxy.Wire;
 using Pico.Server.Upstreams;
+using Pico.Tunnel;
 
 namespace Pico.Server.Proxy.Http1;
 
@@ -219,7 +220,7 @@ internal sealed class ResponseRelay(PipeWriter output, HeaderList fields, int ma
 
     private RelayStep FeedBody(ReadOnlySequence<byte> buffer, bool isCompleted, ref long used, out bool wantsMore)
     {
-        var piece = buffer.Length > ExchangeRules.MaxPiece ? buffer.Slice(0, ExchangeRules.MaxPiece) : buffer;
+        var piece = buffer.Length > TunnelStream.FullPiece ? buffer.Slice(0, TunnelStream.FullPiece) : buffer;
         long taken = 0;
         var good = true;
         if (_toChunkless)

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.IO.Pipelines;
@@ -7,7 +8,6 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
-using Pico.Server.Node;
 using Pico.Server.Tls;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Lines;
@@ -22,8 +22,6 @@ namespace Pico.Server.Upstreams.Tunnels.Http;
 /// </summary>
 internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnectionSocketFeature
 {
-    private static readonly StreamPipeWriterOptions Writing = new(new TransportMemory(), leaveOpen: true);
-
     private static long _lastId;
 
     [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "An abort may come after the end, and there is no timer in it.")]
@@ -33,7 +31,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     private readonly HttpStream _stream;
 
     [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "It holds nothing.")]
-    private readonly TransportMemory _blocks = new();
+    private readonly PipeBlocks _blocks = new();
 
     // Both are null once a tunnel has taken the socket itself.
     private PipeReader? _input;
@@ -46,7 +44,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
         (Socket, LocalEndPoint, RemoteEndPoint) = (socket, socket.LocalEndPoint, socket.RemoteEndPoint);
         _stream = new HttpStream(this);
         _input = PipeReader.Create(_stream, new StreamPipeReaderOptions(_blocks, leaveOpen: true, useZeroByteReads: true));
-        _output = PipeWriter.Create(_stream, Writing);
+        _output = PipeWriter.Create(_stream, new StreamPipeWriterOptions(_blocks, leaveOpen: true));
         Transport = this;
         ConnectionClosed = _closed.Token;
         Features.Set(this);
@@ -81,8 +79,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     /// <param name="top">The connection as HTTP had it: above TLS, if there is any.</param>
     public (Stream Stream, LineStream Line) BypassPipes(ConnectionContext top)
     {
-        // A tunnel's TLS reads a whole batch at once. A stranger who never ends his request must not hold that much.
-        _blocks.Usual = BlockPool.Large;
+        _blocks.Pool = BlockPool.Large;
         var input = top.Transport.Input;
         if (input.TryRead(out var ahead))
         {
@@ -135,6 +132,20 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     }
 
     private static InvalidOperationException Bypassed() => new("The connection is a tunnel, and has no pipes any more.");
+
+    /// <summary>A tunnel's TLS reads and writes a whole batch at once. A stranger who never ends his request must not hold that much.</summary>
+    private sealed class PipeBlocks : MemoryPool<byte>
+    {
+        public BlockPool Pool { get; set; } = BlockPool.Medium;
+
+        public override int MaxBufferSize => Pool.MaxBufferSize;
+
+        public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => Pool.Rent(minBufferSize);
+
+        protected override void Dispose(bool disposing)
+        {
+        }
+    }
 
     /// <summary>Reports failures as Kestrel expects of a transport. It would log any other exception as a fault of the server.</summary>
     private sealed class HttpStream(DirectConnection connection) : LineStream(connection.Socket, ownsSocket: false)
