@@ -72,7 +72,7 @@ public sealed partial class TunnelConnection
             Sender.AppendControl(FrameType.Line, 0, payload[..length]);
     }
 
-    /// <summary>Data has come. The peer's pings may wait behind more of it, so it gets a PONG unasked: it must not take this side for frozen.</summary>
+    /// <summary>Data has come. The peer's pings may wait behind more of it, so it gets an answer unasked: it must not take this side for frozen.</summary>
     private void KeepAnswering()
     {
         var now = _keepAlive.LastReceived;
@@ -83,6 +83,12 @@ public sealed partial class TunnelConnection
         else if (_time.GetElapsedTime(_unansweredSince, now) >= AnswerInterval)
         {
             _unansweredSince = now;
+            if (_resumable is not null)
+            {
+                _resumable.AnswerUnasked();
+                return;
+            }
+
             lock (Sender.Gate)
                 Sender.AppendUnaskedPong();
         }

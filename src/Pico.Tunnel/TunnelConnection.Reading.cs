@@ -49,11 +49,9 @@ public sealed partial class TunnelConnection
                 {
                     var reading = _receiver.BeginRead();
                     if (!reading.IsCompleted)
-                    {
-                        steps = 0;
                         Deliver();
-                    }
-
+                    if (!reading.IsCompleted) // also after that, so the thread is free for others
+                        steps = 0;
                     if (_receiver.EndRead(lastRead = await reading))
                         continue;
                 }
@@ -102,7 +100,10 @@ public sealed partial class TunnelConnection
         Burst.Begin();
         try
         {
+            var before = _dataReceived;
             Dispatch();
+            if (_dataReceived != before)
+                KeepAnswering(); // also for a stream that was reset
             if (delivers)
                 Deliver();
         }
@@ -124,7 +125,6 @@ public sealed partial class TunnelConnection
         try
         {
             WatchForSilence(); // the stream may be kept, also by another node
-            KeepAnswering();
             foreach (var stream in _touched)
                 stream.Received.Flush();
             _touched.Clear();

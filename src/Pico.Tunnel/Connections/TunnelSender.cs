@@ -57,13 +57,16 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
     public async Task RunAsync()
     {
         var isBorrowed = false; // the last batch was sent on a thread that has other work
+        var sentInRound = 0;
         while (true)
         {
             Block? batch = null;
             var (length, givesWay, served) = (0, false, default(StreamQueue));
             lock (Gate)
             {
-                givesWay = isBorrowed && HasWork;
+                // A new line begins with small batches. With only one in each round, a busy thread would never find out that it carries more.
+                var hasRoundLeft = EventRound.IsOn && HasWaitingStreams && sentInRound < BatchEnd / 2;
+                givesWay = isBorrowed && HasWork && !hasRoundLeft;
                 if (!givesWay)
                     batch = TakeBatch(ref served, out length);
                 if (batch is null && !givesWay && served.IsEmpty)
@@ -80,6 +83,7 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
                     _state = SenderState.Sending;
             }
 
+            sentInRound = isBorrowed ? sentInRound + length : 0;
             if (batch is not null)
                 await SendAsync(batch, length, served);
             else if (!served.IsEmpty)

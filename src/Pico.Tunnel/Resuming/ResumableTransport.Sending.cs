@@ -61,6 +61,9 @@ internal sealed partial class ResumableTransport
     /// <summary>Makes the peer answer at once. Unlike a PING and its PONG, neither of these two records has to be kept and acknowledged.</summary>
     public void Probe() => SendHeader(isProbe: true);
 
+    /// <summary>On the reader: sends a sign of life before the next read. Unlike a PONG, it does not wait for room in the log.</summary>
+    public void AnswerUnasked() => _isAsked = true;
+
     /// <summary>Completes when the peer has the bytes up to <paramref name="position"/>, or the tunnel ends.</summary>
     public Task WhenAcknowledgedAsync(long position)
     {
@@ -202,7 +205,7 @@ internal sealed partial class ResumableTransport
         (_waitingSender, _changed) = (null, null);
     }
 
-    /// <summary>Writes a record without bytes, on this thread if nothing else waits. So it wakes no thread, and a busy pool does not look like silence.</summary>
+    /// <summary>Writes a record without bytes, on this thread if nothing else waits. So a busy pool does not look like silence.</summary>
     private void SendHeader(bool isProbe)
     {
         bool pumpsHere;

@@ -1,4 +1,6 @@
+using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Resuming;
 
 namespace Pico.Tests.Tunnel;
 
@@ -30,6 +32,14 @@ internal static class Frames
         Build(FrameType.Register, 0, id, span => MessageCodec.WriteRegister(span, new Registration { Id = id, EndpointId = "orders", Protocol = EndpointProtocol.Http }));
 
     public static byte[] Empty(FrameType type, uint id) => Build(type, 0, id, _ => 0);
+
+    /// <summary>A record that acknowledges nothing, behind a transport's headroom.</summary>
+    public static byte[] Record(byte[] frame, uint position)
+    {
+        byte[] record = [.. new byte[TunnelTransport.Headroom + RecordHeader.Size], .. frame];
+        new RecordHeader(0, frame.Length, position, Received: 0).Write(record.AsSpan(TunnelTransport.Headroom));
+        return record;
+    }
 
     private delegate int Writer(Span<byte> target);
 

@@ -290,10 +290,8 @@ public sealed class ResumeTests
         async Task<TunnelStream> OpenAsync(uint id)
         {
             var open = Frames.Open(id, window: 1_000_000);
-            byte[] record = [.. new byte[TunnelTransport.Headroom + RecordHeader.Size], .. open];
-            new RecordHeader(0, open.Length, position, Received: 0).Write(record.AsSpan(TunnelTransport.Headroom));
+            await peer.SendAsync(Frames.Record(open, position));
             position += (uint)open.Length;
-            await peer.SendAsync(record);
             return await owner.Opened.Reader.ReadAsync(Cancel);
         }
     }

@@ -1,4 +1,7 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Tunnel;
 using Pico.Tunnel.Connections;
+using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Resuming;
 
 namespace Pico.Tests.Tunnel;
@@ -49,6 +52,40 @@ public sealed class SilenceProbeTests
 
         await pair.Clock.ElapseAsync(TimeSpan.FromMilliseconds(300));
         await Eventually.TrueAsync(() => pair.Options.ReplayBudget.Held == 0); // the probe and its answer acknowledge everything
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Receiver_OfDataForAStreamThatItHasReset_StillGivesSignsOfLife()
+    {
+        var (cancel, clock, owner) = (TestContext.Current.CancellationToken, new TestClock(), new ResumablePair.Owner());
+        var (peer, near) = MemoryTransport.CreatePair();
+        var answered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var observed = new ObservedTransport(near) { Sending = (thread, length) => _ = length == RecordHeader.Size && answered.TrySetResult() };
+        await using var far = peer;
+        var options = TunnelOptions.Default with { ResumeTable = new ResumeTable(ResumablePair.Timeout, maxWaiting: 1) };
+        await Handshake.SendHelloAsync(peer, new TunnelHello { Id = "agent-1", CanResume = true });
+        await using var node = await TunnelConnection.AcceptAsync(
+            observed, new TunnelHello { Id = "node-1" }, static _ => null, owner, options, clock, NullLogger.Instance, cancel);
+        node.Start();
+        var position = 0u;
+        await SendAsync(Frames.Open(1));
+        (await owner.Opened.Reader.ReadAsync(cancel)).Abort(StreamError.Cancelled);
+
+        // The peer's probes would wait behind this data.
+        for (var sent = 100; sent <= 1000; sent += 100)
+        {
+            await SendAsync(Frames.Data(1, 100));
+            await Eventually.TrueAsync(() => node.Bytes.Received == sent);
+            clock.Advance(TimeSpan.FromMilliseconds(500));
+        }
+
+        await answered.Task.WaitAsync(cancel);
+
+        async Task SendAsync(byte[] frame)
+        {
+            await peer.SendAsync(Frames.Record(frame, position));
+            position += (uint)frame.Length;
+        }
     }
 
     [Theory]
