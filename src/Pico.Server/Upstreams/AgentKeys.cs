@@ -26,7 +26,7 @@ internal static class AgentKeys
         text.Length == Length && ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var key) ? key : 0;
 
     /// <summary>The agent that every node chooses for <paramref name="session"/> (rendezvous hashing): when one goes, only its sessions move.</summary>
-    public static ulong Choose(ReadOnlySpan<Upstream> upstreams, string session) => Choose(upstreams, Hash(session), skipsEjected: false);
+    public static ulong Choose(ReadOnlySpan<Upstream> upstreams, string session) => Choose(upstreams, Hash(session), skipsFailing: false);
 
     /// <summary>The agent of <paramref name="client"/> under <c>session=address</c>; 0 under any other rule, or if the address is not known.</summary>
     public static ulong OfAddress(SessionRule? rule, EndpointUpstreams endpoint, IPAddress? client)
@@ -36,15 +36,15 @@ internal static class AgentKeys
         Span<byte> address = stackalloc byte[16];
         client.TryWriteBytes(address, out var length);
         // No cookie records a move. So while an agent fails, the hash must lead each connection to the same substitute.
-        return Choose(endpoint.Upstreams, Hash(address[..length]), skipsEjected: true);
+        return Choose(endpoint.Upstreams, Hash(address[..length]), skipsFailing: true);
     }
 
-    private static ulong Choose(ReadOnlySpan<Upstream> upstreams, ulong hash, bool skipsEjected)
+    private static ulong Choose(ReadOnlySpan<Upstream> upstreams, ulong hash, bool skipsFailing)
     {
         var best = (Score: 0UL, Key: 0UL);
         foreach (var upstream in upstreams)
         {
-            if (upstream is not { AgentKey: not 0 and var key, IsLeaving: false } || (skipsEjected && upstream.IsEjected))
+            if (upstream is not { AgentKey: not 0 and var key, IsLeaving: false } || (skipsFailing && upstream.IsFailing))
                 continue;
             var score = unchecked((key | 1) * (hash | 1));
             if (score > best.Score)

@@ -82,6 +82,9 @@ internal abstract class Upstream(string endpointId, EndpointProtocol protocol, T
     /// <summary>True while the upstream is to be left out unless there is no other.</summary>
     public virtual bool IsEjected => IsSilent || (Volatile.Read(ref _ejection)?.IsEjected ?? false);
 
+    /// <summary>True while it is ejected for a reason that is worth moving a session.</summary>
+    public virtual bool IsFailing => IsEjected;
+
     /// <summary>The timestamp until which it is left out: of ejected ones the earliest is used first.</summary>
     public virtual long EjectedUntil => IsSilent ? long.MaxValue - 1 : Volatile.Read(ref _ejection)?.Until ?? 0;
 

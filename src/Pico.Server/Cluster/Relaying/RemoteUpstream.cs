@@ -45,6 +45,10 @@ internal sealed class RemoteUpstream(PeerNode peer, string endpointId, ulong age
     public override bool IsEjected => !IsPreferred || base.IsEjected;
 
     /// <inheritdoc/>
+    /// <remarks>A slow handshake is no such reason: a link is dialled at its first use, and a distant or busy node needs that long.</remarks>
+    public override bool IsFailing => Peer.Link.IsDown || Peer.IsDraining || base.IsEjected;
+
+    /// <inheritdoc/>
     /// <remarks>The fallback order is: a draining node, a node being connected, a failing node, a node without a link.</remarks>
     public override long EjectedUntil => Peer.Link.IsDown ? long.MaxValue : Math.Max(base.EjectedUntil, IsPreferred ? 0 : Peer.IsDraining ? 1 : 2);
 

@@ -1,10 +1,15 @@
+using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
 using Pico.Gossip;
+using Pico.Options.Endpoints;
 using Pico.Server.Cluster.Links;
+using Pico.Server.Cluster.Relaying;
 using Pico.Server.Errors;
+using Pico.Server.Upstreams;
+using Pico.Tunnel;
 
 namespace Pico.Tests.Server.Cluster;
 
@@ -101,6 +106,30 @@ public sealed class PeerLinkHandshakeTests : IAsyncDisposable
         Assert.All(await Task.WhenAll(others), o => Assert.Equal("node-c", o.Upstream?.NodeId));
         _a.Observer.OnMemberDown(_b.Member, MemberDownReason.Failed);
         Assert.Equal("node-c", (await first).Upstream?.NodeId);
+    }
+
+    [Fact]
+    public async Task Dial_ThatIsSlow_MovesNoSessionUntilTheLinkIsDown()
+    {
+        const ulong Agent = 7;
+        _a.MeetEachOther(_b);
+        _b.Get<ClusterPort>().Dispose();
+        using var silent = new TcpListener(_b.Address);
+        silent.Start();
+        _a.Hear(_b, "db");
+        Assert.True(_a.Routes.TryGet("db", out var endpoint));
+        var b = (RemoteUpstream)endpoint.Upstreams[0];
+        var byAgent = new EndpointUpstreams(new RemoteUpstream(b.Peer, "db", Agent, new(b.Protocol, 1), TimeProvider.System));
+        var opening = b.OpenAsync(client: null, trace: default, TestContext.Current.CancellationToken).AsTask();
+        await Eventually.TrueAsync(() => b.IsEjected); // it hesitates
+
+        Assert.True(Chosen() == Agent || b.Peer.Link.IsDown); // a busy machine may reach the handshake's time-out
+
+        _a.Observer.OnMemberDown(_b.Member, MemberDownReason.Failed);
+        await Assert.ThrowsAsync<StreamException>(() => opening);
+        Assert.Equal(0UL, Chosen());
+
+        ulong Chosen() => AgentKeys.OfAddress(SessionRule.Address, byAgent, IPAddress.Loopback);
     }
 
     [Fact]
