@@ -40,6 +40,17 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
     private int _joinedBy;
     private int _batches;
     private long _taken; // the bytes of all earlier batches
+    private int _sentOnBorrowedThread; // the bytes of the latest batches, if a thread that has other work sent them in a row
+
+    /// <summary>What the loop of <see cref="RunAsync"/> does next.</summary>
+    private enum Step
+    {
+        Send,
+        ContinueWriters,
+        GiveWay,
+        Sleep,
+        End,
+    }
 
     /// <summary>Guards this object's fields and the marked ones of every stream of the tunnel.</summary>
     public Lock Gate { get; } = new();
@@ -56,42 +67,31 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
     /// <summary>Sends batches until <see cref="Close"/>, including all frames appended before it. Transport exceptions propagate.</summary>
     public async Task RunAsync()
     {
-        var isBorrowed = false; // the last batch was sent on a thread that has other work
-        var sentInRound = 0;
         while (true)
         {
-            Block? batch = null;
-            var (length, givesWay, served) = (0, false, default(StreamQueue));
+            Step step;
+            Block? batch;
+            var (length, served) = (0, default(StreamQueue));
             lock (Gate)
+                step = ChooseStep(ref served, out batch, out length);
+
+            switch (step)
             {
-                // A new line begins with small batches. With only one in each round, a busy thread would never find out that it carries more.
-                var hasRoundLeft = EventRound.IsOn && HasWaitingStreams && sentInRound < BatchEnd / 2;
-                givesWay = isBorrowed && HasWork && !hasRoundLeft;
-                if (!givesWay)
-                    batch = TakeBatch(ref served, out length);
-                if (batch is null && !givesWay && served.IsEmpty)
-                {
-                    if (_state == SenderState.Closing)
-                        return;
-                    _state = SenderState.Asleep;
-                    if (isBorrowed)
-                        _spacing.NoteSent(time.GetTimestamp());
-                }
-
-                isBorrowed = batch is not null && (_state == SenderState.Lent || EventRound.IsOn);
-                if (isBorrowed && _state == SenderState.Lent)
-                    _state = SenderState.Sending;
+                case Step.Send:
+                    await SendAsync(batch!, length, served);
+                    break;
+                case Step.ContinueWriters:
+                    Continue(served);
+                    break;
+                case Step.GiveWay when !EventRound.TryJoin(_signal):
+                    await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+                    break;
+                case Step.GiveWay or Step.Sleep:
+                    await _signal.WaitAsync();
+                    break;
+                case Step.End:
+                    return;
             }
-
-            sentInRound = isBorrowed ? sentInRound + length : 0;
-            if (batch is not null)
-                await SendAsync(batch, length, served);
-            else if (!served.IsEmpty)
-                Continue(served);
-            else if (!givesWay || EventRound.TryJoin(_signal))
-                await _signal.WaitAsync();
-            else
-                await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         }
     }
 
@@ -184,6 +184,36 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
     private Block Batch => _batch ??= BlockPool.Large.Rent();
 
     private bool HasWork => _length > BatchStart || HasWaitingStreams || _overflow.Count > 0;
+
+    /// <summary>With the gate held: decides the loop's next step, and takes the batch if that is to send one.</summary>
+    private Step ChooseStep(ref StreamQueue served, out Block? batch, out int length)
+    {
+        var sent = _sentOnBorrowedThread;
+        (batch, length, _sentOnBorrowedThread) = (null, 0, 0);
+        // A new line begins with small batches. With only one in each round, a busy thread would never find out that it carries more.
+        var hasRoundLeft = EventRound.IsOn && HasWaitingStreams && sent < BatchEnd / 2;
+        if (sent > 0 && HasWork && !hasRoundLeft)
+            return Step.GiveWay;
+
+        batch = TakeBatch(ref served, out length);
+        if (batch is not null)
+        {
+            if (_state == SenderState.Lent || EventRound.IsOn)
+                _sentOnBorrowedThread = sent + length;
+            if (_state == SenderState.Lent)
+                _state = SenderState.Sending;
+            return Step.Send;
+        }
+
+        if (!served.IsEmpty)
+            return Step.ContinueWriters;
+        if (_state == SenderState.Closing)
+            return Step.End;
+        _state = SenderState.Asleep;
+        if (sent > 0)
+            _spacing.NoteSent(time.GetTimestamp());
+        return Step.Sleep;
+    }
 
     /// <summary>
     /// Fills the batch at the last moment, and takes it. Streams whose write it ends go into <paramref name="served"/>.
