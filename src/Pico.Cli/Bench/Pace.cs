@@ -36,8 +36,10 @@ internal sealed class Pace(int rate, long requests, TimeSpan duration, TimeProvi
             return null;
         if (due <= now)
             return due;
-        await Task.Delay(due - now, time, cancellationToken);
-        return Elapsed;
+        // A timer can fire a few milliseconds early, and it drops parts of a millisecond.
+        for (; now < due; now = Elapsed)
+            await Task.Delay(TimeSpan.FromMilliseconds(Math.Ceiling((due - now).TotalMilliseconds)), time, cancellationToken);
+        return now;
     }
 
     /// <summary>How many requests were due and not handed out when the run came to its end, for no sender was free. <paramref name="sent"/> were.</summary>

@@ -45,10 +45,9 @@ internal sealed class OpenRace(EndpointUpstreams endpoint, IPEndPoint? client, A
         Task ended = _running.Count == 1 ? _running[0].Stream : Task.WhenAny(_running.Select(a => a.Stream));
         var mayStall = HeadStart < share && _running.Exists(static a => a.Upstream.MayResume());
         var began = time.GetTimestamp();
-        if (!mayStall || _changed is null)
-            await ended.WaitAsync(mayStall ? HeadStart : share, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (mayStall)
-            await FollowChangesAsync(ended, began, share);
+        if (mayStall && _changed is null)
+            await ended.WaitAsync(HeadStart, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await AwaitShareAsync(ended, began, share, mayStall);
 
         var index = _running.FindIndex(a => a.Stream.IsCompletedSuccessfully);
         if (index < 0)
@@ -74,12 +73,13 @@ internal sealed class OpenRace(EndpointUpstreams endpoint, IPEndPoint? client, A
 
     private static bool IsHopeful(OpenAttempt attempt) => !attempt.Upstream.IsSilent && !attempt.Upstream.IsWithdrawn;
 
-    /// <summary>Waits until an open has ended, the share is over, or a change of the endpoint leaves no open with hope.</summary>
-    private async Task FollowChangesAsync(Task ended, long began, TimeSpan share)
+    /// <summary>Waits until an open has ended or the share is over. Opens that may stall are awaited only while one of them has hope.</summary>
+    private async Task AwaitShareAsync(Task ended, long began, TimeSpan share, bool mayStall)
     {
+        // The clock decides, since a timer can fire early. A hung upstream is ejected only after its whole share.
         while (!ended.IsCompleted && share - time.GetElapsedTime(began) is { Ticks: > 0 } left)
         {
-            if (_changed is not { IsCompleted: false })
+            if (mayStall && _changed is not { IsCompleted: false })
             {
                 _changed = endpoint.Changed;
                 if (!HasHope)
@@ -88,7 +88,7 @@ internal sealed class OpenRace(EndpointUpstreams endpoint, IPEndPoint? client, A
 
             // A timer drops parts of a millisecond, and would fire too early.
             var wait = TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds));
-            Task woken = Task.WhenAny(ended, _changed);
+            var woken = mayStall ? Task.WhenAny(ended, _changed!) : ended;
             await woken.WaitAsync(wait, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -185,7 +185,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
                     failure = ended.Stream.Exception?.InnerException ?? new OperationCanceledException();
                     if (cancel.IsCancellationRequested)
                     {
-                        GiveUp(ended, share, cancellationToken);
+                        GiveUp(endpoint, ended, share, cancellationToken);
                         break;
                     }
 
@@ -215,12 +215,12 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         {
             Interlocked.Add(ref _beside, -beside);
             foreach (var loser in opens.End())
-                GiveUp(loser, share, cancellationToken);
+                GiveUp(endpoint, loser, share, cancellationToken);
         }
 
         return cancellationToken.IsCancellationRequested ? ClientGone
             : !timeout.IsCancellationRequested ? Failure(endpoint, failure!)
-            : first.ExplainLine() is { } trouble ? ConnectResult.LateLine(trouble)
+            : first.ExplainLine(endpoint) is { } trouble ? ConnectResult.LateLine(trouble)
             : ConnectResult.Failed(ProxyError.UpstreamTimeout, $"The service of '{endpoint.EndpointId}' accepted no connection in time.");
     }
 
@@ -249,10 +249,10 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
 
     // Silent for all of its share while another accepted, or to the end, it is left out as one that failed. One that had no time is not to blame.
     // Nor is a service whose line is at fault. One that answers no pings is left out already, and is to be back with its first answer.
-    private void GiveUp(OpenAttempt attempt, TimeSpan share, CancellationToken client)
+    private void GiveUp(EndpointUpstreams endpoint, OpenAttempt attempt, TimeSpan share, CancellationToken client)
     {
         attempt.Upstream.EndRequest();
-        if (!client.IsCancellationRequested && attempt.Upstream.ExplainLine() is null && time.GetElapsedTime(attempt.Began) >= share)
+        if (!client.IsCancellationRequested && attempt.Upstream.ExplainLine(endpoint) is null && time.GetElapsedTime(attempt.Began) >= share)
             Refused(attempt.Upstream, StreamError.ServiceTimeout);
         else
             attempt.Upstream.OpenAbandoned();

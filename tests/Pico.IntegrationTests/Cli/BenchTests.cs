@@ -21,7 +21,7 @@ public sealed class BenchTests(SharedServer shared)
 
         using var result = JsonDocument.Parse(bench.Succeeded().Text);
         Assert.Equal(200, result.RootElement.GetProperty("requests").GetInt32());
-        Assert.True(result.RootElement.GetProperty("seconds").GetDouble() >= 1.99);
+        Assert.InRange(result.RootElement.GetProperty("seconds").GetDouble(), 1.99, double.MaxValue);
         Assert.Equal(200, result.RootElement.GetProperty("statuses").GetProperty("200").GetInt32());
         Assert.Equal(200 * "hello\n".Length, result.RootElement.GetProperty("bytes").GetInt32());
         Assert.Equal(0, result.RootElement.GetProperty("failed").GetInt32());

@@ -136,8 +136,8 @@ internal sealed class DelayRelay : IAsyncDisposable
 
     private async ValueTask WaitAsync(long timestamp)
     {
-        var wait = _time.GetElapsedTime(_time.GetTimestamp(), timestamp);
-        if (wait >= TimeSpan.FromMilliseconds(1))
+        // A timer can fire a few milliseconds early.
+        while (_time.GetElapsedTime(_time.GetTimestamp(), timestamp) is { TotalMilliseconds: >= 1 } wait)
             await Task.Delay(wait, _time, _stop.Token);
     }
 

@@ -36,7 +36,7 @@ internal sealed partial class Http1Connection
         var error = _slot.Interruption is not ProxyError.None and var interruption ? interruption
             : step == RelayStep.Malformed ? ProxyError.UpstreamProtocolError
             : ProxyError.UpstreamUnreachable;
-        _isLinesFault = error == ProxyError.UpstreamTimeout && _upstream?.ExplainLine() is not null;
+        _isLinesFault = error == ProxyError.UpstreamTimeout && _upstream?.ExplainLine(_intake.Endpoint!) is not null;
         if (_intake.Endpoint!.MayLogFault(error, _path.Heartbeat.Time))
         {
             var when = _relay.Fault ?? (_relay.IsFinal ? "in the middle of a response" : _relay.HasStarted ? "in a response's head" : "before a response");

@@ -40,6 +40,21 @@ public sealed class BenchRunTests
     }
 
     [Fact]
+    public async Task Rate_WithATimerThatFiresEarly_SendsNoRequestBeforeItIsDue()
+    {
+        var due = TimeSpan.FromMilliseconds(100);
+        var pace = new Pace(rate: 10, requests: 2, TimeSpan.FromMinutes(1), new EarlyTimers(_time));
+        await pace.NextAsync(Cancel);
+
+        var second = pace.NextAsync(Cancel);
+        await _time.ElapseAsync(due - EarlyTimers.Lead);
+        Assert.False(second.IsCompleted);
+        await _time.ElapseAsync(EarlyTimers.Lead);
+
+        Assert.Equal(due, await second);
+    }
+
+    [Fact]
     public async Task Duration_WithAConnectionThatIsTooSlow_EndsAndTellsWhatWasNotSent()
     {
         var pace = new Pace(rate: 100, requests: 0, TimeSpan.FromSeconds(1), _time);

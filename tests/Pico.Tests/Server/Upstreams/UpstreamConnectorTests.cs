@@ -87,6 +87,43 @@ public sealed class UpstreamConnectorTests
     }
 
     [Fact]
+    public async Task Connect_OneSaysNothingAndATimerFiresEarly_StillEjectsIt()
+    {
+        await using var pair = await TunnelPair.CreateAsync();
+        var (accepted, _) = await pair.OpenAsync(TestContext.Current.CancellationToken);
+        Queue<Func<CancellationToken, ValueTask<TunnelStream>>> opens = new([Never, _ => ValueTask.FromResult(accepted)]);
+        var upstreams = Add(2);
+        foreach (var each in upstreams)
+            each.OnOpen = cancellation => opens.Dequeue()(cancellation);
+        var share = TimeSpan.FromSeconds(1);
+        _connector = new UpstreamConnector(3 * share, TestMetrics.Create(_time), new EarlyTimers(_time));
+
+        var connecting = Connect(TestContext.Current.CancellationToken);
+        await _time.ElapseAsync(share - EarlyTimers.Lead);
+        await Task.WhenAny(connecting, _time.ElapseAsync(EarlyTimers.Lead));
+
+        var connected = await connecting;
+        Assert.True(upstreams.Single(u => u != connected.Upstream).IsEjected);
+    }
+
+    [Theory]
+    [InlineData("node-2", true)]
+    [InlineData("node-3", false)]
+    public async Task Connect_ThroughANode_BlamesTheLineIfThatNodeReportsItSilentMeanwhile(string reporter, bool isLinesFault)
+    {
+        var relayed = new TestUpstream("e", _time) { Node = "node-2", OnOpen = Never };
+        _routes.Add(relayed);
+        var connecting = Connect(TestContext.Current.CancellationToken);
+
+        _routes.Add(new TestUpstream("e", _time) { Node = reporter, OnOpen = Never, Silent = true });
+        _routes.Withdraw(relayed);
+        _time.Advance(UpstreamConnector.DefaultTimeout);
+
+        var result = await connecting;
+        Assert.Equal((ProxyError.UpstreamTimeout, isLinesFault), (result.Error, result.IsLinesFault));
+    }
+
+    [Fact]
     public async Task Connect_SlowServices_TheFirstIsWaitedForAndNoneIsEjected()
     {
         await using var pair = await TunnelPair.CreateAsync();
@@ -233,7 +270,7 @@ public sealed class UpstreamConnectorTests
 
         var connecting = Connect(TestContext.Current.CancellationToken, agent: 1);
         for (var share = 0; share < 3; share++)
-            await _time.ElapseAsync(TimeSpan.FromMilliseconds(3333));
+            await _time.ElapseAsync(TimeSpan.FromMilliseconds(3334));
         _time.Advance(Share);
 
         Assert.Equal(ProxyError.UpstreamTimeout, (await connecting).Error);

@@ -92,7 +92,7 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
             {
                 sent.End();
                 result = result with { HeadAt = clock.AnsweredAt };
-                if (result.Error == ProxyError.UpstreamTimeout && connected.Upstream.ExplainLine() is { } trouble)
+                if (result.Error == ProxyError.UpstreamTimeout && connected.Upstream.ExplainLine(endpoint) is { } trouble)
                     return result with { Detail = trouble, Case = ProblemCase.LateLine };
                 return result.Error == ProxyError.UpstreamUnreachable && !exchange.HasBegun
                     ? result with { IsHandshakeLost = connected.IsInHandshake, Case = ProblemCase.Unanswered }
