@@ -32,7 +32,7 @@ internal static class Manifests
     public static string WithApiToken(string manifest) =>
         manifest.Replace("automountServiceAccountToken: false", "automountServiceAccountToken: true", StringComparison.Ordinal);
 
-    /// <summary>The container of the test service, as the content of a pod's spec. Its runtime neither profiles nor spins: many share the processors.</summary>
+    /// <summary>The container of the test service, as the content of a pod's spec.</summary>
     public static string Container { get; } =
         $$$"""
         automountServiceAccountToken: false
@@ -40,7 +40,7 @@ internal static class Manifests
           - name: service
             image: {{{Images.Service}}}
             imagePullPolicy: IfNotPresent
-            env: [{name: PORTS, value: "8080,8081"}, {name: DOTNET_TieredPGO, value: "0"}, {name: DOTNET_ThreadPool_UnfairSemaphoreSpinLimit, value: "0"}]
+            env: [{name: PORTS, value: "8080,8081"}]
             ports: [{name: http, containerPort: 8080}]
             resources: {requests: {cpu: 100m}}
             readinessProbe: {httpGet: {path: /ready, port: 8080}, periodSeconds: 1, timeoutSeconds: 5}

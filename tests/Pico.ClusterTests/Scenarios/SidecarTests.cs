@@ -4,7 +4,6 @@ using Pico.ClusterTests.Fixtures;
 namespace Pico.ClusterTests.Scenarios;
 
 /// <summary>Pods that serve endpoints by PicoEndpoints.</summary>
-[Collection(nameof(Alone))]
 public sealed class SidecarTests(PicoRelease pico)
 {
     // Shorter than the minute after which a kubelet refreshes a pod's files by itself.

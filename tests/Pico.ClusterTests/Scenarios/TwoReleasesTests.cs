@@ -86,7 +86,7 @@ public sealed class TwoReleasesTests(PicoRelease pico)
 
     private async Task WithSecondAsync(TestNamespace scene, Func<Task> work)
     {
-        string[] values = [.. Images.ChartValues, "crd.install=false", "server.replicas=1", "controller.replicas=1"];
+        string[] values = [.. Images.ChartValues, "crd.install=false", "server.replicas=1", "server.drainDelay=0s", "controller.replicas=1"];
         await pico.Kubectl.RunAsync("label", "namespace", scene.Name, $"pico.dev/release={Second}-pico");
         try
         {
