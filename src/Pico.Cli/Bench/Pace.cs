@@ -12,6 +12,7 @@ internal sealed class Pace(int rate, long requests, TimeSpan duration, TimeProvi
 {
     private readonly long _start = time.GetTimestamp();
     private long _taken;
+    private long _freeUntil; // when a sender last woke from its wait, in ticks since the start
 
     /// <summary>How long the run lasts by now.</summary>
     public TimeSpan Elapsed => time.GetElapsedTime(_start);
@@ -28,6 +29,7 @@ internal sealed class Pace(int rate, long requests, TimeSpan duration, TimeProvi
         var turn = Interlocked.Increment(ref _taken) - 1;
         if (requests > 0 && turn >= requests)
             return null;
+        var freeUntil = TimeSpan.FromTicks(Volatile.Read(ref _freeUntil));
         var now = Elapsed;
         if (rate == 0)
             return requests > 0 || now < duration ? now : null;
@@ -35,10 +37,11 @@ internal sealed class Pace(int rate, long requests, TimeSpan duration, TimeProvi
         if (requests == 0 && (due >= duration || now >= duration))
             return null;
         if (due <= now)
-            return due;
+            return due > freeUntil ? due : freeUntil; // it may have become due while a sender overslept
         // A timer can fire a few milliseconds early, and it drops parts of a millisecond.
         for (; now < due; now = Elapsed)
             await Task.Delay(TimeSpan.FromMilliseconds(Math.Ceiling((due - now).TotalMilliseconds)), time, cancellationToken);
+        Volatile.Write(ref _freeUntil, now.Ticks);
         return now;
     }
 

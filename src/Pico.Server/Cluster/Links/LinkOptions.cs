@@ -10,7 +10,7 @@ internal static class LinkOptions
     /// <summary>From a connection's first byte to both HELLOs, on either side.</summary>
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>After this time, only requests without another upstream keep waiting for the handshake.</summary>
+    /// <summary>After this time, only sessions and requests without another upstream keep waiting for the handshake.</summary>
     public static readonly TimeSpan UsualHandshake = TimeSpan.FromMilliseconds(250);
 
     /// <summary>How many connections to the gossip port may be in a handshake, or in an exchange of gossip; so many again wait in the system's queue.</summary>

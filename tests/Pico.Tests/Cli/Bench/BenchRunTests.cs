@@ -55,6 +55,18 @@ public sealed class BenchRunTests
     }
 
     [Fact]
+    public async Task Rate_WithATimerThatFiresLate_CountsThatForNoRequest()
+    {
+        var pace = new Pace(rate: 1000, requests: 5, TimeSpan.FromMinutes(1), _time);
+
+        var run = new BenchRun(pace, _time).RunAsync([new Sender(_ => { })], Cancel);
+        Pass(4);
+
+        var result = await run;
+        Assert.Equal((5, TimeSpan.Zero), (result.Requests, result.Latency.Max));
+    }
+
+    [Fact]
     public async Task Duration_WithAConnectionThatIsTooSlow_EndsAndTellsWhatWasNotSent()
     {
         var pace = new Pace(rate: 100, requests: 0, TimeSpan.FromSeconds(1), _time);
