@@ -59,7 +59,8 @@ internal readonly record struct ContextAdmission(
         if (!token.IsJudged && Admission.NeedsToken(facts))
         {
             var verifying = access.AdmitAsync(context, needsToken: true, ClientAccess.TakesBasic(endpoint, policy));
-            if (!verifying.IsCompletedSuccessfully)
+            // If this thread was held up, a whole fetch of keys may lie behind a completed task.
+            if (!verifying.IsCompletedSuccessfully || (endpoint is not null && !ReferenceEquals(endpoint.Policy, policy)))
                 return DecideAgainAsync(context, access, endpoints, verifying);
             token = verifying.Result;
         }
