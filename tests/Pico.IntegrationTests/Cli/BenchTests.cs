@@ -48,7 +48,7 @@ public sealed class BenchTests(SharedServer shared)
     {
         await using var nginx = await NginxService.StartAsync("location / { return 200 'hello\\n'; }");
         await using var deployment = await Deployment.StartAsync($"web/127.0.0.1:{nginx.Port}");
-        await using var bench = PicoProgram.StartInForeground("bench", "web", "--server", Address(deployment.Proxy), "--duration", "1h", "--connections", "2");
+        await using var bench = PicoProgram.Start("bench", "web", "--server", Address(deployment.Proxy), "--duration", "1h", "--connections", "2");
         await bench.WaitUntilAsync("the run has begun", () => bench.Log.Contains("This is real load", StringComparison.Ordinal));
         // With two connections, a third request shows that the program has counted an answer.
         await bench.WaitUntilAsync("nginx was asked three times", async _ =>

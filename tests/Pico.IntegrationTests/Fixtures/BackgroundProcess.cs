@@ -40,6 +40,8 @@ internal sealed class BackgroundProcess : IAsyncDisposable
     /// <summary>All resident memory, code and libraries too, in bytes.</summary>
     public long TotalResidentBytes => ReadStatus("VmRSS:");
 
+    private string CommandLine => string.Join(' ', _process.StartInfo.ArgumentList.Prepend(_process.StartInfo.FileName));
+
     /// <summary>Starts a program.</summary>
     public static BackgroundProcess Start(string program, IEnumerable<string> arguments, IReadOnlyDictionary<string, string>? environment = null)
     {
@@ -88,7 +90,7 @@ internal sealed class BackgroundProcess : IAsyncDisposable
             await Deadline.UntilAsync(what, patience ?? TimeSpan.FromSeconds(30), async token =>
             {
                 if (HasExited)
-                    throw new InvalidOperationException($"{_process.StartInfo.FileName} has ended with {ExitCode}.");
+                    throw new InvalidOperationException($"`{CommandLine}` has ended with {ExitCode}.");
                 return await condition(token);
             });
         }

@@ -12,23 +12,22 @@ internal static class PicoProgram
     /// <summary>The native agent; null if the agent's verbs are those of <c>pico</c>.</summary>
     public static string? NativeAgent { get; } = Named("PICO_TEST_AGENT_BINARY");
 
+    /// <summary>Put this before a command that must get its signals. Under nohup it would ignore SIGHUP, and in a script's background SIGINT.</summary>
+    public static IReadOnlyList<string> DefaultSignals { get; } = ["env", "--default-signal=HUP,INT"];
+
     /// <summary>Starts a verb that stays, such as <c>server</c>.</summary>
     public static BackgroundProcess Start(string verb, params IEnumerable<string> arguments) => Start(verb, Surroundings.Here, arguments);
 
     /// <summary>Starts a verb that stays, somewhere.</summary>
     public static BackgroundProcess Start(string verb, Surroundings surroundings, IEnumerable<string> arguments)
     {
-        string[] command = [.. CommandOf(verb, surroundings), verb, .. arguments];
+        string[] command = [.. DefaultSignals, .. CommandOf(verb, surroundings), verb, .. arguments];
         if (surroundings.OpenFiles is { } limit)
             command = ["sh", "-c", $"ulimit -n {limit} && exec \"$@\"", "sh", .. command];
         if (surroundings.Namespace is { } place)
             command = ["ip", "netns", "exec", place, .. command]; // becomes the program
         return BackgroundProcess.Start(command[0], command[1..], surroundings.Environment);
     }
-
-    /// <summary>Starts <c>pico</c> so that Ctrl-C (SIGINT) reaches it, also where the tests run in the background of a shell, whose programs ignore that.</summary>
-    public static BackgroundProcess StartInForeground(string verb, params IEnumerable<string> arguments) =>
-        BackgroundProcess.Start("env", ["--default-signal=INT", .. Pico, verb, .. arguments]); // becomes the program
 
     /// <summary>Runs a verb that ends, such as <c>status</c>.</summary>
     public static Task<CommandResult> RunAsync(string verb, params IEnumerable<string> arguments) =>

@@ -57,6 +57,7 @@ public sealed class HangUpTests
         """;
 
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(1);
+    private static readonly string[] Forward = [.. PicoProgram.DefaultSignals, .. PicoProgram.Pico, "forward", "127.0.0.1:0", "db"];
 
     [Fact]
     public async Task Server_OnSighup_ReadsItsKeysAndReopensItsAccessLog()
@@ -106,7 +107,7 @@ public sealed class HangUpTests
     [InlineData("terminal", "stopping, because the terminal has closed")]
     public async Task Forward_OnSighupAfterItsShellHasGone_StopsOnlyIfItLogsToTheTerminal(string log, string expected)
     {
-        var result = await Command.RunAsync(Tool.Python, ["-c", LeaveShell, log, .. PicoProgram.Pico, "forward", "127.0.0.1:0", "db"]);
+        var result = await Command.RunAsync(Tool.Python, ["-c", LeaveShell, log, .. Forward]);
 
         Assert.Contains(expected, result.Succeeded().Text, StringComparison.Ordinal);
     }
@@ -114,7 +115,7 @@ public sealed class HangUpTests
     [Fact]
     public async Task Forward_WhoseTerminalCloses_StopsInOrder()
     {
-        var result = await Command.RunAsync(Tool.Python, ["-c", CloseTerminal, .. PicoProgram.Pico, "forward", "127.0.0.1:0", "db"]);
+        var result = await Command.RunAsync(Tool.Python, ["-c", CloseTerminal, .. Forward]);
 
         Assert.Equal("0", result.Succeeded().Text.Trim());
     }
