@@ -10,7 +10,8 @@ VERSION := $(shell sed -n 's:.*<Version>\(.*\)</Version>.*:\1:p' Directory.Build
 ARCHITECTURES ?= x64 arm64
 
 BENCHMARKS := dotnet tests/Pico.Benchmarks/bin/Release/net10.0/Pico.Benchmarks.dll
-DOTNET_FLAGS := --nologo --verbosity quiet -consoleLoggerParameters:NoSummary
+# The compiler spends much of its short life in the JIT. Dynamic profiles and the remapping of each new method (W^X) make that slower.
+DOTNET_BUILD := DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 dotnet build --nologo --verbosity quiet -consoleLoggerParameters:NoSummary
 export DOTNET_NOLOGO := 1
 export DOTNET_CLI_TELEMETRY_OPTOUT := 1
 
@@ -25,13 +26,12 @@ DEMO_BUILD := --artifacts-path artifacts/demo -p:RunAnalyzers=false -p:GenerateD
 	-p:RestorePackagesWithLockFile=false -p:RestoreLockedMode=false -p:NuGetLockFilePath=none
 run:
 	@echo "Building Pico …"
-	@dotnet build src/Pico.Cli --configuration Release $(DEMO_BUILD) $(DOTNET_FLAGS)
+	@$(DOTNET_BUILD) src/Pico.Cli --configuration Release $(DEMO_BUILD)
 	@exec dotnet artifacts/demo/bin/Pico.Cli/release/pico.dll demo $(ARGS)
 
-# The compiler ends before its dynamic profiles have paid for themselves.
 build:
 	@echo "Building everything …"
-	@DOTNET_TieredPGO=0 dotnet build --configuration $(CONFIGURATION) $(DOTNET_FLAGS)
+	@$(DOTNET_BUILD) --configuration $(CONFIGURATION)
 
 test-tools:
 	@bash tests/tools --try
@@ -48,7 +48,7 @@ test-slow: test-tools build
 ## test-unit: the quick loop; the faster namespaces of Pico.Tests, without fuzzing
 QUICK := Agent Configuration Promise Resilience Server.Limits Server.Observing Server.Upstreams Tunnel
 test-unit:
-	@dotnet build tests/Pico.Tests --configuration $(CONFIGURATION) $(DOTNET_FLAGS)
+	@$(DOTNET_BUILD) tests/Pico.Tests --configuration $(CONFIGURATION)
 	@PROJECTS=Pico.Tests bash tests/run quick $(CONFIGURATION) --filter-namespace Pico.Tests $(QUICK:%='Pico.Tests.%*') \
 		--filter-not-class '*FuzzTests' --filter-not-trait 'Runs=*' $(ARGS)
 
@@ -64,7 +64,7 @@ endif
 
 benchmarks:
 	@echo "Building the benchmarks …"
-	@dotnet build tests/Pico.Benchmarks --configuration Release $(DOTNET_FLAGS)
+	@$(DOTNET_BUILD) tests/Pico.Benchmarks --configuration Release
 
 ## bench: the benchmarks behind every figure in the docs; ARGS=--quick takes little more than a minute
 bench: publish benchmarks
@@ -128,7 +128,7 @@ released-images:
 
 ## docs: the pages that are generated from the code
 docs:
-	@dotnet build src/Pico.Cli --configuration $(CONFIGURATION) $(DOTNET_FLAGS)
+	@$(DOTNET_BUILD) src/Pico.Cli --configuration $(CONFIGURATION)
 	@dotnet src/Pico.Cli/bin/$(CONFIGURATION)/net10.0/pico.dll reference > docs/configuration.md.new
 	@mv docs/configuration.md.new docs/configuration.md
 	@dotnet src/Pico.Cli/bin/$(CONFIGURATION)/net10.0/pico.dll metrics-reference > docs/metrics.md.new
