@@ -20,6 +20,7 @@ public sealed class UpgradeTests(PicoRelease pico)
     [Theory]
     [InlineData(First)]
     [InlineData("76efb38")]
+    [InlineData("072ad27")]
     public async Task Release_UpgradedAndRolledBackUnderLoad_KeepsEveryResourceAndRequest(string released)
     {
         await pico.ClusterWithoutItAsync();

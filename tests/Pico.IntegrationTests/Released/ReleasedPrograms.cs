@@ -15,10 +15,13 @@ internal static class ReleasedPrograms
     /// <summary>The commit of the second release.</summary>
     public const string Second = "76efb38";
 
+    /// <summary>The commit of the third release, 0.2.0.</summary>
+    public const string Third = "072ad27";
+
     private const int NotAvailable = 3;
 
     /// <summary>The commits of all releases.</summary>
-    public static IReadOnlyList<string> All { get; } = [First, Second];
+    public static IReadOnlyList<string> All { get; } = [First, Second, Third];
 
     /// <summary>The same, as the rows of a theory.</summary>
     public static TheoryData<string> Releases => [.. All];
