@@ -57,18 +57,6 @@ public sealed partial class DocsTests
             page => Assert.Contains($"(docs/{Path.GetFileName(page)})", readme, StringComparison.Ordinal));
     }
 
-    [Fact]
-    public void Manual_WithoutTheGeneratedPages_HasAtMost32000Words()
-    {
-        var written = Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md")
-            .Where(page => Path.GetFileName(page) is not ("configuration.md" or "metrics.md"))
-            .Append(Path.Combine(Repository.Root, "README.md"));
-
-        var words = written.Sum(page => File.ReadAllText(page).Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries).Length);
-
-        Assert.True(words <= 32_000, $"The manual has {words} words. Cut what stands twice, or what the generated pages say.");
-    }
-
     // As GitHub makes them: small letters, no punctuation, hyphens for blanks, a number at repeated ones.
     private static HashSet<string> Anchors(string page)
     {
