@@ -25,9 +25,6 @@ internal sealed class EndpointBuilder
     /// <summary>The settings' names, for messages.</summary>
     public static readonly string SettingNames = string.Join(", ", Settings);
 
-    // A time without a zone would mean one thing to who writes it, and another to the agent's machine.
-    private static readonly string[] TimeFormats = ["yyyy-MM-dd'T'HH:mm'Z'", "yyyy-MM-dd'T'HH:mm:ss'Z'", "yyyy-MM-dd'T'HH:mmzzz", "yyyy-MM-dd'T'HH:mm:sszzz"];
-
     private TlsSettings _tls = TlsSettings.Default;
     private HealthCheckSettings _health = new();
     private string? _firstTlsKey;
@@ -118,9 +115,9 @@ internal sealed class EndpointBuilder
                 _hasAllow = true;
                 break;
             case "until":
-                var isTime = DateTimeOffset.TryParseExact(value, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var until);
+                var isTime = Timestamp.TryParse(value, out var until);
                 _until = isTime ? until : null;
-                error = isTime ? null : $"until is \"{value}\": give a date, a time and a zone, such as 2027-01-31T18:00Z or 2027-01-31T19:00+01:00";
+                error = isTime ? null : $"until is \"{value}\": give {Timestamp.Rule}";
                 break;
             default:
                 _policy.TrySet(key, value, out _policy, out error);

@@ -1,6 +1,6 @@
-using System.Globalization;
 using Pico.Agent.Forwarding;
 using Pico.Agent.Proxying;
+using Pico.Options;
 using Pico.Options.Endpoints;
 using Pico.Tunnel.Protocol;
 
@@ -43,7 +43,7 @@ public sealed record EndpointSpec
     internal bool HasAddress => Allow is null && InProcess is null;
 
     /// <summary><see cref="Until"/> as the setting takes it.</summary>
-    internal string? UntilText => Until?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+    internal string? UntilText => Until is { } until ? Timestamp.Format(until) : null;
 
     /// <summary>If set, it takes the endpoint's streams, and the agent connects to no address.</summary>
     internal IInProcessService? InProcess { get; init; }
