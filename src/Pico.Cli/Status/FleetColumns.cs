@@ -1,4 +1,4 @@
-using Pico.Options.Presence;
+using Pico.Model;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;

@@ -1,3 +1,4 @@
+using Pico.Model;
 using Pico.Server.Admin.Status;
 using Spectre.Console;
 

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 using Pico.Cli.Settings;
+using Pico.Model;
 using Pico.Server.Admin.Status;
 
 namespace Pico.Cli.Status;

@@ -3,8 +3,8 @@ using k8s.Models;
 using Pico.Kubernetes.Reconciling;
 using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources;
+using Pico.Model;
 using Pico.Options.Customers;
-using Pico.Options.Presence;
 
 namespace Pico.Kubernetes.Customers;
 

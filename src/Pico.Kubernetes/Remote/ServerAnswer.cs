@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using Pico.Options.Presence;
+using Pico.Model;
 
 namespace Pico.Kubernetes.Remote;
 

@@ -1,6 +1,6 @@
 using Pico.Kubernetes.Resources;
+using Pico.Model;
 using Pico.Options;
-using Pico.Options.Presence;
 
 namespace Pico.Kubernetes.Remote;
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
+using Pico.Model;
 using Pico.Server.Admin.Status;
 using Pico.Server.Admin.Streaming;
 using Pico.Server.Errors;

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http;
+using Pico.Model;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Runtime.CompilerServices;
-using Pico.Options.Presence;
+using Pico.Model;
 using Pico.Server.Admin.Events;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Upstreams;

@@ -1,5 +1,5 @@
+using Pico.Model;
 using Pico.Options.Customers;
-using Pico.Options.Presence;
 using Pico.Server.Upstreams;
 
 namespace Pico.Server.Admin.Fleet;

@@ -1,4 +1,4 @@
-using Pico.Options.Presence;
+using Pico.Model;
 using Pico.Server.Admin.Status;
 
 namespace Pico.Server.Admin.Fleet;

@@ -1,4 +1,4 @@
-using Pico.Options.Presence;
+using Pico.Model;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Upstreams;
@@ -22,7 +22,7 @@ internal sealed class OwnReport(
         var outages = Outages().Where(static outage => outage.WasServed || outage.LastRefusal is not null).ToList();
         var views = routes.Endpoints.Select(endpoint => endpoints.Look(endpoint))
             .Concat(routes.Offline.All.Select(offline => endpoints.Look(offline.Id, offline.KnownTraffic)));
-        var noteworthy = views.Where(IsNoteworthy).Select(view => EndpointAtNode.Of(self.Id, endpoints.Describe(view, mostUpstreams: 0)));
+        var noteworthy = views.Where(IsNoteworthy).Select(view => endpoints.Describe(view, mostUpstreams: 0).At(self.Id));
         // Nobody asks when a connected customer was last seen, and an answer must fit a peer's question.
         var present = Customers().Select(static customer => customer.Agents.Count > 0 ? customer with { LastSeen = null } : customer);
         return new NodeReport(self.Id, self.ClientConnections ?? 0, self.RequestsInFlight ?? 0, [.. noteworthy], outages, [.. present]);

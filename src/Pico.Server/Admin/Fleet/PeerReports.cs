@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Http;
+using Pico.Model;
 using Pico.Server.Admin.Api;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Status;
@@ -43,7 +44,7 @@ internal sealed class PeerReports(PeerSurvey survey, ICluster cluster)
             // A released node has no report and no customers, but it has the figures.
             var busiest = await AskAsync(node, $"/status?sort=rate&limit={AdminQuery.MaxLimit}", StatusJson.Default.ServerStatus);
             var unhealthy = await AskAsync(node, $"/status/endpoints?state=unhealthy&limit={AdminQuery.MaxLimit}", StatusJson.Default.StatusPageEndpointStatus);
-            var endpoints = unhealthy.Items.UnionBy(busiest.Endpoints, static endpoint => endpoint.Id).Select(endpoint => EndpointAtNode.Of(node, endpoint));
+            var endpoints = unhealthy.Items.UnionBy(busiest.Endpoints, static endpoint => endpoint.Id).Select(endpoint => endpoint.At(node));
             return new NodeReport(node, busiest.Totals.ClientConnections, busiest.Totals.RequestsInFlight, [.. endpoints], [], []);
         }
     }

@@ -1,3 +1,4 @@
+using Pico.Model;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Errors;
 using Pico.Server.Node;
@@ -80,7 +81,7 @@ internal sealed class EndpointReporter(NodeIdentity node, TimeProvider time)
     }
 
     /// <summary>The endpoint's figures at this node, and at the other nodes that have any.</summary>
-    public IReadOnlyList<EndpointAtNode> ByNode(in EndpointView view) => [EndpointAtNode.Of(node.Id, Describe(view with { Others = [] }, 0)), .. view.Others];
+    public IReadOnlyList<EndpointAtNode> ByNode(in EndpointView view) => [Describe(view with { Others = [] }, 0).At(node.Id), .. view.Others];
 
     /// <summary>The 99th percentile of its durations at the slowest node; 0 if there were no requests.</summary>
     public double P99Of(in EndpointView view) => Math.Max(

@@ -1,46 +1,6 @@
-using System.Text.Json.Serialization;
-using Pico.Server.Admin.Fleet;
+using Pico.Model;
 
 namespace Pico.Server.Admin.Status;
-
-/// <summary>How an endpoint does, from best to worst.</summary>
-[JsonConverter(typeof(JsonStringEnumConverter<EndpointState>))]
-public enum EndpointState
-{
-    /// <summary>All upstreams are used, and hardly a request is an error.</summary>
-    [JsonStringEnumMemberName("healthy")]
-    Healthy,
-
-    /// <summary>Some upstreams are left out, or more than one request in a hundred is an error.</summary>
-    [JsonStringEnumMemberName("degraded")]
-    Degraded,
-
-    /// <summary>Half of the requests of the last second or two are errors, or the last three, if they are of the last minute.</summary>
-    [JsonStringEnumMemberName("failing")]
-    Failing,
-
-    /// <summary>All upstreams are left out.</summary>
-    [JsonStringEnumMemberName("unavailable")]
-    Unavailable,
-
-    /// <summary>It has no agent, and is expected or was lost. Only the cluster's view has such endpoints.</summary>
-    [JsonStringEnumMemberName("offline")]
-    Offline,
-}
-
-/// <summary>The words for <see cref="EndpointState"/>.</summary>
-public static class EndpointStates
-{
-    /// <summary>The state as JSON and queries name it.</summary>
-    public static string NameOf(EndpointState state) => state switch
-    {
-        EndpointState.Healthy => "healthy",
-        EndpointState.Degraded => "degraded",
-        EndpointState.Failing => "failing",
-        EndpointState.Unavailable => "unavailable",
-        _ => "offline",
-    };
-}
 
 /// <summary>One endpoint. State and traffic cover this node's clients, or with <c>scope=cluster</c> those of all nodes.</summary>
 public sealed record EndpointStatus
@@ -92,6 +52,21 @@ public sealed record EndpointStatus
 
     /// <summary>Its figures at this node, and at the others that have any. Null in a list of endpoints, and without <c>scope=cluster</c>.</summary>
     public IReadOnlyList<EndpointAtNode>? Nodes { get; init; }
+
+    /// <summary>Its figures for the report of <paramref name="node"/>, which has described it.</summary>
+    internal EndpointAtNode At(string node) => new()
+    {
+        Id = Id,
+        Node = node,
+        State = State,
+        Reason = Reason,
+        FailingSince = FailingSince,
+        RequestsPerSecond = RequestsPerSecond,
+        ErrorsPerSecond = ErrorsPerSecond,
+        MedianMilliseconds = MedianMilliseconds,
+        P99Milliseconds = P99Milliseconds,
+        InFlight = InFlight,
+    };
 }
 
 /// <summary>One setting that is in force for an endpoint.</summary>

@@ -1,3 +1,4 @@
+using Pico.Model;
 using Pico.Server.Proxy.Ports;
 
 namespace Pico.Server.Admin.Status;

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Pico.Model;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Streaming;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Http;
-using Pico.Options.Presence;
+using Pico.Model;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
 

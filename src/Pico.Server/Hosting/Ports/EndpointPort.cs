@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
+using Pico.Model;
 using Pico.Options;
 using Pico.Server.Admin.Status;
 using Pico.Server.Proxy.Connections;

@@ -1,4 +1,5 @@
 using Pico.Cli.Status;
+using Pico.Model;
 using Pico.Server.Admin.Status;
 
 namespace Pico.Tests.Cli.Status;

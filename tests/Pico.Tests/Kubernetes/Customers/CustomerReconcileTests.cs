@@ -2,7 +2,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Reconciling;
-using Pico.Options.Presence;
+using Pico.Model;
 using Pico.Tests.Kubernetes.Remote;
 using static Pico.Tests.Kubernetes.Remote.RemoteScene;
 

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Pico.Kubernetes.Remote;
-using Pico.Options.Presence;
+using Pico.Model;
 
 namespace Pico.Tests.Kubernetes.Remote;
 

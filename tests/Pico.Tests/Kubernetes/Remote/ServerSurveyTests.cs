@@ -1,6 +1,6 @@
 using System.Net;
 using Pico.Kubernetes.Remote;
-using Pico.Options.Presence;
+using Pico.Model;
 
 namespace Pico.Tests.Kubernetes.Remote;
 

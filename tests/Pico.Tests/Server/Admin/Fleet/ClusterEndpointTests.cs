@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
+using Pico.Model;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;

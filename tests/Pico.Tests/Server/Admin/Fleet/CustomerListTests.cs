@@ -1,4 +1,5 @@
 using System.Net;
+using Pico.Model;
 using Pico.Options.Customers;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Fleet;

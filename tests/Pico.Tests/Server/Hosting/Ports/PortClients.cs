@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text;
+using Pico.Model;
 using Pico.Server.Admin.Status;
 using Pico.Server.Proxy.Ports;
 using Pico.Tunnel.Protocol;

@@ -1,4 +1,4 @@
-namespace Pico.Options.Presence;
+namespace Pico.Model;
 
 /// <summary>What one server, or several together, know of a customer's agents. It changes only when something happens, and holds no secret.</summary>
 /// <param name="Name">The name of the customer's record.</param>

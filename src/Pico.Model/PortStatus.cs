@@ -1,6 +1,4 @@
-using Pico.Options.Presence;
-
-namespace Pico.Server.Admin.Status;
+namespace Pico.Model;
 
 /// <summary>What <c>/status/ports</c> answers.</summary>
 /// <param name="Node">The node that answers.</param>

@@ -1,0 +1,46 @@
+namespace Pico.Model;
+
+/// <summary>What only one node knows. Any node joins the reports of all into the cluster's view.</summary>
+/// <param name="Node">The node.</param>
+/// <param name="ClientConnections">Its open connections of clients.</param>
+/// <param name="RequestsInFlight">The requests that it serves just now.</param>
+/// <param name="Endpoints">The endpoints that have traffic or trouble there.</param>
+/// <param name="Outages">The offline endpoints of which it has seen an agent.</param>
+/// <param name="Customers">The customers of which it has seen an agent.</param>
+public sealed record NodeReport(
+    string Node, int ClientConnections, long RequestsInFlight, IReadOnlyList<EndpointAtNode> Endpoints, IReadOnlyList<Outage> Outages,
+    IReadOnlyList<CustomerPresence> Customers);
+
+/// <summary>How an endpoint does for the clients of one node. The members mean what they do in the status of an endpoint.</summary>
+public sealed record EndpointAtNode
+{
+    /// <summary>The endpoint's ID.</summary>
+    public required string Id { get; init; }
+
+    /// <summary>The node.</summary>
+    public required string Node { get; init; }
+
+    /// <summary>How it does.</summary>
+    public required EndpointState State { get; init; }
+
+    /// <summary>Why it is not healthy; else null.</summary>
+    public string? Reason { get; init; }
+
+    /// <summary>Since when every request is an error; null if the last one was none.</summary>
+    public DateTimeOffset? FailingSince { get; init; }
+
+    /// <summary>Requests (TCP: connections) per second, over the last 10 s.</summary>
+    public double RequestsPerSecond { get; init; }
+
+    /// <summary>Those of them that were errors.</summary>
+    public double ErrorsPerSecond { get; init; }
+
+    /// <summary>The median duration of recent requests; null if there were none.</summary>
+    public double? MedianMilliseconds { get; init; }
+
+    /// <summary>Their 99th percentile; null if there were none.</summary>
+    public double? P99Milliseconds { get; init; }
+
+    /// <summary>Requests and streams in flight.</summary>
+    public int InFlight { get; init; }
+}
