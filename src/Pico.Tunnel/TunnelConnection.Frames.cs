@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
+using Pico.Tunnel.Connections;
+using Pico.Tunnel.Lines;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Streams;
 
@@ -11,15 +13,17 @@ namespace Pico.Tunnel;
 /// </summary>
 public sealed partial class TunnelConnection
 {
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(1);
+
     // Owned by the reader.
     private readonly List<TunnelStream> _touched = [];
     [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "Its consumer owns the stream.")]
     private TunnelStream? _dataStream;
     private int _dataRemaining;
     private bool _dataFin;
-    private uint _lastPeerId;
     private long _dataReceived;
     private TunnelEnd? _peerReason;
+    private LineReporter _lineReporter;
 
     /// <summary>Dispatches all complete frames, and partial DATA payloads.</summary>
     private void Dispatch()
@@ -64,7 +68,7 @@ public sealed partial class TunnelConnection
     {
         _dataRemaining = header.Length;
         _dataFin = header.IsFin;
-        _dataStream = Find(header.Id);
+        _dataStream = Streams.Find(header.Id);
         if (_dataStream is { } stream && !MayReceive(stream, header.Length))
             _dataStream = null;
         if (_dataRemaining == 0)
@@ -75,14 +79,14 @@ public sealed partial class TunnelConnection
     {
         if (stream.Phase != StreamPhase.Open || stream.InputClosed)
         {
-            AbortStream(stream, StreamError.ProtocolError);
+            Streams.Abort(stream, StreamError.ProtocolError);
             return false;
         }
 
         if (stream.TryReceive(bytes))
             return true;
         TunnelLog.WindowExceeded(_logger, Remote.Name, RemoteAddress, stream.Id);
-        AbortStream(stream, StreamError.FlowControl);
+        Streams.Abort(stream, StreamError.FlowControl);
         return false;
     }
 
@@ -113,15 +117,7 @@ public sealed partial class TunnelConnection
     {
         if (_dataFin && _dataStream is { } stream)
         {
-            lock (Sender.Gate)
-            {
-                Volatile.Write(ref stream.InputClosed, true);
-                if (stream.OutputClosed)
-                    Forget(stream);
-                else
-                    stream.ReleaseCredit(stream.UnusedCredit, _budget);
-            }
-
+            Streams.OnFin(stream);
             stream.Received.End();
         }
 
@@ -133,14 +129,14 @@ public sealed partial class TunnelConnection
         switch (header.Type)
         {
             case FrameType.Open: OnOpen(header.Id, payload); break;
-            case FrameType.Accept: OnAccept(header.Id, MessageCodec.ReadUInt32(payload, header.Type)); break;
-            case FrameType.Refuse or FrameType.Reset: OnBroken(header, payload); break;
-            case FrameType.Window: OnWindow(header.Id, MessageCodec.ReadUInt32(payload, header.Type)); break;
-            case FrameType.Return: OnReturn(header.Id, MessageCodec.ReadUInt32(payload, header.Type)); break;
-            case FrameType.Delivered: Find(header.Id)?.OnDelivered(MessageCodec.ReadInt64(payload, header.Type)); break;
+            case FrameType.Accept: Streams.OnAccept(header.Id, MessageCodec.ReadUInt32(payload, header.Type)); break;
+            case FrameType.Refuse or FrameType.Reset: Streams.OnBroken(header, payload); break;
+            case FrameType.Window: Credit.OnWindow(header.Id, MessageCodec.ReadUInt32(payload, header.Type)); break;
+            case FrameType.Return: Credit.OnReturn(header.Id, MessageCodec.ReadUInt32(payload, header.Type)); break;
+            case FrameType.Delivered: Streams.Find(header.Id)?.OnDelivered(MessageCodec.ReadInt64(payload, header.Type)); break;
             case FrameType.Ping: OnPing(payload); break;
             case FrameType.Pong: OnPong(payload); break;
-            case FrameType.Line: _peerFigures = MessageCodec.ReadLine(payload); break;
+            case FrameType.Line: _lineReporter.OnLine(payload); break;
             case FrameType.GoAway: OnGoAway(payload); break;
             case FrameType.Register: OnRegister(header.Id, payload); break;
             case FrameType.Deregister: OnDeregister(header.Id); break;
@@ -151,76 +147,11 @@ public sealed partial class TunnelConnection
 
     private void OnOpen(uint id, ReadOnlySpan<byte> payload)
     {
-        if (!IsFromPeer(id) || id <= _lastPeerId || id > int.MaxValue)
-            throw new ProtocolViolationException($"OPEN uses stream {id} after stream {_lastPeerId}");
-        _lastPeerId = id;
-        var open = MessageCodec.ReadOpen(payload, out var window);
-        TunnelStream stream;
-        lock (Sender.Gate)
-        {
-            if (_streamsBroken)
-                return;
-            if (_saidGoAway is not null || _streamsFromPeer >= _options.MaxStreams)
-            {
-                AppendReason(FrameType.Refuse, id, _saidGoAway is not null ? StreamError.Draining : StreamError.TooManyStreams, "");
-                return;
-            }
-
-            if (window > int.MaxValue)
-            {
-                AppendReason(FrameType.Refuse, id, StreamError.FlowControl, "the window is too large");
-                return;
-            }
-
-            stream = new TunnelStream(this, id, StreamPhase.Offered, _options, _budget)
-            {
-                SendWindow = window,
-                IdleCredit = new IdleCredit((int)window),
-            };
-            Remember(stream);
-        }
-
+        if (Streams.OnOpen(id, payload, out var open) is not { } stream)
+            return;
         if (DialsToResume)
             WatchForSilence();
         Call(() => _handler.OnOpen(stream, open));
-    }
-
-    private void OnAccept(uint id, uint window)
-    {
-        if (Find(id) is not { } stream)
-            return;
-        if (stream.Opened is null || stream.Phase != StreamPhase.Opening)
-            throw new ProtocolViolationException($"ACCEPT for stream {id}, which this side did not open or which was accepted");
-        if (window > int.MaxValue)
-        {
-            AbortStream(stream, StreamError.FlowControl);
-            return;
-        }
-
-        lock (Sender.Gate)
-        {
-            stream.Phase = StreamPhase.Open;
-            stream.SendWindow = window;
-            stream.IdleCredit = new IdleCredit((int)window);
-        }
-
-        stream.Opened.TrySetResult();
-    }
-
-    private void OnBroken(FrameHeader header, ReadOnlySpan<byte> payload)
-    {
-        if (Find(header.Id) is not { } stream)
-            return;
-        var (code, message) = MessageCodec.ReadReason(payload);
-        if (header.Type == FrameType.Refuse && stream.Phase != StreamPhase.Opening)
-            throw new ProtocolViolationException($"REFUSE for stream {header.Id}, which was not being opened");
-        var error = code == 0 ? StreamError.ProtocolError : code <= (ushort)StreamError.IdleTimeout ? (StreamError)code : StreamError.Internal;
-        if (message.Length == 0)
-            message = header.Type == FrameType.Refuse ? $"the peer refused the stream ({error})" : $"the peer reset the stream ({error})";
-        stream.Received.Flush(); // what came before was sent before: an answer may be whole
-        lock (Sender.Gate)
-            BreakStream(stream, error, message);
-        FailStream(stream, error, message, isPeers: true);
     }
 
     private void OnPing(ReadOnlySpan<byte> payload)
@@ -240,12 +171,17 @@ public sealed partial class TunnelConnection
             _keepAlive.EndPing(BinaryPrimitives.ReadUInt64BigEndian(payload), _time.GetTimestamp());
     }
 
-    /// <summary>Queues a PING. The caller holds the gate.</summary>
-    private void Ping(long now)
+    /// <summary>A record without frames has come. While probes go to and fro no PING does, so the line is reported from here as often.</summary>
+    private void OnSignOfLife()
     {
-        Span<byte> payload = stackalloc byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64BigEndian(payload, _keepAlive.BeginPing(now));
-        Sender.AppendControl(FrameType.Ping, 0, payload);
+        _keepAlive.OnReceived(_time.GetTimestamp());
+        ReportLine(_options.PingInterval);
+    }
+
+    private void ReportLine(TimeSpan interval)
+    {
+        if (_isClient)
+            _lineReporter.Report(_transport.Line, Sender, _keepAlive.LastReceived, _time.TicksOf(interval));
     }
 
     private void OnGoAway(ReadOnlySpan<byte> payload)
@@ -255,23 +191,12 @@ public sealed partial class TunnelConnection
         _peerReason = new TunnelEnd(reason, message);
         if (!isNews)
             return;
-        Volatile.Write(ref _receivedGoAway, true);
+        Streams.StopOpening();
         Call(() => _handler.OnGoAway(this, reason, message));
     }
 
     /// <summary>Only the first GO_AWAY counts, except that any other reason overrides Rebalance, which has no deadline.</summary>
     private static bool IsNews(TunnelError? said, TunnelError reason) => said is null || (said == TunnelError.Rebalance && reason != TunnelError.Rebalance);
-
-    /// <summary>Finds a stream; null if it is closed. An ID that was never opened is a protocol violation.</summary>
-    private TunnelStream? Find(uint id)
-    {
-        if (_streams.TryGetValue(id, out var stream))
-            return stream;
-        var last = IsFromPeer(id) ? _lastPeerId : Volatile.Read(ref _nextId) - 1;
-        if (id == 0 || id > last)
-            throw new ProtocolViolationException($"a frame is for stream {id}, which was never opened");
-        return null;
-    }
 
     private static void Call(Action handler)
     {

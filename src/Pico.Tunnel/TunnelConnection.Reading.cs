@@ -103,7 +103,7 @@ public sealed partial class TunnelConnection
             var before = _dataReceived;
             Dispatch();
             if (_dataReceived != before)
-                KeepAnswering(); // also for a stream that was reset
+                _silence.KeepAnswering(); // also for a stream that was reset
             if (delivers)
                 Deliver();
         }

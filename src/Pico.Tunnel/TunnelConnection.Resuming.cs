@@ -14,16 +14,12 @@ namespace Pico.Tunnel;
 /// </summary>
 public sealed partial class TunnelConnection
 {
-    /// <summary>A ping that is unanswered for this long makes an agent dial, and a node keep the tunnel for the longer time.</summary>
-    private static readonly TimeSpan Silent = TimeSpan.FromSeconds(2);
-
     // Both are null unless the tunnel can be resumed.
     [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "It is the transport, which is disposed of.")]
     private readonly ResumableTransport? _resumable;
     private readonly Resumption? _resumption;
 
     private volatile bool _hasTimedOut; // this side has dropped the connection for its silence
-    private TaskCompletionSource? _lineBack; // guarded by the gate
     private volatile WrittenAtBreak? _writtenAtBreak;
 
     /// <summary>True while the tunnel has no connection, and waits for another.</summary>
@@ -32,7 +28,7 @@ public sealed partial class TunnelConnection
     /// <summary>True if both sides can resume the tunnel.</summary>
     public bool CanResume => _resumable is not null;
 
-    private bool DialsToResume => _isClient && _resumable is not null;
+    internal bool DialsToResume => _isClient && _resumable is not null;
 
     /// <summary>
     /// The client's side of a resume: the tunnel goes on over <paramref name="transport"/>, and owns it. True if that leads through another node.
@@ -116,7 +112,7 @@ public sealed partial class TunnelConnection
             return end;
         (_hasTimedOut, _writtenAtBreak) = (false, null);
         _options.ResumeTable?.CountResume();
-        SignalLineIsBack();
+        _silence.SignalLineIsBack();
         Call(() => _handler.OnResumed(this)); // 3
         return null;
     }
@@ -146,26 +142,8 @@ public sealed partial class TunnelConnection
     private bool WasSilent()
     {
         lock (Sender.Gate)
-            return _hasTimedOut || HasMissedProbe || _time.GetElapsedTime(0, _keepAlive.Silence(_time.GetTimestamp())) >= Silent;
-    }
-
-    /// <summary>Completes when the tunnel is not silent any more, or ends.</summary>
-    private Task WhenLineIsBack()
-    {
-        lock (Sender.Gate)
-        {
-            var waits = IsSilent && Volatile.Read(ref _ending) == 0;
-            return waits ? (_lineBack ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task : Task.CompletedTask;
-        }
-    }
-
-    private void SignalLineIsBack()
-    {
-        lock (Sender.Gate)
-        {
-            _lineBack?.SetResult();
-            _lineBack = null;
-        }
+            return _hasTimedOut || _silence.HasMissedProbe
+                || _time.GetElapsedTime(0, _keepAlive.Silence(_time.GetTimestamp())) >= SilenceWatch.ResumeAfter;
     }
 
     private void StopResuming()
@@ -174,7 +152,7 @@ public sealed partial class TunnelConnection
             return;
         _resumable!.StopResuming();
         _options.ResumeTable?.Remove(_resumption.Tunnel);
-        SignalLineIsBack();
+        _silence.SignalLineIsBack();
     }
 
     /// <summary>Other nodes hear of the break a moment later, and send on. If the tunnel ends, they may repeat those requests, whatever their method.</summary>
@@ -182,7 +160,7 @@ public sealed partial class TunnelConnection
     {
         var resumes = resumable.Resumes;
         if (!_isClient && resumable.IsDetached)
-            _writtenAtBreak = new WrittenAtBreak(resumes, [.. _streams.Select(static stream => (stream.Value, stream.Value.Written))]);
+            _writtenAtBreak = new WrittenAtBreak(resumes, [.. Streams.All.Select(static stream => (stream, stream.Written))]);
     }
 
     /// <summary>The tunnel ends. What was written after the last break has reached no service.</summary>

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Resuming;
+using Pico.Tunnel.Streams;
 
 namespace Pico.Tunnel;
 
@@ -17,6 +18,8 @@ public sealed record TunnelEnd(TunnelError Error, string Message);
 ///  OpenAsync, stream writes ──▶ TunnelSender (gate, batch) ──▶ one loop ──▶ transport
 ///  stream.Input ◀── StreamInput ◀── reader loop (TunnelConnection.Reading.cs) ◀── transport
 /// </code>
+/// Its parts own their state, and share the sender's gate: <see cref="StreamTable"/>, <see cref="TunnelCredit"/>, <see cref="SilenceWatch"/>,
+/// <see cref="Connections.KeepAlive"/>, <see cref="Lines.LineReporter"/> and <see cref="Registrations"/>.
 /// Shutdown order: refuse new streams, fail open streams, send GO_AWAY, close the transport, await both loops, set <see cref="Completion"/>.
 /// </remarks>
 public sealed partial class TunnelConnection : IAsyncDisposable
@@ -29,11 +32,13 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly bool _isClient;
     private readonly KeepAlive _keepAlive;
+    private readonly SilenceWatch _silence;
     private readonly Registrations _registrations;
     private readonly TaskCompletionSource<TunnelEnd> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ITimer? _timer;
     private Task _reading = Task.CompletedTask;
     private Task _sending = Task.CompletedTask;
+    private TunnelError? _saidGoAway; // guarded by the gate
     private int _ending;
 
     private TunnelConnection(Handshake handshake, bool isClient, TunnelHello remote, Resumption? resumption, ITunnelHandler handler, ILogger logger)
@@ -46,10 +51,11 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         Remote = remote;
         Sender = new TunnelSender(_transport, time);
         _registrations = new Registrations(options.MaxRegistrations);
-        _budget = options.SharedBudget ?? new Streams.ReceiveBudget(options.ReceiveBudget);
-        _nextId = isClient ? 1u : 2u;
-        long Ticks(TimeSpan span) => (long)(span.TotalSeconds * time.TimestampFrequency);
-        _keepAlive = new KeepAlive(Ticks(options.PingInterval), Ticks(options.PingTimeout), Ticks(TimeSpan.FromMilliseconds(500)), time.GetTimestamp());
+        Credit = new TunnelCredit(this, options.SharedBudget ?? new ReceiveBudget(options.ReceiveBudget));
+        Streams = new StreamTable(this, isClient);
+        _silence = new SilenceWatch(this, _resumable, handler);
+        _keepAlive = new KeepAlive(
+            time.TicksOf(options.PingInterval), time.TicksOf(options.PingTimeout), time.TicksOf(TimeSpan.FromMilliseconds(500)), time.GetTimestamp());
     }
 
     /// <summary>The peer's HELLO.</summary>
@@ -71,6 +77,18 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     public long WindowWaits => Sender.WindowWaits;
 
     internal TunnelSender Sender { get; }
+
+    internal StreamTable Streams { get; }
+
+    internal TunnelCredit Credit { get; }
+
+    internal KeepAlive KeepAlive => _keepAlive;
+
+    internal TunnelOptions Options => _options;
+
+    internal TimeProvider Time => _time;
+
+    internal bool IsEnding => Volatile.Read(ref _ending) != 0;
 
     /// <summary>
     /// The client's side of the handshake: sends <paramref name="hello"/>, waits for the server's. Throws <see cref="TunnelException"/> when
@@ -125,7 +143,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         _sending = SendAsync();
         _reading = ReadAsync();
         lock (Sender.Gate)
-            Ping(_time.GetTimestamp());
+            Sender.AppendPing(_keepAlive.BeginPing(_time.GetTimestamp()));
         _timer = _time.CreateTimer(static state => ((TunnelConnection)state!).CheckAlive(), this, _options.PingInterval, Timeout.InfiniteTimeSpan);
     }
 
@@ -171,6 +189,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
             if (!IsNews(_saidGoAway, reason))
                 return;
             _saidGoAway = reason;
+            Streams.StopAccepting();
             AppendGoAway(reason, message);
         }
     }
@@ -219,12 +238,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     }
 
     /// <summary>Queues a GO_AWAY. The caller holds the gate.</summary>
-    private void AppendGoAway(TunnelError reason, string message)
-    {
-        Span<byte> payload = stackalloc byte[MessageCodec.MaxMessage + 16];
-        var length = MessageCodec.WriteReason(payload, (ushort)reason, message);
-        Sender.AppendControl(FrameType.GoAway, 0, payload[..length]);
-    }
+    private void AppendGoAway(TunnelError reason, string message) => Sender.AppendReason(FrameType.GoAway, 0, (ushort)reason, message);
 
     private void CheckAlive()
     {
@@ -242,7 +256,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
                 if (next > now)
                     wait = _time.GetElapsedTime(now, next);
                 if (ping)
-                    Ping(now);
+                    Sender.AppendPing(_keepAlive.BeginPing(now));
             }
         }
         finally
@@ -296,7 +310,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
             TunnelLog.TunnelBroken(_logger, Remote.Name, RemoteAddress, end.Error, end.Message);
 
         TellUndelivered();
-        var streams = BreakStreams(end);
+        var streams = Streams.BreakAll(end);
         lock (Sender.Gate)
         {
             _registrations.Fail(new TunnelException(end.Error, end.Message));
@@ -306,7 +320,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
 
         Sender.Close();
         foreach (var stream in streams)
-            FailStream(stream, StreamError.TunnelLost, $"the tunnel ended: {end.Message}", isPeers: true);
+            StreamTable.FailStream(stream, StreamError.TunnelLost, $"the tunnel ended: {end.Message}", isPeers: true);
 
         // On a slow network, the last bytes of completed streams may still be in transit.
         if (sayWhy && await EndsWithin(_sending, isOrderly ? _options.FlushTimeout : _options.CloseTimeout))

@@ -131,10 +131,10 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     internal int ReceiveWindowSize => _receiveWindow.Size;
 
     /// <summary>Accepts a stream that the peer opened.</summary>
-    public void Accept() => Tunnel.AcceptStream(this);
+    public void Accept() => Tunnel.Streams.Accept(this);
 
     /// <summary>Refuses a stream that the peer opened; it is over. <paramref name="message"/> is for people, at most 1,000 bytes of UTF-8.</summary>
-    public void Refuse(StreamError error, string message) => Tunnel.RefuseStream(this, error, message);
+    public void Refuse(StreamError error, string message) => Tunnel.Streams.Refuse(this, error, message);
 
     /// <summary>
     /// Sends <paramref name="data"/>; completes when the tunnel has taken all of it (copied into what it sends next), which
@@ -180,7 +180,7 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     /// Tells the peer that the service receives only the first <paramref name="bytes"/> bytes. Call it before closing the stream, so that the peer
     /// knows whether it can retry. Does nothing on a closed stream.
     /// </summary>
-    public void TellDelivered(long bytes) => Tunnel.SendDelivered(this, bytes);
+    public void TellDelivered(long bytes) => Tunnel.Streams.SendDelivered(this, bytes);
 
     /// <summary>
     /// Has what the peer says of its service (<see cref="Delivered"/>) passed on to the peer of <paramref name="asked"/>, whose bytes this stream carries on as they are.
@@ -192,13 +192,13 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     }
 
     /// <summary>Half-closes: the peer's reader comes to its end after all that was written. Idempotent; no write may be pending.</summary>
-    public void CompleteOutput() => Tunnel.CompleteStreamOutput(this);
+    public void CompleteOutput() => Tunnel.Streams.CompleteOutput(this);
 
     /// <summary>
     /// Resets the stream: both directions end at once, on both sides, with <paramref name="error"/>. Safe from any thread, repeatedly, also
     /// while reads and writes are pending (they fail with <see cref="StreamException"/>). Does nothing when both directions have ended.
     /// </summary>
-    public void Abort(StreamError error) => Tunnel.AbortStream(this, error, byOwner: true);
+    public void Abort(StreamError error) => Tunnel.Streams.Abort(this, error, byOwner: true);
 
     /// <summary>
     /// Has <paramref name="callback"/> called once, on the thread pool, when the stream breaks: reset by either side, or lost with its tunnel; at
@@ -298,7 +298,7 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     {
         Traffic?.AddReceived(bytes);
         if (_receiveWindow.Take(bytes))
-            Tunnel.GrantWindow(this, unread);
+            Tunnel.Credit.Grant(this, unread);
     }
 
     /// <summary>With the gate held: the credit to send to the peer, 0 for none.</summary>

@@ -1,0 +1,36 @@
+using Pico.Tunnel.Connections;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Tunnel.Lines;
+
+/// <summary>
+/// Sends and keeps the figures of LINE. Only the sender's kernel knows a direction, so a client tells the node of the uplink, which is the thin one.
+/// The tunnel's reader calls it.
+/// </summary>
+internal struct LineReporter
+{
+    private volatile LineFigures? _peerFigures;
+    private LineFigures? _reported;
+    private long _reportedAt;
+
+    /// <summary>What the peer last reported. Any thread.</summary>
+    public readonly LineFigures? PeerFigures => _peerFigures;
+
+    /// <summary>A LINE frame has come.</summary>
+    public void OnLine(ReadOnlySpan<byte> payload) => _peerFigures = MessageCodec.ReadLine(payload);
+
+    /// <summary>Measures <paramref name="line"/> at most once in <paramref name="interval"/> ticks, and sends the figures if they have changed.</summary>
+    public void Report(ILine? line, TunnelSender sender, long now, long interval)
+    {
+        if (_reported is not null && now - _reportedAt < interval)
+            return;
+        _reportedAt = now;
+        if (line?.Measure() is not { } figures || figures == _reported)
+            return;
+        _reported = figures;
+        Span<byte> payload = stackalloc byte[64];
+        var length = MessageCodec.WriteLine(payload, figures);
+        lock (sender.Gate)
+            sender.AppendControl(FrameType.Line, 0, payload[..length]);
+    }
+}

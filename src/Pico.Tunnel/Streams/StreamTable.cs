@@ -1,0 +1,342 @@
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using Pico.Tunnel.Connections;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Tunnel.Streams;
+
+/// <summary>A tunnel's streams by their IDs. It opens, answers and closes them. Stream state changes only under the gate.</summary>
+/// <param name="tunnel">Whose streams they are.</param>
+/// <param name="isClient">The client of a connection uses odd IDs.</param>
+internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
+{
+    /// <summary>At this stream ID the peer is asked to replace the tunnel. Half a million IDs remain to use in the meantime.</summary>
+    private const uint LastIds = int.MaxValue - (1 << 20);
+
+    private readonly ConcurrentDictionary<uint, TunnelStream> _streams = new(concurrencyLevel: 1, capacity: 1);
+    private uint _lastPeerId; // owned by the tunnel's reader
+
+    // Guarded by the gate.
+    private TaskCompletionSource? _idle;
+    private long _lastFinEnd;
+    private uint _nextId = isClient ? 1u : 2u;
+    private int _streamCount;
+    private int _streamsFromPeer;
+    private bool _saidGoAway;
+    private bool _receivedGoAway;
+    private bool _streamsBroken;
+
+    /// <summary>True if the peer has sent no GO_AWAY, and IDs are left.</summary>
+    public bool CanOpen => !Volatile.Read(ref _receivedGoAway) && Volatile.Read(ref _nextId) <= int.MaxValue;
+
+    /// <summary>Streams that are open now, from both sides.</summary>
+    public int Count => Volatile.Read(ref _streamCount);
+
+    /// <summary>The open streams. They may change meanwhile, unless the caller holds the gate.</summary>
+    public IEnumerable<TunnelStream> All => _streams.Select(static pair => pair.Value);
+
+    /// <summary>The position in the sent bytes behind the last FIN.</summary>
+    public long LastFinEnd => Volatile.Read(ref _lastFinEnd);
+
+    private TunnelSender Sender => tunnel.Sender;
+
+    private ReceiveBudget Budget => tunnel.Credit.Budget;
+
+    /// <summary>Completes when no stream is open.</summary>
+    public Task WhenEmpty()
+    {
+        lock (Sender.Gate)
+            return _streamCount == 0 ? Task.CompletedTask : (_idle ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+    }
+
+    /// <summary>The peer has sent GO_AWAY.</summary>
+    public void StopOpening() => Volatile.Write(ref _receivedGoAway, true);
+
+    /// <summary>This side has sent GO_AWAY. The caller holds the gate.</summary>
+    public void StopAccepting() => _saidGoAway = true;
+
+    /// <summary>Finds a stream; null if it is closed. An ID that was never opened is a protocol violation.</summary>
+    public TunnelStream? Find(uint id)
+    {
+        if (_streams.TryGetValue(id, out var stream))
+            return stream;
+        var last = IsFromPeer(id) ? _lastPeerId : Volatile.Read(ref _nextId) - 1;
+        if (id == 0 || id > last)
+            throw new ProtocolViolationException($"a frame is for stream {id}, which was never opened");
+        return null;
+    }
+
+    /// <summary>Sends OPEN. The answer comes in <see cref="TunnelStream.Opened"/>.</summary>
+    public TunnelStream BeginOpen(StreamOpen open)
+    {
+        Span<byte> payload = stackalloc byte[256];
+        lock (Sender.Gate)
+        {
+            if (!tunnel.IsOpen || _streamsBroken || _nextId > int.MaxValue)
+                throw new StreamException(_receivedGoAway ? StreamError.Draining : StreamError.TunnelLost, "the tunnel takes no new streams");
+            var (options, least) = (tunnel.Options, tunnel.Options.MinWindow);
+            var windows = open.HasLeastWindow ? options with { InitialWindow = least, ModestWindow = least, MaxWindow = least } : options;
+            var stream = new TunnelStream(tunnel, _nextId, StreamPhase.Opening, windows, Budget)
+            {
+                Opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously),
+            };
+            _nextId += 2;
+            if (_nextId >= LastIds)
+                tunnel.GoAway(TunnelError.None, "the tunnel runs out of stream IDs");
+
+            Remember(stream);
+            var length = MessageCodec.WriteOpen(payload, open, (uint)stream.ReceiveWindowSize);
+            Sender.AppendControl(FrameType.Open, stream.Id, payload[..length]);
+            return stream;
+        }
+    }
+
+    /// <summary>See <see cref="TunnelStream.Accept"/>.</summary>
+    public void Accept(TunnelStream stream)
+    {
+        lock (Sender.Gate)
+        {
+            // The stream was reset in the meantime. Its reads and writes report that.
+            if (stream.InputClosed)
+            {
+                Answered(stream);
+                return;
+            }
+
+            RequireOffered(stream);
+            stream.Phase = StreamPhase.Open;
+            Sender.AppendNumber(FrameType.Accept, stream.Id, stream.ReceiveWindowSize);
+        }
+    }
+
+    /// <summary>See <see cref="TunnelStream.Refuse"/>.</summary>
+    public void Refuse(TunnelStream stream, StreamError error, string message)
+    {
+        lock (Sender.Gate)
+        {
+            if (stream.InputClosed)
+            {
+                Answered(stream);
+                return;
+            }
+
+            RequireOffered(stream);
+            AppendReason(FrameType.Refuse, stream.Id, error, message);
+            stream.Phase = StreamPhase.Open;
+            BreakStream(stream, error, message);
+        }
+
+        stream.Received.Fail(error, message);
+    }
+
+    /// <summary>See <see cref="TunnelStream.CompleteOutput"/>.</summary>
+    public void CompleteOutput(TunnelStream stream)
+    {
+        lock (Sender.Gate)
+        {
+            if (stream.OutputClosed)
+                return;
+            if (stream.Phase != StreamPhase.Open || !stream.Pending.IsEmpty)
+                throw new InvalidOperationException("The stream was not accepted yet, or a write is pending.");
+            stream.OutputClosed = true;
+            Sender.AppendControl(FrameType.Data, stream.Id, [], FrameHeader.Fin);
+            _lastFinEnd = Sender.Position;
+            if (stream.InputClosed)
+                Forget(stream);
+        }
+    }
+
+    /// <summary>See <see cref="TunnelStream.TellDelivered"/>.</summary>
+    public void SendDelivered(TunnelStream stream, long bytes)
+    {
+        Span<byte> payload = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(payload, bytes);
+        lock (Sender.Gate)
+        {
+            if (stream.Phase == StreamPhase.Open && !stream.OutputClosed)
+                Sender.AppendControl(FrameType.Delivered, stream.Id, payload);
+        }
+    }
+
+    /// <summary>Resets a stream: for its owner, or because the peer broke a rule on it.</summary>
+    public void Abort(TunnelStream stream, StreamError error, bool byOwner = false)
+    {
+        const string Message = "the stream was aborted on this side";
+        lock (Sender.Gate)
+        {
+            if (stream.OutputClosed && stream.InputClosed)
+            {
+                if (byOwner)
+                    Answered(stream);
+                return;
+            }
+
+            AppendReason(stream.Phase == StreamPhase.Offered ? FrameType.Refuse : FrameType.Reset, stream.Id, error, "");
+            if (byOwner && stream.Phase == StreamPhase.Offered)
+                stream.Phase = StreamPhase.Open;
+            BreakStream(stream, error, Message);
+        }
+
+        FailStream(stream, error, Message, isPeers: false);
+    }
+
+    /// <summary>An OPEN frame has come. Gives the stream that the tunnel's owner has to answer; null if it was refused.</summary>
+    public TunnelStream? OnOpen(uint id, ReadOnlySpan<byte> payload, out StreamOpen open)
+    {
+        if (!IsFromPeer(id) || id <= _lastPeerId || id > int.MaxValue)
+            throw new ProtocolViolationException($"OPEN uses stream {id} after stream {_lastPeerId}");
+        _lastPeerId = id;
+        open = MessageCodec.ReadOpen(payload, out var window);
+        lock (Sender.Gate)
+        {
+            if (_streamsBroken)
+                return null;
+            if (_saidGoAway || _streamsFromPeer >= tunnel.Options.MaxStreams)
+            {
+                AppendReason(FrameType.Refuse, id, _saidGoAway ? StreamError.Draining : StreamError.TooManyStreams, "");
+                return null;
+            }
+
+            if (window > int.MaxValue)
+            {
+                AppendReason(FrameType.Refuse, id, StreamError.FlowControl, "the window is too large");
+                return null;
+            }
+
+            var stream = new TunnelStream(tunnel, id, StreamPhase.Offered, tunnel.Options, Budget)
+            {
+                SendWindow = window,
+                IdleCredit = new IdleCredit((int)window),
+            };
+            Remember(stream);
+            return stream;
+        }
+    }
+
+    /// <summary>An ACCEPT frame has come.</summary>
+    public void OnAccept(uint id, uint window)
+    {
+        if (Find(id) is not { } stream)
+            return;
+        if (stream.Opened is null || stream.Phase != StreamPhase.Opening)
+            throw new ProtocolViolationException($"ACCEPT for stream {id}, which this side did not open or which was accepted");
+        if (window > int.MaxValue)
+        {
+            Abort(stream, StreamError.FlowControl);
+            return;
+        }
+
+        lock (Sender.Gate)
+        {
+            stream.Phase = StreamPhase.Open;
+            stream.SendWindow = window;
+            stream.IdleCredit = new IdleCredit((int)window);
+        }
+
+        stream.Opened.TrySetResult();
+    }
+
+    /// <summary>A REFUSE or RESET frame has come.</summary>
+    public void OnBroken(FrameHeader header, ReadOnlySpan<byte> payload)
+    {
+        if (Find(header.Id) is not { } stream)
+            return;
+        var (code, message) = MessageCodec.ReadReason(payload);
+        if (header.Type == FrameType.Refuse && stream.Phase != StreamPhase.Opening)
+            throw new ProtocolViolationException($"REFUSE for stream {header.Id}, which was not being opened");
+        var error = code == 0 ? StreamError.ProtocolError : code <= (ushort)StreamError.IdleTimeout ? (StreamError)code : StreamError.Internal;
+        if (message.Length == 0)
+            message = header.Type == FrameType.Refuse ? $"the peer refused the stream ({error})" : $"the peer reset the stream ({error})";
+        stream.Received.Flush(); // what came before was sent before: an answer may be whole
+        lock (Sender.Gate)
+            BreakStream(stream, error, message);
+        FailStream(stream, error, message, isPeers: true);
+    }
+
+    /// <summary>The peer has ended its direction of <paramref name="stream"/>.</summary>
+    public void OnFin(TunnelStream stream)
+    {
+        lock (Sender.Gate)
+        {
+            Volatile.Write(ref stream.InputClosed, true);
+            if (stream.OutputClosed)
+                Forget(stream);
+            else
+                stream.ReleaseCredit(stream.UnusedCredit, Budget);
+        }
+    }
+
+    /// <summary>Breaks all streams and prevents new ones when the tunnel closes. The caller then calls <see cref="FailStream"/> for each.</summary>
+    public List<TunnelStream> BreakAll(TunnelEnd end)
+    {
+        lock (Sender.Gate)
+        {
+            _streamsBroken = true;
+            var streams = _streams.Values.ToList();
+            foreach (var stream in streams)
+                BreakStream(stream, StreamError.TunnelLost, $"the tunnel ended: {end.Message}");
+            return streams;
+        }
+    }
+
+    /// <summary>Fails the stream's pending open and reads. The caller must not hold the gate.</summary>
+    public static void FailStream(TunnelStream stream, StreamError error, string message, bool isPeers)
+    {
+        // Data received before a service reset or a lost tunnel stays readable. Data from a client that cancelled is discarded.
+        stream.Received.Fail(error, message, isPeers && error is StreamError.ServiceReset or StreamError.TunnelLost);
+        stream.Opened?.TrySetException(new StreamException(error, message));
+    }
+
+    private static void RequireOffered(TunnelStream stream)
+    {
+        if (stream.Phase != StreamPhase.Offered)
+            throw new InvalidOperationException("The stream was answered already, or opened by this side.");
+    }
+
+    /// <summary>
+    /// Releases the slot of a stream that was reset before its owner answered. The slot stays taken while the owner connects to the service, so rapid
+    /// opens and resets cannot bypass the limit. The caller holds the gate.
+    /// </summary>
+    private void Answered(TunnelStream stream)
+    {
+        if (stream.Phase != StreamPhase.Offered)
+            return;
+        stream.Phase = StreamPhase.Open;
+        _streamsFromPeer--;
+    }
+
+    /// <summary>Closes both directions without sending a frame. The caller holds the gate.</summary>
+    private void BreakStream(TunnelStream stream, StreamError error, string message)
+    {
+        stream.Break(error, message);
+        Forget(stream);
+    }
+
+    /// <summary>Adds the stream to the table. The caller holds the gate.</summary>
+    private void Remember(TunnelStream stream)
+    {
+        _streams[stream.Id] = stream;
+        _streamCount++;
+        if (IsFromPeer(stream.Id))
+            _streamsFromPeer++;
+    }
+
+    /// <summary>Removes the stream from the table and returns its window to the budget. The caller holds the gate.</summary>
+    private void Forget(TunnelStream stream)
+    {
+        if (!_streams.TryRemove(stream.Id, out _))
+            return;
+        Budget.Return(stream.ReceiveWindowSize);
+        if (IsFromPeer(stream.Id) && stream.Phase != StreamPhase.Offered)
+            _streamsFromPeer--;
+        if (--_streamCount == 0)
+            _idle?.TrySetResult();
+        if (_streamCount == 0)
+            _idle = null;
+    }
+
+    private bool IsFromPeer(uint id) => ((id ^ _nextId) & 1) != 0;
+
+    /// <summary>Queues a frame with an error code and message. The caller holds the gate.</summary>
+    private void AppendReason(FrameType type, uint id, StreamError error, string message) => Sender.AppendReason(type, id, (ushort)error, message);
+}
