@@ -204,27 +204,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     /// <summary><see cref="CloseAsync"/> with <see cref="TunnelError.None"/>.</summary>
     public ValueTask DisposeAsync() => CloseAsync(TunnelError.None, "closed");
 
-    private async Task<string?> AnswerAsync(Task<string?> answer, CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var resumes = _resumable?.Resumes;
-            try
-            {
-                return await answer.WaitAsync(_options.OpenTimeout, _time, cancellationToken);
-            }
-            catch (TimeoutException) when (_resumable is not null && (IsSilent || _resumable.Resumes != resumes))
-            {
-                // The line is to blame. The answer comes after the resume, or the tunnel ends.
-            }
-            catch (TimeoutException e)
-            {
-                throw new TunnelException(
-                    TunnelError.PingTimeout, $"the peer did not answer a registration within {_options.OpenTimeout.TotalSeconds:0.#} s", e);
-            }
-        }
-    }
-
+    /// <summary>The answer may wait behind a full queue for any time. So only the keep-alive limits the wait, by ending a dead tunnel.</summary>
     private Task<string?> AskAsync(FrameType type, uint id, ReadOnlySpan<byte> payload, CancellationToken cancellationToken)
     {
         lock (Sender.Gate)
@@ -233,7 +213,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
                 throw new TunnelException(TunnelError.Disposed, "the tunnel is over");
             var answer = type == FrameType.Register ? _registrations.BeginRegister(id) : _registrations.BeginDeregister(id);
             Sender.AppendControl(type, id, payload);
-            return AnswerAsync(answer, cancellationToken);
+            return answer.WaitAsync(cancellationToken);
         }
     }
 
