@@ -10,25 +10,44 @@ public sealed record CustomerPresence(string Name, IReadOnlyList<PresentAgent> A
     /// <summary>How many agents of a customer are named.</summary>
     public const int MaxAgents = 16;
 
+    /// <summary>Agents that serve its IDs with a token and not with one of its secrets, each with only those IDs; null if there are none.</summary>
+    public IReadOnlyList<PresentAgent>? TokenAgents { get; init; }
+
     /// <summary>Joins what several servers know of the customer <paramref name="name"/>.</summary>
     public static CustomerPresence Merge(string name, IReadOnlyCollection<CustomerPresence> parts) => new(
         name,
         PresentAgent.Merge(parts.SelectMany(static part => part.Agents)),
         parts.Select(static part => part.LastSeen).MaxBy(static departure => departure?.At),
-        parts.Select(static part => part.LastRefusal).MaxBy(static refusal => refusal?.At));
+        parts.Select(static part => part.LastRefusal).MaxBy(static refusal => refusal?.At))
+    {
+        TokenAgents = parts.Any(static part => part.TokenAgents is not null) ? PresentAgent.Merge(parts.SelectMany(static p => p.TokenAgents ?? [])) : null,
+    };
+
+    /// <summary>True if an agent, an endpoint or a service is lost.</summary>
+    public static bool IsWorse(CustomerPresence before, CustomerPresence after) =>
+        after.Agents.Count < before.Agents.Count || after.CountAnswering() < before.CountAnswering();
 
     /// <summary>True if an agent has registered the endpoint.</summary>
-    public bool Serves(string endpointId) => RegistrationsOf(endpointId).Any();
+    public bool Serves(string endpointId) => Registrations().Any(each => each.Endpoint.Id == endpointId);
 
     /// <summary>Why the endpoint's service does not answer; null unless it failed at every agent that has the endpoint.</summary>
-    public string? ServiceErrorOf(string endpointId)
-    {
-        var errors = RegistrationsOf(endpointId).Select(static endpoint => endpoint.Service?.Error).ToList();
-        return errors.Contains(null) ? null : errors.FirstOrDefault();
-    }
+    public string? ServiceErrorOf(string endpointId) =>
+        ServiceChange.Merge(Registrations().Where(each => each.Endpoint.Id == endpointId).Select(static each => (each.Agent, each.Endpoint.Service)))?.Error;
 
-    private IEnumerable<ServedEndpoint> RegistrationsOf(string endpointId) =>
-        Agents.SelectMany(static agent => agent.Endpoints).Where(endpoint => endpoint.Id == endpointId);
+    /// <summary>True if both say the same.</summary>
+    public bool Equals(CustomerPresence? other) =>
+        other is not null
+        && (Name, LastSeen, LastRefusal) == (other.Name, other.LastSeen, other.LastRefusal)
+        && Agents.SequenceEqual(other.Agents)
+        && (TokenAgents ?? []).SequenceEqual(other.TokenAgents ?? []);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => HashCode.Combine(Name, Agents.Count);
+
+    private IEnumerable<(string Agent, ServedEndpoint Endpoint)> Registrations() =>
+        Agents.Concat(TokenAgents ?? []).SelectMany(static agent => agent.Endpoints, static (agent, endpoint) => (agent.Id, endpoint));
+
+    private int CountAnswering() => Registrations().Select(static each => each.Endpoint.Id).Distinct().Count(id => ServiceErrorOf(id) is null);
 }
 
 /// <summary>A connected agent of a customer.</summary>
@@ -52,6 +71,15 @@ public sealed record PresentAgent(
             .Take(CustomerPresence.MaxAgents),
     ];
 
+    /// <summary>True if both say the same.</summary>
+    public bool Equals(PresentAgent? other) =>
+        other is not null
+        && (Id, Name, Software, Address, ConnectedAt, Credential) == (other.Id, other.Name, other.Software, other.Address, other.ConnectedAt, other.Credential)
+        && Endpoints.SequenceEqual(other.Endpoints);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => HashCode.Combine(Id, ConnectedAt);
+
     private static PresentAgent Join(IEnumerable<PresentAgent> tunnels) => tunnels.MaxBy(static tunnel => tunnel.ConnectedAt)! with
     {
         ConnectedAt = tunnels.Min(static tunnel => tunnel.ConnectedAt),
@@ -74,7 +102,18 @@ public sealed record ServedEndpoint(string Id, string Protocol, ServiceChange? S
 /// <summary>A service stopped answering, or answers again. Of several servers' reports, the latest holds.</summary>
 /// <param name="At">When.</param>
 /// <param name="Error">What failed, as a sentence; null if the service answers again.</param>
-public sealed record ServiceChange(DateTimeOffset At, string? Error);
+public sealed record ServiceChange(DateTimeOffset At, string? Error)
+{
+    /// <summary>
+    /// The change that holds for a service, given what each tunnel saw. Each agent's latest report holds, and one agent that reaches the service is enough.
+    /// Null if some agent has never failed to reach it, or there is no agent.
+    /// </summary>
+    public static ServiceChange? Merge(IEnumerable<(string Agent, ServiceChange? Change)> tunnels)
+    {
+        var latest = tunnels.GroupBy(static tunnel => tunnel.Agent, static tunnel => tunnel.Change).Select(static all => all.MaxBy(static c => c?.At)).ToList();
+        return latest.Contains(null) ? null : latest.OrderBy(static change => change!.Error is not null).ThenByDescending(static c => c!.At).FirstOrDefault();
+    }
+}
 
 /// <summary>An agent has gone, or has given up an endpoint.</summary>
 /// <param name="At">When.</param>
@@ -88,4 +127,8 @@ public sealed record Departure(DateTimeOffset At, string Reason, string Agent, s
 /// <param name="At">When it began: an agent that retries and gets the same answer does not change it.</param>
 /// <param name="Reason">Why, as a sentence.</param>
 /// <param name="Address">The IP address that the agent came from.</param>
-public sealed record Refusal(DateTimeOffset At, string Reason, string Address);
+public sealed record Refusal(DateTimeOffset At, string Reason, string Address)
+{
+    /// <summary>True if the customer's record has changed since, so that the agent may get another answer now.</summary>
+    public bool IsOutdated { get; init; }
+}

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Pico.Model;
 
 /// <summary>What only one node knows. Any node joins the reports of all into the cluster's view.</summary>
@@ -9,7 +11,28 @@ namespace Pico.Model;
 /// <param name="Customers">The customers of which it has seen an agent.</param>
 public sealed record NodeReport(
     string Node, int ClientConnections, long RequestsInFlight, IReadOnlyList<EndpointAtNode> Endpoints, IReadOnlyList<Outage> Outages,
-    IReadOnlyList<CustomerPresence> Customers);
+    IReadOnlyList<CustomerPresence> Customers)
+{
+    /// <summary>True if it takes clients. Nodes before 0.3.0 report neither this nor the members below.</summary>
+    public bool IsReady { get; init; }
+
+    /// <summary>True while it has not read the records, and so admits no customer.</summary>
+    public bool AwaitsCustomers { get; init; }
+
+    /// <summary>What the customers' tunnels at this node have carried.</summary>
+    public IReadOnlyList<CustomerTraffic>? Traffic { get; init; }
+
+    /// <summary>Its ports for remote endpoints. Only the controller asks for them, by <see cref="PortChanges"/>.</summary>
+    [JsonIgnore]
+    public IReadOnlyList<PortStatus>? Ports { get; init; }
+}
+
+/// <summary>What the tunnels of one customer's agents have carried since their node started.</summary>
+/// <param name="Name">The customer.</param>
+/// <param name="BytesReceived">Payload from its agents.</param>
+/// <param name="BytesSent">Payload to its agents.</param>
+/// <param name="Connections">The connections to its services that are open now, idle ones included.</param>
+public sealed record CustomerTraffic(string Name, long BytesReceived, long BytesSent, int Connections);
 
 /// <summary>How an endpoint does for the clients of one node. The members mean what they do in the status of an endpoint.</summary>
 public sealed record EndpointAtNode

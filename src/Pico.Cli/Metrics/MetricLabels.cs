@@ -18,6 +18,9 @@ internal static class MetricLabels
         ["pico.node.info"] = ["node", "version", "zone"],
         ["pico.customers"] = ["state"],
         ["pico.customer.offline"] = ["customer"],
+        ["pico.customers.warned"] = ["cause"],
+        ["pico.customer.bytes"] = ["customer", "direction"],
+        ["pico.customer.connections"] = ["customer"],
         ["pico.events"] = ["kind"],
         ["pico.tunnels.refused"] = ["reason"],
         ["pico.tunnels.ended"] = ["reason"],
@@ -51,6 +54,7 @@ internal static class MetricLabels
         ("state", "upstreams: `open` or `ejected` (temporarily skipped); members: `alive`, `suspect`, `left` or `dead`; "
             + "customers: `connected`, `offline` or `suspended`"),
         ("customer", "the name of the customer's record"),
+        ("cause", "`cloned_agent`, `served_by_token` or `old_agent`"),
         ("subject", "the token's `sub`, else the agent's name"),
         ("reason", "the cause: `ping_timeout`, `token_expired`, …"),
         ("kind", "events: the kind in `/events`, with underscores; reconciliations: `endpoint`, `remote`, `customer`, `namespace` or `pod`; the controller's problems: the kind of problem, as in the runbook"),

@@ -22,6 +22,8 @@ internal static class MetricsPage
         * Each node counts its own traffic since its start, so sum over the nodes. A labelled series can be missing until its first event.
         * A node tracks 1,000 endpoints separately and counts the rest as `other`. Offline endpoints keep their name; unknown names get an empty one.
         * Counters forget an endpoint after 10 minutes without upstreams and requests. Histograms keep 2,000 names, then use `otel_metric_overflow="true"`.
+        * A node has at most 7,000 series with the label `customer`: 1,000 for offline customers, and three for each of the 2,000 with the most traffic.
+          The exporter keeps 10,000 label sets of each of these metrics until the node restarts, and then uses `otel_metric_overflow="true"`.
         * Buckets end at 1, 2.5, 5, 10, 25, 50, 100, 250 and 500 ms, and 1, 2.5, 5, 10, 30 and 60 s (controller: up to 30 s).
 
         """;

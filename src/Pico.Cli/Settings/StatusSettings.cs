@@ -1,4 +1,6 @@
+using System.Text.Json;
 using Pico.AgentCommands;
+using Pico.Model;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
 
@@ -59,8 +61,13 @@ internal sealed class StatusSettings
         .Add("holder", OptionTypes.AnyText, s => s.Holder, (s, v) => s.Holder = v, "Only endpoints that have an upstream at this node.")
         .Add("endpoint", OptionTypes.AnyText, s => s.Endpoint, (s, v) => s.Endpoint = v, "Only agents or tunnels that serve this endpoint.")
         .Add(
-            "sort", OptionTypes.Choice<string>(("id", "id"), ("state", "state"), ("rate", "rate"), ("errors", "errors"), ("latency", "latency")), s => s.Sort, (s, v) => s.Sort = v,
-            "Order of endpoints: for id offline ones first, then alphabetical; otherwise highest or worst first.");
+            "cause", Words(HealthCauses.OfCustomers.Select(cause => JsonNamingPolicy.SnakeCaseLower.ConvertName($"{cause}"))), s => s.Cause,
+            (s, v) => s.Cause = v, "Only customers that have this cause or warning.")
+        .Add(
+            "sort", OptionTypes.Choice<string>([.. "id state rate errors latency name since traffic version".Split(' ').Select(word => (word, word))]),
+            s => s.Sort, (s, v) => s.Sort = v,
+            "Order of the list; with id, trouble comes first. Endpoints: state, rate, errors or latency, the worst or highest first. "
+            + "Customers: state, name, since (the latest first), traffic (the most first) or version (the oldest first).");
 
     public StatusSection Section { get; set; }
 
@@ -86,6 +93,8 @@ internal sealed class StatusSettings
     public string Endpoint { get; set; } = "";
 
     public string Customer { get; set; } = "";
+
+    public string Cause { get; set; } = "";
 
     public string Level { get; set; } = "";
 

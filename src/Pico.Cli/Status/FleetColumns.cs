@@ -17,20 +17,23 @@ internal static class FleetColumns
         new("REASON", p => p.Reason ?? "") { Least = 20 },
     ];
 
-    public static IReadOnlyList<Column<CustomerStatus>> Customers(DateTimeOffset now) =>
+    /// <summary>The column by which they are sorted stays, however narrow the terminal is.</summary>
+    public static IReadOnlyList<Column<CustomerStatus>> Customers(DateTimeOffset now, string sort = "") =>
     [
         new("CUSTOMER", c => c.Name) { Least = 24 },
         new("STATE", c => c.State) { Colour = StatusColumns.ColourOf },
         new("FOR", c => Age(now, c.Since)) { IsNumber = true },
         new("AGENTS", c => ConsoleText.Number(c.Agents.Count)) { IsNumber = true, Rank = 3 },
-        new("ENDPOINTS", c => $"{c.Endpoints.Count(e => e.State != EndpointState.Offline)}/{c.Endpoints.Count}") { IsNumber = true, Rank = 1 },
+        new("ENDPOINTS", c => $"{CountReady(c)}/{c.Endpoints.Count}") { IsNumber = true, Rank = 1 },
         new("ADDRESS", c => Distinct(c, a => a.Address, c.LastSeen?.Address)) { Least = 15, Rank = 2 },
-        new("SOFTWARE", c => Distinct(c, a => a.Software, c.LastSeen?.Software)) { Least = 16, Rank = 4 },
+        new("SOFTWARE", c => Distinct(c, a => a.Software, c.LastSeen?.Software)) { Least = 16, Rank = sort == "version" ? 0 : 4 },
+        new("TRAFFIC", c => IfCounted(c, ConsoleText.Size(c.BytesReceived + c.BytesSent))) { IsNumber = true, Rank = sort == "traffic" ? 0 : 5 },
+        new("CONNS", c => IfCounted(c, ConsoleText.Number(c.Connections))) { IsNumber = true, Rank = 6 },
         new("REQ/S", c => ConsoleText.Figure(c.RequestsPerSecond)) { IsNumber = true, IsWide = true },
         new("ERR/S", c => ConsoleText.Figure(c.ErrorsPerSecond)) { IsNumber = true, IsWide = true },
         new("SINCE", c => ConsoleText.Time(c.Since)) { IsWide = true },
         new("SECRET EXPIRES", c => ConsoleText.Time(c.ExpiresAt)) { IsWide = true },
-        new("REASON", c => c.Reason ?? "") { Least = 30 },
+        new("REASON", c => c.Reason ?? (c.Warnings is [var first, ..] ? first.Reason : "")) { Least = 30 },
     ];
 
     public static IReadOnlyList<Column<PermittedEndpoint>> PermittedEndpoints { get; } =
@@ -63,6 +66,7 @@ internal static class FleetColumns
         new("RTT MS", a => ConsoleText.Figure(a.RoundTripMilliseconds)) { IsNumber = true, Rank = 3 },
         new("NODES", a => string.Join(',', a.Tunnels.Select(t => t.Node).Distinct())) { Least = 14, Rank = 5 },
         .. StatusColumns.Line<AgentStatus>(a => a.Tunnels),
+        new("OUTDATED", a => a.Outdated is null ? "" : "yes") { IsWide = true },
         new("ZONE", a => a.Zone) { IsWide = true },
         new("TOKEN OF", a => a.TokenSubject) { IsWide = true },
         new("TOKEN EXPIRES", a => ConsoleText.Time(a.TokenExpiresAt)) { IsWide = true },
@@ -92,6 +96,11 @@ internal static class FleetColumns
     ];
 
     private static string Age(DateTimeOffset now, DateTimeOffset? since) => since is { } known ? ConsoleText.Age(now - known) : "";
+
+    // A server before 0.3.0 gives only the endpoints' states, and counts no traffic.
+    private static int CountReady(CustomerStatus customer) => customer.ReadyEndpoints ?? customer.Endpoints.Count(e => e.State != EndpointState.Offline);
+
+    private static string IfCounted(CustomerStatus customer, string figure) => customer.ReadyEndpoints is null ? "" : figure;
 
     // An offline customer shows what its last agent had.
     private static string Distinct(CustomerStatus customer, Func<PresentAgent, string> valueOf, string? last) =>

@@ -12,6 +12,9 @@ internal sealed partial class StatusTables
 
     private static string Describe(Refusal? last) => last is null ? "" : $"{ConsoleText.Time(last.At)}, from {last.Address}. {last.Reason}";
 
+    private static string DescribeTraffic(CustomerStatus customer) =>
+        $"{ConsoleText.Size(customer.BytesReceived)} received, {ConsoleText.Size(customer.BytesSent)} sent, {customer.Connections} open connections";
+
     private static string MeaningOf(string? reason) => ErrorCode.All.FirstOrDefault(e => e.Code == reason) is { } error ? $"{error.Title}. {error.Detail}" : "";
 
     private void Page<T>(IReadOnlyList<Column<T>> columns, StatusPage<T> page)
@@ -42,10 +45,12 @@ internal sealed partial class StatusTables
             ("state", customer.State),
             ("since", ConsoleText.Time(customer.Since)),
             ("reason", customer.Reason ?? ""),
+            .. (customer.Warnings ?? []).Select(static warning => ("warning", warning.Reason)),
             ("last seen", customer.Agents.Count == 0 ? Describe(customer.LastSeen) : ""),
             ("last refusal", Describe(customer.LastRefusal)),
             ("secret ends", ConsoleText.Time(customer.ExpiresAt)),
             ("requests", $"{ConsoleText.Figure(customer.RequestsPerSecond)}/s, {ConsoleText.Figure(customer.ErrorsPerSecond)} errors/s"),
+            ("traffic", customer.ReadyEndpoints is null ? "" : DescribeTraffic(customer)),
             .. customer.Problems.Select(static problem => ("record", problem)),
         ]);
         screen.Out.WriteLine();

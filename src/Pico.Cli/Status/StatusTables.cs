@@ -10,6 +10,9 @@ namespace Pico.Cli.Status;
 /// <summary>A server's status as tables for people.</summary>
 internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvider time)
 {
+    /// <summary>The order that was asked for.</summary>
+    public string Sort { get; init; } = "";
+
     private DateTimeOffset Now => time.GetUtcNow();
 
     /// <summary>Writes an answer. Throws <see cref="AdminException"/> if it is not what this pico knows.</summary>
@@ -41,7 +44,7 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
                 Gossip(Read(answer, StatusJson.Default.GossipStatus));
                 break;
             case StatusSection.Customers:
-                Page(FleetColumns.Customers(Now), Read(answer, StatusJson.Default.StatusPageCustomerStatus));
+                Page(FleetColumns.Customers(Now, Sort), Read(answer, StatusJson.Default.StatusPageCustomerStatus));
                 break;
             case StatusSection.Customer:
                 Customer(Read(answer, StatusJson.Default.CustomerStatus));
@@ -91,6 +94,7 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
             ("customers", cluster is { Customers: > 0 }
                 ? $"{cluster.Customers}, of which {cluster.CustomersOffline} offline, {cluster.CustomersDegraded} degraded"
                 : ""),
+            ("old agents", cluster is { CustomersWithOldAgents: > 0 and var old } ? $"at {old} of them: pico status customers --cause old_agent" : ""),
             ("endpoints", $"{totals.Endpoints}, of which {totals.EndpointsFailing} failing, {totals.EndpointsDegraded} degraded{offline}"),
             ("ports", totals.PortsFailed > 0 ? $"{totals.PortsFailed} cannot be opened: pico status ports" : ""),
             ("cluster", $"{totals.Nodes} {(totals.Nodes == 1 ? "node" : "nodes")}; tunnels at this one: {totals.Tunnels}"));

@@ -60,7 +60,7 @@ internal sealed class StatusWatch(AdminClient client, StatusSettings settings, S
         }
 
         using var text = new StringWriter();
-        new StatusTables(screen with { Out = text }, settings.Output == StatusOutput.Wide, time).Write(settings.Section, answer);
+        new StatusTables(screen with { Out = text }, settings.Output == StatusOutput.Wide, time) { Sort = settings.Sort }.Write(settings.Section, answer);
         if (_query.IsPaged && (string?)answer["continue"] is not null)
             text.WriteLine($"… and more, of {answer["total"]} in all: filter, or leave --watch out");
         Draw(text.ToString());

@@ -22,6 +22,8 @@ internal static class StatusVerb
             [
                 ("An overview, from the server on this machine", "pico status"),
                 ("Who is offline, since when, and why?", "pico status customers --state offline"),
+                ("The ten customers with the most traffic", "pico status customers --sort traffic | head -11"),
+                ("Whose agents are older than the servers?", "pico status customers --cause old_agent --sort version"),
                 ("What went wrong lately, at any node?", "pico status events --level warning"),
                 ("What is broken, and why?", "pico status endpoints --state unhealthy --sort errors"),
                 ("One endpoint with all of its upstreams", "pico status endpoint my-endpoint --server http://pico.example.com:8003"),
@@ -86,7 +88,7 @@ internal static class StatusVerb
             return;
         }
 
-        var tables = new StatusTables(screen, settings.Output == StatusOutput.Wide, TimeProvider.System);
+        var tables = new StatusTables(screen, settings.Output == StatusOutput.Wide, TimeProvider.System) { Sort = settings.Sort };
         await foreach (var page in reader.PagesAsync(cancellationToken))
             tables.Write(settings.Section, StatusDocument.ObjectOf(settings, page));
     }

@@ -15,7 +15,7 @@ namespace Pico.Kubernetes.Customers;
 /// <param name="Facts">What the servers say about that resource.</param>
 internal sealed record EntryFindings(CustomerEndpoint Entry, Programming? Obstacle, PicoEndpoint? Resource, RemoteFacts Facts);
 
-/// <summary>What was found out about a customer, and the status that follows from it: no clock and no API server in it.</summary>
+/// <summary>What was found out about a customer, and the model's verdict in the words of its status: no clock and no API server in it.</summary>
 /// <param name="Customer">The resource, with its last status.</param>
 /// <param name="Problems">What is wrong in its record.</param>
 /// <param name="Entries">Its valid entries.</param>
@@ -30,15 +30,17 @@ internal sealed record CustomerFindings(
     /// <summary>The reason while no agent is connected, and a server has refused one since the last was.</summary>
     public const string Refused = "Refused";
 
-    /// <summary>How long a new agent may take to register, before a missing endpoint counts as a mistake.</summary>
-    public static readonly TimeSpan TimeToRegister = TimeSpan.FromSeconds(3);
+    /// <summary>The condition that a record has only while the verdict has a warning. Its reason is the most urgent cause.</summary>
+    public const string Warning = "Warning";
 
+    private const string NotConnected = "NotConnected";
     private const string NotRegistered = "NotRegistered";
     private const string Ready = StatusWriter.Ready;
     private const string Suspended = "Suspended";
 
     // Its tunnels may end at a server that does not answer.
-    private bool IsUnknown => !Servers.IsReachable || (Presence.Agents.Count == 0 && Servers.Range is null && Entries.Any(entry => entry.Facts.Agents > 0));
+    private bool IsUnknown => !Servers.IsReachable
+        || (Presence is { Agents.Count: 0, TokenAgents: null } && Servers.Range is null && Entries.Any(entry => entry.Facts.Agents > 0));
 
     /// <summary>The status of a resource that this release does not serve, for the reason of <paramref name="verdict"/>.</summary>
     public static PicoCustomerStatus Unserved(PicoCustomer customer, Verdict verdict, DateTimeOffset now) => new()
@@ -58,9 +60,12 @@ internal sealed record CustomerFindings(
         var lastSeen = agents.Count > 0 ? null : LastSeen(now);
         var lastRefusal = LastRefusal(lastSeen);
         var accepted = Problems.Count == 0 ? ("True", "Accepted", "The spec is valid.") : ("False", "Invalid", string.Join("; ", Problems) + ".");
-        var connected = Connection(agents.Count, lastSeen, lastRefusal, now);
-        var admitted = Admission(connected);
-        var entries = Entries.Select(entry => Judge(entry, admitted.Status == "True" ? null : admitted.Reason, now)).ToList();
+        var health = Assess(lastSeen, lastRefusal, now);
+        var connected = Connection(health, lastSeen, lastRefusal);
+        var admitted = Admission(health, connected);
+        // With an agent, each entry says for itself what it misses.
+        var whyOffline = admitted is { Status: "True" } or { Reason: Pending or NotRegistered } ? null : admitted.Reason;
+        var entries = Entries.Zip(health.Endpoints, (entry, verdict) => Describe(entry, verdict, whyOffline)).ToList();
         return new()
         {
             ObservedGeneration = Customer.Metadata.Generation,
@@ -69,6 +74,7 @@ internal sealed record CustomerFindings(
                 Condition(Customer, StatusWriter.Accepted, accepted, now),
                 Condition(Customer, RemoteStatus.Connected, connected, now),
                 Condition(Customer, Ready, Readiness(accepted, admitted, entries), now),
+                .. Warnings(health, now),
             ],
             ReadyEndpoints = $"{entries.Count(entry => entry.State == Ready)}/{Customer.Entries.Length}",
             Endpoints = entries,
@@ -108,7 +114,7 @@ internal sealed record CustomerFindings(
         var reported = Presence.LastSeen is { } departure ? Incident(departure.At, departure.Reason, departure.Address) : null;
         if (Customer.Status?.Agents is not [var agent, ..])
             return Later(Customer.Status?.LastSeen, reported);
-        var since = Customer.Status.Conditions?.FirstOrDefault(c => c is { Type: RemoteStatus.Connected, Status: "True" })?.LastTransitionTime;
+        var since = Customer.Status.Conditions?.FirstOrDefault(c => c is { Type: RemoteStatus.Connected, Status: not "Unknown" })?.LastTransitionTime;
         var isOfEarlierTime = reported is not null && reported.At.UtcDateTime < since;
         return reported is null || isOfEarlierTime ? Incident(now, "No server reports it any more.", agent.Address) : reported;
     }
@@ -121,33 +127,62 @@ internal sealed record CustomerFindings(
         return known is not null && known.Reason == reported?.Reason && !(lastSeen?.At > known.At) ? known : Later(known, reported);
     }
 
+    // The status remembers the last departure and refusal longer than the servers do, so the verdict gets those.
+    private CustomerHealth Assess(Incident? lastSeen, Incident? lastRefusal, DateTimeOffset now)
+    {
+        var isOutdated = Presence.LastRefusal is { IsOutdated: true } reported && reported.At >= lastRefusal?.At;
+        var presence = Presence with
+        {
+            LastSeen = lastSeen is null ? null : new(lastSeen.At, lastSeen.Reason, "", "", lastSeen.Address),
+            LastRefusal = lastRefusal is null ? null : new(lastRefusal.At, lastRefusal.Reason, lastRefusal.Address) { IsOutdated = isOutdated },
+        };
+        var endpoints = Entries.Select(found => new EndpointFacts(found.Entry.Id, Presence.Serves(found.Entry.Id))).ToList();
+        return new CustomerFacts(Customer.Record, presence, endpoints) { Problems = Problems, NodeWithoutRecords = Servers.WithoutRecords }.Assess(now);
+    }
+
     // A server that has lost its watch keeps a suspended customer's tunnels. The status must not hide that.
-    private (string Status, string Reason, string Message) Admission((string Status, string Reason, string Message) connected) =>
-        Customer.Record.IsSuspended && connected.Status == "True"
+    private static (string Status, string Reason, string Message) Admission(CustomerHealth health, (string Status, string Reason, string Message) connected) =>
+        health.Cause == HealthCause.StillConnected && connected.Status == "True"
             ? ("False", Suspended, "spec.suspended is true, but an agent is still connected. If that lasts, a server cannot watch PicoCustomers: read its log.")
             : connected;
 
-    private (string Status, string Reason, string Message) Connection(int agents, Incident? lastSeen, Incident? lastRefusal, DateTimeOffset now)
+    private (string Status, string Reason, string Message) Connection(CustomerHealth health, Incident? lastSeen, Incident? lastRefusal)
     {
         if (IsUnknown)
             return ("Unknown", "ServersUnreachable", Servers.Obstacle);
-        if (agents > 0)
+        var agents = Presence.Agents.Count + (Presence.TokenAgents?.Count ?? 0);
+        if (health.IsServed || health.Cause == HealthCause.StillConnected)
             return ("True", "AgentsConnected", $"{agents} {(agents == 1 ? "agent is" : "agents are")} connected.");
-        if (Customer.Record.IsSuspended)
-            return ("False", Suspended, "The servers admit no agent while spec.suspended is true.");
-        if (Servers.WithoutRecords is { } server)
-            return ("False", "RecordsNotRead", $"The server {server} has not read the PicoCustomers, so it admits none: check its permissions.");
-        if (Customer.Record.Credentials.All(credential => credential.Expires <= now))
-            return ("False", "NoCredential", "spec.credentials has no secret that is valid now: add one with pico invite.");
-        if (lastRefusal is not null && !(lastSeen?.At > lastRefusal.At))
-            return ("False", Refused, $"A server refused the agent from {lastRefusal.Address}: {lastRefusal.Reason}");
-        return ("False", "NotConnected", lastSeen is null
-            ? "No agent has connected with a secret of this record. On the customer's machine, pico-agent check names the step that fails."
-            : string.Create(CultureInfo.InvariantCulture, $"The last agent left at {lastSeen.At.UtcDateTime:s}Z: {lastSeen.Reason}"));
+        var (reason, message) = health.Cause switch
+        {
+            HealthCause.Suspended => (Suspended, "The servers admit no agent while spec.suspended is true."),
+            HealthCause.Registering when !Entries.Any(found => WasMissing(found.Entry.Id)) => (Pending, "Its agent has just connected."),
+            HealthCause.Registering or HealthCause.NotRegistered => (NotRegistered, "Its agent is connected, but has registered none of its endpoints."),
+            HealthCause.RecordsNotRead =>
+                ("RecordsNotRead", $"The server {Servers.WithoutRecords} has not read the PicoCustomers, so it admits none: check its permissions."),
+            HealthCause.NoCredential => ("NoCredential", "spec.credentials has no secret that is valid now: add one with pico invite."),
+            HealthCause.Refused => (Refused, $"A server refused the agent from {lastRefusal!.Address}: {lastRefusal.Reason}"),
+            HealthCause.RecordChanged => (NotConnected, health.Reason!),
+            HealthCause.Departed =>
+                (NotConnected, string.Create(CultureInfo.InvariantCulture, $"The last agent left at {lastSeen!.At.UtcDateTime:s}Z: {lastSeen.Reason}")),
+            _ => (NotConnected, "No agent has connected with a secret of this record. On the customer's machine, pico-agent check names the step that fails."),
+        };
+        return ("False", reason, message);
     }
 
+    private IEnumerable<V1Condition> Warnings(CustomerHealth health, DateTimeOffset now)
+    {
+        if (IsUnknown)
+            return Customer.Status?.Conditions?.Where(condition => condition.Type == Warning) ?? [];
+        var message = string.Join(' ', health.Warnings.Select(warning => warning.Reason));
+        return health.Warnings is [var first, ..] ? [Condition(Customer, Warning, ("True", $"{first.Cause}", message), now)] : [];
+    }
+
+    // An agent that restarts again and again gets its time to register only once.
+    private bool WasMissing(string id) => Customer.Status?.Endpoints?.Any(known => known.Id == id && known.State == NotRegistered) == true;
+
     // whyOffline is the reason of the condition Connected, which has the message.
-    private EntryStatus Judge(EntryFindings found, string? whyOffline, DateTimeOffset now)
+    private EntryStatus Describe(EntryFindings found, EndpointHealth health, string? whyOffline)
     {
         var (id, resource) = (found.Entry.Id, found.Resource);
         var conditions = resource?.Status?.ObservedGeneration == resource?.Metadata.Generation ? resource?.Status?.Conditions ?? [] : [];
@@ -158,18 +193,14 @@ internal sealed record CustomerFindings(
             return Not(unprogrammed.Reason, unprogrammed.Message);
         if (whyOffline is not null)
             return Not(whyOffline, null);
-        if (!Presence.Serves(id))
-        {
-            var wasMissing = Customer.Status?.Endpoints?.Any(known => known.Id == id && known.State == NotRegistered) == true;
-            return !wasMissing && Presence.Agents.Any(agent => now - agent.ConnectedAt < TimeToRegister)
-                ? Not(Pending, "Its agent has just connected.")
-                : Not(NotRegistered, "No agent has registered it. The agent's file lacks it, its health check fails, or status.lastRefusal says why.");
-        }
-
+        if (health.Cause == HealthCause.Registering && !WasMissing(id))
+            return Not(Pending, "Its agent has just connected.");
+        if (health.State == EndpointState.Offline)
+            return Not(NotRegistered, "No agent has registered it. The agent's file lacks it, its health check fails, or status.lastRefusal says why.");
         if (found.Facts.Error.Length > 0)
             return Not("PortNotOpen", found.Facts.Error);
-        if (Presence.ServiceErrorOf(id) is { } error)
-            return Not(RemoteStatus.ServiceUnreachable, RemoteStatus.DescribeService(error));
+        if (health.Cause == HealthCause.ServiceUnreachable)
+            return Not(RemoteStatus.ServiceUnreachable, RemoteStatus.DescribeService(health.Reason!));
         var needsResource = resource is not null || found.Entry.Port is not null;
         var ready = conditions.FirstOrDefault(c => c.Type == Ready);
         return needsResource && ready?.Status != "True" ? Not(Pending, $"Its PicoEndpoint is not ready yet ({ready?.Reason ?? "new"}).") : status;

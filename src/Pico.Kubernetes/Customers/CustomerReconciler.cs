@@ -4,6 +4,7 @@ using Pico.Kubernetes.Reconciling;
 using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Model;
 
 namespace Pico.Kubernetes.Customers;
 
@@ -36,7 +37,7 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
             if (await WriteAsync(client, customer, status, stop)) // 3.
                 Tell(customer, status); // 4.
             var states = (status.Endpoints ?? []).Select(entry => entry.State).ToList();
-            return states.Contains(CustomerFindings.Pending) ? CustomerFindings.TimeToRegister
+            return states.Contains(CustomerFindings.Pending) ? CustomerFacts.TimeToRegister
                 : states.Contains(Programming.Refused) ? AfterRefusal
                 : UntilNextExpiry(customer);
         }
@@ -99,8 +100,15 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
         var (connected, wasConnected) = (Find(status, RemoteStatus.Connected), before?.Agents is [_, ..]);
         if (status.Agents is [var agent, ..] && !wasConnected)
             events.Normal(target, RemoteStatus.Connected, $"The agent {agent.Name} ({agent.Version}) has connected from {agent.Address}.");
-        else if (connected is { Status: "False" } && wasConnected)
+        else if (connected is { Status: "False" } && status.Agents is not [_, ..] && (wasConnected || Find(before, RemoteStatus.Connected)?.Status == "True"))
             events.Warning(target, "Disconnected", connected.Message);
+
+        // After an upgrade of the servers every agent is old, and that is no news.
+        if (Find(status, CustomerFindings.Warning) is { Reason: not nameof(HealthCause.OldAgent) } warning
+            && warning.Reason != Find(before, CustomerFindings.Warning)?.Reason)
+        {
+            events.Warning(target, warning.Reason, warning.Message);
+        }
 
         if (status.LastRefusal is { } last && last.Reason != before?.LastRefusal?.Reason)
             events.Warning(target, CustomerFindings.Refused, $"A server refused the agent from {last.Address}: {last.Reason}");

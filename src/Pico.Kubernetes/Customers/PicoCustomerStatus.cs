@@ -11,7 +11,7 @@ internal sealed class PicoCustomerStatus
     /// <summary>The release that serves it. Other releases leave the resource alone.</summary>
     public string? Release { get; set; }
 
-    /// <summary>Accepted, Connected, Ready.</summary>
+    /// <summary>Accepted, Connected, Ready, and Warning while there is one.</summary>
     public IList<V1Condition>? Conditions { get; set; }
 
     /// <summary>Ready and all endpoints, such as <c>1/2</c>.</summary>

@@ -3,6 +3,7 @@ using Pico.Kubernetes.Checking;
 using Pico.Kubernetes.Customers;
 using Pico.Kubernetes.Reconciling;
 using Pico.Kubernetes.Resources;
+using Pico.Model;
 
 namespace Pico.Kubernetes.Remote;
 
@@ -26,10 +27,11 @@ internal sealed record RemoteStatus(Programming Programming, int? Port, ServersS
     public PicoEndpointStatus Write(PicoEndpoint endpoint, Verdict verdict, string urlTemplate, DateTimeOffset now)
     {
         var facts = Servers.IsReachable ? Facts : RemoteFacts.None;
+        var health = facts.Assess(endpoint.Spec.EndpointId!);
         var (state, reason, message) = !Servers.IsReachable ? ("Unknown", "ServersUnreachable", Servers.Obstacle)
-            : facts.Agents == 0 ? ("False", "NotConnected", DescribeAbsence(endpoint, facts))
+            : health.State == EndpointState.Offline ? ("False", "NotConnected", DescribeAbsence(endpoint, facts))
             : ("True", "AgentsConnected", $"{facts.Agents} {(facts.Agents == 1 ? "agent is" : "agents are")} connected.");
-        var status = StatusWriter.Write(endpoint, verdict, Programming, Readiness(facts, reason, message), urlTemplate, now);
+        var status = StatusWriter.Write(endpoint, verdict, Programming, Readiness(facts, health, reason, message), urlTemplate, now);
         status.Conditions!.Add(StatusWriter.Condition(endpoint.Metadata, endpoint.Status?.Conditions, Connected, (state, reason, message), now));
         status.TargetPort = Port;
         status.Address = Programming.IsDone && endpoint.Spec.Service is { } service ? $"{endpoint.Key.Name}.{endpoint.Key.Namespace}.svc:{service.Port}" : null;
@@ -48,16 +50,16 @@ internal sealed record RemoteStatus(Programming Programming, int? Port, ServersS
         return $"{absence}: start one with a token that names this ID in full.{refused}";
     }
 
-    private EndpointReadiness Readiness(RemoteFacts facts, string reason, string message)
+    private EndpointReadiness Readiness(RemoteFacts facts, EndpointHealth health, string reason, string message)
     {
         if (!Programming.IsDone)
             return EndpointReadiness.NotProgrammed(Programming, facts.Agents);
         if (Port is not null && facts.Error.Length > 0)
             return new("PortNotOpen", facts.Error, 0, facts.Agents);
-        if (facts.Agents == 0)
+        if (health.Cause == HealthCause.ServiceUnreachable)
+            return new(ServiceUnreachable, DescribeService(health.Reason!), 0, facts.Agents);
+        if (!health.IsReady)
             return new(reason, message, 0, 0);
-        if (facts.ServiceError is { } error)
-            return new(ServiceUnreachable, DescribeService(error), 0, facts.Agents);
         return Port is null || Port == facts.OpenPort
             ? new("AgentsReady", message, facts.Agents, facts.Agents)
             : new("PortNotOpen", $"Not every server accepts connections at port {Port} yet.", 0, facts.Agents);

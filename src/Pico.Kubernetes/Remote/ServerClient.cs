@@ -1,5 +1,6 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
+using Pico.Model;
 using Pico.Resilience;
 
 namespace Pico.Kubernetes.Remote;
@@ -45,7 +46,7 @@ internal sealed class ServerClient : IDisposable
     /// Gives <paramref name="onAnswer"/> the server's whole answer, at first and after each change, until the server ends the stream.
     /// Throws if it does not answer within 3 s, or falls silent.
     /// </summary>
-    public async Task FollowAsync(IPEndPoint admin, Action<ServerAnswer> onAnswer, CancellationToken stop)
+    public async Task FollowAsync(IPEndPoint admin, Action<PortChanges> onAnswer, CancellationToken stop)
     {
         using var response = await _limit.RunAsync(token => OpenAsync(admin, token), $"no answer within {Patience.TotalSeconds} s", stop);
         if (response.StatusCode == HttpStatusCode.NotFound)

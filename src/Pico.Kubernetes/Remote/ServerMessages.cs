@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text.Json;
+using Pico.Model;
 
 namespace Pico.Kubernetes.Remote;
 
@@ -20,7 +21,7 @@ internal sealed class ServerMessages(Stream body, TimeProvider time)
     private static readonly TimeSpan SilenceOfOlder = TimeSpan.FromSeconds(35);
 
     private Kind _kind;
-    private ServerAnswer? _answer;
+    private PortChanges? _answer;
 
     private enum Kind
     {
@@ -30,7 +31,7 @@ internal sealed class ServerMessages(Stream body, TimeProvider time)
     }
 
     /// <summary>Gives <paramref name="onAnswer"/> the whole answer after each message, until the stream ends. Throws if the server falls silent.</summary>
-    public async Task ReadAsync(Action<ServerAnswer> onAnswer, CancellationToken stop)
+    public async Task ReadAsync(Action<PortChanges> onAnswer, CancellationToken stop)
     {
         var reader = PipeReader.Create(body, new(bufferSize: ReadSize, leaveOpen: true));
         using var silence = new CancellationTokenSource(Silence, time);
@@ -60,16 +61,16 @@ internal sealed class ServerMessages(Stream body, TimeProvider time)
             throw new InvalidDataException("the answer is no stream of ports");
     }
 
-    private static ServerAnswer Parse(ReadOnlySequence<byte> data)
+    private static PortChanges Parse(ReadOnlySequence<byte> data)
     {
         var json = new Utf8JsonReader(data);
-        var answer = JsonSerializer.Deserialize(ref json, ServerAnswerJson.Default.ServerAnswer);
+        var answer = JsonSerializer.Deserialize(ref json, PortChanges.Json);
         var hasPorts = answer?.Items?.All(port => port?.Endpoint is not null) == true;
         var hasCustomers = (answer?.Customers ?? []).All(customer => customer is { Name: not null, Agents: not null });
         return hasPorts && hasCustomers ? answer! : throw new InvalidDataException("the answer is no list of ports");
     }
 
-    private SequencePosition ReadLines(ReadOnlySequence<byte> buffer, Action<ServerAnswer> onAnswer)
+    private SequencePosition ReadLines(ReadOnlySequence<byte> buffer, Action<PortChanges> onAnswer)
     {
         var lines = new SequenceReader<byte>(buffer);
         while (lines.TryReadTo(out ReadOnlySequence<byte> line, (byte)'\n'))
@@ -84,6 +85,6 @@ internal sealed class ServerMessages(Stream body, TimeProvider time)
         return lines.Remaining <= MaxLine ? lines.Position : throw new InvalidDataException($"a message has more than {MaxLine} bytes");
     }
 
-    private ServerAnswer Apply(ServerAnswer message) =>
+    private PortChanges Apply(PortChanges message) =>
         _kind == Kind.Status ? message : _answer?.With(message) ?? throw new InvalidDataException("the stream begins with a change");
 }

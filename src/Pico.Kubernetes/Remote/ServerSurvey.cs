@@ -5,7 +5,7 @@ using Pico.Options;
 namespace Pico.Kubernetes.Remote;
 
 /// <summary>A server's last answer, or why there is none.</summary>
-internal sealed record ServerReport(RunningServer Server, ServerAnswer? Answer, string Failure)
+internal sealed record ServerReport(RunningServer Server, PortChanges? Answer, string Failure)
 {
     /// <summary>The failure while the first question is under way.</summary>
     public const string Pending = "no answer yet";
@@ -21,54 +21,13 @@ internal sealed record ServersState(PortRange? Range, string Obstacle, bool IsRe
     public string? WithoutRecords { get; init; }
 }
 
-/// <summary>What the servers say about one remote endpoint.</summary>
-/// <param name="Agents">The connected agents.</param>
-/// <param name="TokenExpires">When the first of their tokens expires.</param>
-/// <param name="OpenPort">The port at which every ready server accepts connections; 0 if there is none.</param>
-/// <param name="Error">A server's complaint about the port; empty if there is none.</param>
-internal sealed record RemoteFacts(int Agents, DateTimeOffset? TokenExpires, int OpenPort, string Error)
-{
-    /// <summary>No agent is connected.</summary>
-    public static readonly RemoteFacts None = new(0, null, 0, "");
-
-    /// <summary>While no agent is connected: the last one that a server refused.</summary>
-    public Refusal? Refusal { get; init; }
-
-    /// <summary>Why the service does not answer its agents; null if it does, as far as is known.</summary>
-    public string? ServiceError { get; init; }
-
-    /// <summary>True if an agent, the port or the service is lost.</summary>
-    public static bool IsWorse(RemoteFacts before, RemoteFacts after) =>
-        after.Agents < before.Agents || (after.OpenPort == 0 && before.OpenPort != 0) || (after.ServiceError is not null && before.ServiceError is null);
-}
-
-/// <summary>What each server says about one customer. It equals another until a server has sent a change.</summary>
-internal sealed record CustomerReports(CustomerPresence[] Parts)
-{
-    /// <summary>True if an agent, an endpoint or a service is lost.</summary>
-    public static bool IsWorse(CustomerReports before, CustomerReports after)
-    {
-        var (was, now) = (CustomerPresence.Merge("", before.Parts), CustomerPresence.Merge("", after.Parts));
-        return now.Agents.Count < was.Agents.Count || CountAnswering(now) < CountAnswering(was);
-
-        static int CountAnswering(CustomerPresence presence) =>
-            presence.Agents.SelectMany(agent => agent.Endpoints).Select(endpoint => endpoint.Id).Distinct().Count(id => presence.ServiceErrorOf(id) is null);
-    }
-
-    /// <inheritdoc/>
-    public bool Equals(CustomerReports? other) => other is not null && Parts.SequenceEqual(other.Parts);
-
-    /// <inheritdoc/>
-    public override int GetHashCode() => Parts.Length;
-}
-
-/// <summary>Merges the servers' answers. One thread writes; any may read.</summary>
+/// <summary>What the controller believes of the servers' answers. One thread writes; any may read.</summary>
 internal sealed class ServerSurvey(TimeProvider time)
 {
     private static readonly TimeSpan SilenceToBelieve = TimeSpan.FromSeconds(5);
 
     private readonly SettledFacts<RemoteFacts> _endpoints = new(RemoteFacts.None, RemoteFacts.IsWorse, time);
-    private readonly SettledFacts<CustomerReports> _customers = new(new([]), CustomerReports.IsWorse, time);
+    private readonly SettledFacts<CustomerPresence> _customers = new(new("", []), CustomerPresence.IsWorse, time);
     private bool _doubtsSilence;
     private long? _silentSince;
     private volatile ServersState? _state;
@@ -93,7 +52,7 @@ internal sealed class ServerSurvey(TimeProvider time)
     public RemoteFacts Of(string endpointId) => _endpoints.Of(endpointId);
 
     /// <summary>What is known of a customer's agents.</summary>
-    public CustomerPresence PresenceOf(string customer) => CustomerPresence.Merge(customer, _customers.Of(customer).Parts);
+    public CustomerPresence PresenceOf(string customer) => _customers.Of(customer) with { Name = customer };
 
     /// <summary>Forgets everything, since nobody asks the servers any more.</summary>
     public void Clear()
@@ -117,25 +76,21 @@ internal sealed class ServerSurvey(TimeProvider time)
             return;
 
         _boundPorts = [.. answers.SelectMany(r => r.Answer!.Items).Select(i => i.Port), .. reports.SelectMany(r => r.Server.OwnPorts)];
-        var ports = answers.SelectMany(r => r.Answer!.Items.Where(i => i.Source == ResourceTypes.PicoEndpoints.Kind).Select(i => (r.Server, Port: i))).ToLookup(p => p.Port.Endpoint);
-        var ready = answers.Count(r => r.Server.IsReady);
-        foreach (var id in ports.Select(p => p.Key).Union(_endpoints.Names))
+        var fleet = FleetSnapshot.Merge([.. answers.Select(r => r.Answer!.ToReport(r.Server.Name, r.Server.IsReady, ResourceTypes.PicoEndpoints.Kind))]);
+        foreach (var id in fleet.RemoteEndpoints.Union(_endpoints.Names))
         {
-            if (_endpoints.Note(id, Merge([.. ports[id]], ready, Of(id))))
+            if (_endpoints.Note(id, fleet.RemoteOf(id, before: Of(id))))
                 Changed?.Invoke(id);
         }
 
-        var customers = answers.SelectMany(r => r.Answer!.Customers ?? []).ToLookup(customer => customer.Name);
-        foreach (var name in customers.Select(c => c.Key).Union(_customers.Names))
+        // Without its name, the presence of a customer that no server knows equals that of none, and is forgotten.
+        foreach (var name in fleet.Customers.Union(_customers.Names))
         {
-            if (_customers.Note(name, new([.. customers[name]])))
+            if (_customers.Note(name, fleet.PresenceOf(name) with { Name = "" }))
                 CustomerChanged?.Invoke(name);
         }
 
-        var state = Judge(sorted.FindAll(r => r.Server.IsReady), answers.Count > 0) with
-        {
-            WithoutRecords = answers.Find(r => r is { Server.IsReady: true, Answer.AwaitsCustomers: true })?.Server.Name,
-        };
+        var state = Judge(sorted.FindAll(r => r.Server.IsReady), answers.Count > 0) with { WithoutRecords = fleet.NodeWithoutRecords };
         if (state == _state)
             return;
         _state = state;
@@ -156,25 +111,5 @@ internal sealed class ServerSurvey(TimeProvider time)
             : Blocked($"The servers do not agree on server.servicePorts ({string.Join(", ", ranges)}): finish the upgrade.");
 
         ServersState Blocked(string why) => new(null, why, isReachable);
-    }
-
-    private static RemoteFacts Merge(List<(RunningServer Server, AnsweredPort Port)> all, int readyServers, RemoteFacts before)
-    {
-        var ready = all.FindAll(p => p.Server.IsReady);
-        var error = ready.Where(p => p.Port.Error is { Length: > 0 }).Select(p => $"Server {p.Server.Name}: {p.Port.Error!.TrimEnd('.')}.").FirstOrDefault("");
-        if (!all.Exists(p => p.Port.Upstreams > 0))
-            return RemoteFacts.None with { Error = error, Refusal = all.Select(p => p.Port.Refusal).MaxBy(refusal => refusal?.At) };
-        var isOpen = ready.Count > 0 && ready.Count == readyServers && error.Length == 0 && ready.TrueForAll(p => p.Port.State == "listening" && p.Port.Port == ready[0].Port.Port);
-        var port = isOpen ? ready[0].Port.Port : 0;
-        var agents = all.SelectMany(p => p.Port.Agents ?? []).ToList();
-        var serviceError = all.Select(p => p.Port.Service).MaxBy(change => change?.At)?.Error;
-        // The tunnels end at a server that has not answered.
-        if (agents.Count == 0)
-            return new(Math.Max(before.Agents, 1), before.TokenExpires, port, error) { ServiceError = serviceError };
-        var expires = agents.Min(a => a.TokenExpiresAt?.ToUnixTimeSeconds());
-        return new(agents.DistinctBy(a => a.Id).Count(), expires is { } seconds ? DateTimeOffset.FromUnixTimeSeconds(seconds) : null, port, error)
-        {
-            ServiceError = serviceError,
-        };
     }
 }

@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using Pico.Model;
 using Pico.Resilience;
 
 namespace Pico.Kubernetes.Remote;
@@ -96,7 +97,7 @@ internal sealed partial class ServerWatcher(RemoteView view, TimeProvider time, 
             await Task.Delay(Reconnecting.Pause(failures), time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        void Report(ServerAnswer? answer, string failure)
+        void Report(PortChanges? answer, string failure)
         {
             follower.Report = new(follower.Server, answer, failure);
             Wake();

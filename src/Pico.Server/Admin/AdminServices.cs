@@ -13,6 +13,7 @@ using Pico.Server.Admin.Runtime;
 using Pico.Server.Admin.Status;
 using Pico.Server.Admin.Streaming;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Customers;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Errors;
 using Pico.Server.Node;
@@ -48,12 +49,14 @@ internal static class AdminServices
             .AddSingleton<FleetChanges>()
             .AddSingleton<Expectations>()
             .AddSingleton<AgentHistory>()
+            .AddSingleton<OwnCustomers>()
             .AddSingleton<OwnReport>()
             .AddSingleton<PeerSurvey>()
             .AddSingleton<PeerReports>()
             .AddSingleton<Inheritance>()
             .AddSingleton<ClusterViews>()
             .AddSingleton<CustomerReporter>()
+            .AddSingleton<CustomerPages>()
             .AddSingleton<ProblemFinder>()
             .AddSingleton<AgentList>()
             .AddSingleton<EventList>();
@@ -73,7 +76,7 @@ internal static class AdminServices
             .WithMetrics(metrics => metrics.AddMeter(ServerMeter.Name, RuntimeMeter).SetExemplarFilter(ExemplarFilterType.TraceBased).AddPrometheusExporter());
         services.ConfigureOpenTelemetryMeterProvider((provider, metrics) => metrics
             .ConfigureResource(resource => NodeResource.Describe(resource, provider.GetRequiredService<NodeIdentity>()))
-            .AddView(OwnMeters(provider.GetRequiredService<IMeterFactory>())));
+            .AddView(OwnMeters(provider.GetRequiredService<IMeterFactory>(), provider.GetRequiredService<CustomerBook>().IsEnabled)));
         return services;
     }
 
@@ -98,9 +101,9 @@ internal static class AdminServices
     }
 
     // Meters are found by name in the whole process: another server's in the same process have another factory.
-    private static Func<Instrument, MetricStreamConfiguration?> OwnMeters(IMeterFactory meters) => instrument =>
+    private static Func<Instrument, MetricStreamConfiguration?> OwnMeters(IMeterFactory meters, bool hasCustomers) => instrument =>
         instrument.Meter.Scope == meters || (instrument.Meter.Name == RuntimeMeter && !Unscraped.Contains(instrument.Name))
-            ? new MetricStreamConfiguration { CardinalityLimit = SeriesLimits.Of(instrument) }
+            ? new MetricStreamConfiguration { CardinalityLimit = SeriesLimits.Of(instrument, hasCustomers) }
             : MetricStreamConfiguration.Drop;
 
     /// <summary>Asks for a client certificate and a token, if the port does; probes need neither, and the status page's own files no token.</summary>

@@ -1,3 +1,6 @@
+using Pico.Model;
+using Pico.Server.Node;
+
 namespace Pico.Server.Admin.Api;
 
 /// <summary>A parameter that the Admin API takes.</summary>
@@ -32,6 +35,17 @@ internal sealed record AdminParameter(string Name, string Summary)
     public static AdminParameter CustomerState { get; } = new("state", "Only customers in this state. unhealthy matches degraded and offline.")
     {
         Choices = ["connected", "degraded", "offline", "suspended", Unhealthy],
+    };
+
+    public static AdminParameter Cause { get; } = new("cause", "Only customers that have this cause: themselves, at an endpoint, or as a warning.")
+    {
+        Choices = [.. HealthCauses.OfCustomers.Select(MetricLabel.Of)],
+    };
+
+    public static AdminParameter CustomerSort { get; } = new(
+        "sort", "What comes first. state (the default): trouble. name: by the alphabet. since: the latest change. traffic: most bytes. version: the oldest.")
+    {
+        Choices = ["state", "name", "since", "traffic", "version"],
     };
 
     public static AdminParameter Scope { get; } = new(

@@ -7,7 +7,7 @@ namespace Pico.Server.Admin.Api;
 
 /// <summary>The resources of the Admin API that can show the whole cluster.</summary>
 internal sealed class FleetResources(
-    ClusterViews views, StatusReporter status, EndpointList endpoints, EndpointDetails endpoint, CustomerReporter customers, AgentList agents,
+    ClusterViews views, StatusReporter status, EndpointList endpoints, EndpointDetails endpoint, CustomerPages customers, AgentList agents,
     EventList events)
 {
     /// <summary>All of them.</summary>
@@ -19,8 +19,8 @@ internal sealed class FleetResources(
             EndpointList.Parameters, views.IfAsked((_, query, cluster) => AdminAnswer.Of(endpoints.List(query, cluster)))),
         new("/status/endpoints/{id}", "One endpoint, with all of its upstreams and its settings.", typeof(EndpointStatus),
             [AdminParameter.Scope], views.IfAsked((id, _, cluster) => endpoint.Find(id, cluster) is { } found ? AdminAnswer.Of(found) : Unknown(id, status))),
-        new("/status/customers", "The cluster's customers, offline ones first.", typeof(StatusPage<CustomerStatus>),
-            CustomerReporter.Parameters, views.Always((query, cluster) => AdminAnswer.Of(customers.List(query, cluster)))),
+        new("/status/customers", "The cluster's customers; by default those with trouble first.", typeof(StatusPage<CustomerStatus>),
+            CustomerPages.Parameters, views.Always((query, cluster) => AdminAnswer.Of(customers.List(query, cluster)))),
         new("/status/agents", "The cluster's agents, each with its tunnels.", typeof(StatusPage<AgentStatus>),
             AgentList.Parameters, (_, query, cancellationToken) => agents.PrepareAsync(query, cancellationToken)),
         new("/status/events", "The last events of all nodes, the newest first.", typeof(StatusPage<ServerEvent>),

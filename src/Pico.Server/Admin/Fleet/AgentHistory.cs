@@ -1,6 +1,7 @@
 using System.Net;
 using System.Runtime.CompilerServices;
 using Pico.Model;
+using Pico.Options.Customers;
 using Pico.Server.Admin.Events;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Upstreams;
@@ -30,6 +31,7 @@ internal sealed class AgentHistory(
     private readonly RecentMap<Refusal> _answers = new(Capacity); // when each of them last got each answer
     private readonly ConditionalWeakTable<TunnelRecord, StrongBox<Departure?>> _ends = [];
     private readonly ConditionalWeakTable<Upstream, ServiceChange> _services = [];
+    private readonly ConditionalWeakTable<Refusal, CustomerRecord> _refusedUnder = []; // the record that held at a customer's refusal
 
     /// <summary>The IP address in <paramref name="address"/>, without the port, which changes with each connection.</summary>
     public static string HostOf(string address) => IPEndPoint.TryParse(address, out var endPoint) ? endPoint.Address.ToString() : address;
@@ -70,7 +72,8 @@ internal sealed class AgentHistory(
     public Departure? DepartureOfCustomer(string name) => _customerDepartures.Find(name);
 
     /// <summary>The customer's last refusal at this node.</summary>
-    public Refusal? RefusalOfCustomer(string name) => _customerRefusals.Find(name);
+    public Refusal? RefusalOfCustomer(string name) =>
+        _customerRefusals.Find(name) is not { } refusal ? null : IsOutdated(refusal) ? refusal with { IsOutdated = true } : refusal;
 
     /// <summary>The last agent that gave up the endpoint at this node.</summary>
     public Departure? DepartureOfEndpoint(string endpointId) => _withdrawals.Find(endpointId) switch
@@ -91,7 +94,7 @@ internal sealed class AgentHistory(
                 last = refusal;
         }
 
-        return last;
+        return last is null || IsOutdated(last) ? null : last;
     }
 
     /// <summary>The last change of the service behind an upstream of this node; null if it never failed.</summary>
@@ -138,6 +141,8 @@ internal sealed class AgentHistory(
     private void OnRefused(AgentRefusal refused)
     {
         var refusal = new Refusal(time.GetUtcNow(), EventLog.Cut(refused.Why), refused.Address);
+        if (customers.List.Find(refused.Customer) is { } record)
+            _refusedUnder.Add(refusal, record);
         if (refused.Customer.Length > 0)
             Record(_customerRefusals, refused.Customer, refusal, DepartureOfCustomer(refused.Customer));
         var named = (refused.Endpoints ?? []).Union(refused.Permitted ?? []).Take(EventLog.MaxEndpoints);
@@ -156,11 +161,13 @@ internal sealed class AgentHistory(
         var answer = $"{(refusals == _customerRefusals ? "customer" : "endpoint")} {key} {refusal.Reason.GetHashCode(StringComparison.Ordinal)}";
         var isRetry = _answers.Find(answer) is { } last && refusal.At - last.At < RetryTime && (departure is null || departure.At < last.At);
         _answers.Set(answer, refusal);
-        if (isRetry)
+        if (isRetry && !(refusals.Find(key) is { } known && IsOutdated(known)))
             return;
         refusals.Set(key, refusal);
         changes.Raise();
     }
+
+    private bool IsOutdated(Refusal refusal) => _refusedUnder.TryGetValue(refusal, out var record) && !record.Equals(customers.List.Find(record.Name));
 
     private void OnEjected(Upstream upstream, StreamError error)
     {

@@ -1,3 +1,4 @@
+using Pico.Model;
 using Pico.Server.Admin.Api;
 using Pico.Server.Admin.Status;
 using Pico.Server.Upstreams.Tunnels;
@@ -31,6 +32,7 @@ internal sealed class AgentList(AgentTunnels tunnels, TunnelReporter reporter, P
             Customer = newest.Customer,
             State = tunnels.Select(static tunnel => tunnel.State).MinBy(static state => state switch { "open" => 0, "resuming" => 1, _ => 2 })!,
             Software = newest.Software,
+            Outdated = AgentVersions.Explain(AgentVersions.Of(newest.Software)),
             Zone = newest.Zone,
             Address = AgentHistory.HostOf(newest.Address),
             AgeSeconds = tunnels.Max(static tunnel => tunnel.AgeSeconds),

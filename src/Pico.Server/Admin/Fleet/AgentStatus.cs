@@ -20,6 +20,9 @@ public sealed record AgentStatus
     /// <summary>Its software and version.</summary>
     public required string Software { get; init; }
 
+    /// <summary>What it lacks because it is older than the node that answers, for people; null if it is not.</summary>
+    public string? Outdated { get; init; }
+
     /// <summary>Its availability zone, or empty.</summary>
     public required string Zone { get; init; }
 

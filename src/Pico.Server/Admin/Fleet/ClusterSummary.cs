@@ -8,12 +8,16 @@ namespace Pico.Server.Admin.Fleet;
 /// <param name="ProblemCount">How many problems there are.</param>
 /// <param name="Problems">What is wrong, the most urgent first; the first 10.</param>
 public sealed record ClusterSummary(
-    int Customers, int CustomersOffline, int CustomersDegraded, int EndpointsOffline, int ProblemCount, IReadOnlyList<ClusterProblem> Problems);
+    int Customers, int CustomersOffline, int CustomersDegraded, int EndpointsOffline, int ProblemCount, IReadOnlyList<ClusterProblem> Problems)
+{
+    /// <summary>The customers that have an agent which is older than the node that answers. That is no problem.</summary>
+    public int CustomersWithOldAgents { get; init; }
+}
 
 /// <summary>One thing that is wrong. A customer stands for its endpoints.</summary>
 /// <param name="Kind"><c>node</c>, <c>customer</c>, <c>endpoint</c>, <c>port</c> or <c>file</c>; <c>customers</c> or <c>endpoints</c> for many.</param>
 /// <param name="Name">Its name, or how many they are.</param>
-/// <param name="State">Its state, as in its own list.</param>
+/// <param name="State">Its state, as in its own list; <c>warning</c> if nothing fails yet.</param>
 /// <param name="Reason">Why, for people; null if that is not known.</param>
 /// <param name="Since">Since when; null if that is not known.</param>
 public sealed record ClusterProblem(string Kind, string Name, string State, string? Reason, DateTimeOffset? Since = null);

@@ -11,8 +11,11 @@ internal sealed class ClusterViews(PeerReports peers, OwnReport own, RouteTable 
     public AdminResource.Preparation Always(Func<AdminQuery, ClusterView, AdminAnswer> answer) => async (_, query, cancellationToken) =>
     {
         var others = await peers.ReportsAsync(cancellationToken);
-        return () => answer(query, new ClusterView(others, own, routes, customers.List));
+        return () => answer(query, new ClusterView(others, own.Facts(), routes, customers.List));
     };
+
+    /// <summary>A view for which no other node is asked. It has the whole cluster's routes, and this node's agents.</summary>
+    public ClusterView Alone() => new(new([], []), own.Facts(), routes, customers.List);
 
     /// <summary>An answer that gets the view only if the query asks for the cluster. Released clients do not, and know no offline endpoints.</summary>
     public AdminResource.Preparation IfAsked(Func<string, AdminQuery, ClusterView?, AdminAnswer> answer) => (name, query, cancellationToken) =>

@@ -1,124 +1,72 @@
 using Pico.Model;
 using Pico.Options.Customers;
-using Pico.Server.Admin.Api;
 using Pico.Server.Admin.Status;
+using Pico.Server.Node;
 using Pico.Server.Upstreams;
 
 namespace Pico.Server.Admin.Fleet;
 
-/// <summary>Tells of customers. The routes decide who is offline, so a node that does not answer makes nobody seem so.</summary>
-internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpoints)
+/// <summary>Gathers a customer's facts, and puts the verdict into the words of the Admin API.</summary>
+internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpoints, TimeProvider time)
 {
-    private const string Sort = "customer";
-
-    /// <summary>What the list takes.</summary>
-    public static IReadOnlyList<AdminParameter> Parameters { get; } =
-        [AdminParameter.Search, AdminParameter.Customer, AdminParameter.CustomerState, AdminParameter.Limit, AdminParameter.Continue];
-
-    /// <summary>Gives a page: offline customers first, the latest loss at the top, then degraded ones, then the others by name.</summary>
-    public StatusPage<CustomerStatus> List(AdminQuery query, ClusterView cluster)
-    {
-        var (search, name, state) = (query.Text(AdminParameter.Search), query.Text(AdminParameter.Customer), query.Choice(AdminParameter.CustomerState));
-        if (query.TryContinue(out var after) && after.Sort != Sort)
-            throw new QueryException("continue does not belong to a page of customers.");
-
-        var selection = new PageSelection<CustomerStatus>(query.Limit(), after);
-        foreach (var record in cluster.Customers.All.Where(record => name is null || record.Name.Equals(name, StringComparison.OrdinalIgnoreCase)))
-        {
-            var customer = Describe(record, cluster);
-            var hasState = state is null || customer.State == state || (state == AdminParameter.Unhealthy && HasTrouble(customer));
-            if (hasState && (search is null || Has(customer, search)))
-                selection.Add(RankOf(customer), customer.Name, customer);
-        }
-
-        var (things, next) = selection.Take(Sort);
-        return new StatusPage<CustomerStatus>(things, cluster.Customers.All.Count, next?.ToString()) { Unanswered = cluster.Others.Unanswered };
-    }
-
-    /// <summary>True if the customer is offline or degraded.</summary>
-    public static bool HasTrouble(CustomerStatus customer) => customer.State is CustomerStates.Offline or CustomerStates.Degraded;
+    /// <summary>The verdict on a customer.</summary>
+    public CustomerHealth Assess(CustomerRecord record, ClusterView cluster) => FactsOf(record, Look(record, cluster), cluster).Assess(time.GetUtcNow());
 
     /// <summary>Everything about a customer.</summary>
     public CustomerStatus Describe(CustomerRecord record, ClusterView cluster)
     {
-        var presence = cluster.PresenceOf(record.Name);
-        var views = record.Endpoints.Select(entry => Look(entry.Id, cluster)).ToList();
-        var permitted = record.Endpoints.Zip(views, (entry, view) => Describe(entry, view, presence)).ToList();
-        var problems = cluster.Customers.ProblemsOf(record).ToList();
-        var isServed = views.Count > 0 ? views.Exists(static view => view.Endpoint is not null) : presence.Agents.Count > 0;
-        var (state, reason) = record.IsSuspended ? (CustomerStates.Suspended, null)
-            : !isServed ? (CustomerStates.Offline, WhyOffline(presence, views, problems))
-            : WhyDegraded(permitted, problems) is { } trouble ? (CustomerStates.Degraded, trouble)
-            : (CustomerStates.Connected, null);
+        var views = Look(record, cluster);
+        var facts = FactsOf(record, views, cluster);
+        var (health, traffic) = (facts.Assess(time.GetUtcNow()), cluster.Snapshot.TrafficOf(record.Name));
         var lastsForEver = record.Credentials.Any(static credential => credential.Expires is null);
         return new CustomerStatus
         {
             Name = record.Name,
-            State = state,
-            Reason = reason,
-            Since = presence.Agents is [var oldest, ..] ? oldest.ConnectedAt : isServed ? null : LostAt(views) ?? presence.LastSeen?.At,
+            State = MetricLabel.Of(health.State),
+            Cause = NameOf(health.Cause),
+            Reason = health.Reason,
+            Warnings = [.. health.Warnings.Select(static warning => new CustomerWarning(MetricLabel.Of(warning.Cause), warning.Reason))],
+            Since = health.Since,
             ExpiresAt = lastsForEver ? null : record.Credentials.Max(static credential => credential.Expires),
             RequestsPerSecond = Math.Round(views.Sum(static view => view.RequestsPerSecond), 2),
             ErrorsPerSecond = Math.Round(views.Sum(static view => view.ErrorsPerSecond), 2),
-            Endpoints = permitted,
-            Agents = presence.Agents,
-            LastSeen = presence.LastSeen,
-            LastRefusal = presence.LastRefusal,
-            Problems = problems,
+            BytesReceived = traffic.BytesReceived,
+            BytesSent = traffic.BytesSent,
+            Connections = traffic.Connections,
+            ReadyEndpoints = health.Endpoints.Count(static endpoint => endpoint.IsReady),
+            Endpoints = [.. record.Endpoints.Select((entry, i) => Describe(entry, views[i], health.Endpoints[i]))],
+            Agents = facts.Presence.Agents,
+            LastSeen = facts.Presence.LastSeen,
+            LastRefusal = facts.Presence.LastRefusal,
+            Problems = facts.Problems,
         };
     }
 
-    private static double RankOf(CustomerStatus customer) => customer.State switch
+    private static string? NameOf(HealthCause cause) => cause == HealthCause.None ? null : MetricLabel.Of(cause);
+
+    private static CustomerFacts FactsOf(CustomerRecord record, List<EndpointView> views, ClusterView cluster) =>
+        new(record, cluster.Snapshot.PresenceOf(record.Name), [.. views.Select(FactsOf)])
+        {
+            Problems = [.. cluster.Customers.ProblemsOf(record)],
+            NodeWithoutRecords = cluster.Snapshot.NodeWithoutRecords,
+        };
+
+    private static EndpointFacts FactsOf(EndpointView view) => new(view.Id, IsServed: view.Endpoint is not null)
     {
-        CustomerStates.Offline => 2 + PageSelection.Recency(customer.Since ?? customer.LastRefusal?.At),
-        CustomerStates.Degraded => 1,
-        _ => 0,
+        Outage = view.Outage,
+        StateByTraffic = view.State,
+        TrafficError = EndpointReporter.ErrorOf(view),
     };
 
-    private static bool Has(CustomerStatus customer, string search) => customer.Agents.SelectMany(static agent => new[] { agent.Name, agent.Address })
-        .Concat(customer.Endpoints.Select(static endpoint => endpoint.Id))
-        .Append(customer.Name)
-        .Any(text => text.Contains(search, StringComparison.OrdinalIgnoreCase));
-
-    private static DateTimeOffset? LostAt(List<EndpointView> views) => LastLoss(views)?.Since;
-
-    private static Outage? LastLoss(List<EndpointView> views) =>
-        views.Select(static view => view.Outage).Where(static outage => outage is { WasServed: true }).MaxBy(static outage => outage!.Since);
-
-    private static string WhyOffline(CustomerPresence presence, List<EndpointView> views, List<string> problems)
+    private static PermittedEndpoint Describe(CustomerEndpoint entry, EndpointView view, EndpointHealth health)
     {
-        var lostAt = LostAt(views);
-        // A tunnel that ended long before, because it moved, is no cause.
-        var departure = presence.LastSeen?.At < lostAt - Outage.Slack ? null : presence.LastSeen;
-        if (presence.LastRefusal is { } refusal && !(refusal.At < (lostAt ?? departure?.At)))
-            return refusal.Reason;
-        if (presence.Agents.Count > 0)
-            return "Its agent is connected, but has registered none of its endpoints.";
-        return departure?.Reason ?? LastLoss(views)?.Explain() ?? ProblemOf(problems) ?? Outage.NeverSeen;
+        var protocol = view.Protocol.Length > 0 ? view.Protocol : entry.Protocol?.ToLowerInvariant() ?? "";
+        return new PermittedEndpoint(entry.Id, protocol, entry.IsPublic, health.State, health.Reason, NameOf(health.Cause));
     }
 
-    private static string? WhyDegraded(List<PermittedEndpoint> permitted, List<string> problems) =>
-        permitted.MaxBy(static endpoint => endpoint.State) is { State: not EndpointState.Healthy } worst
-            ? $"{worst.Id} is {EndpointStates.NameOf(worst.State)}{(worst.Reason is null ? "." : $": {worst.Reason}")}"
-            : ProblemOf(problems);
-
-    private static string? WhyWithoutError(EndpointView view) => view.Endpoint is null ? null : "tunnels to it are left out";
-
-    private static string? ProblemOf(List<string> problems) => problems is [var first, ..] ? $"Its record is wrong: {first}." : null;
+    private List<EndpointView> Look(CustomerRecord record, ClusterView cluster) => [.. record.Endpoints.Select(entry => Look(entry.Id, cluster))];
 
     private EndpointView Look(string endpointId, ClusterView cluster) => routes.TryGet(endpointId, out var endpoint) ? endpoints.Look(endpoint, cluster)
         : cluster.OutageOf(endpointId) is { } outage ? endpoints.Look(outage, cluster)
         : endpoints.Look(endpointId, traffic: null);
-
-    private PermittedEndpoint Describe(CustomerEndpoint entry, EndpointView view, CustomerPresence presence)
-    {
-        var protocol = view.Protocol.Length > 0 ? view.Protocol : entry.Protocol?.ToLowerInvariant() ?? "";
-        if (view is { State: EndpointState.Offline, Outage: { WasServed: false, LastRefusal: null } } && presence.Agents.Count > 0)
-            return new PermittedEndpoint(entry.Id, protocol, entry.IsPublic, view.State, "The connected agent has not registered it.");
-        // Figures fade when clients give up. A service that failed stays so until it accepts a connection.
-        if (view.State < EndpointState.Failing && presence.ServiceErrorOf(entry.Id) is { } error)
-            return new PermittedEndpoint(entry.Id, protocol, entry.IsPublic, EndpointState.Failing, error);
-        var reason = view.State == EndpointState.Healthy ? null : endpoints.Describe(view, mostUpstreams: 0).Reason ?? WhyWithoutError(view);
-        return new PermittedEndpoint(entry.Id, protocol, entry.IsPublic, view.State, reason);
-    }
 }

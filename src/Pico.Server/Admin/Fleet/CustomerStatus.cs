@@ -1,5 +1,4 @@
 using Pico.Model;
-using Pico.Server.Admin.Status;
 
 namespace Pico.Server.Admin.Fleet;
 
@@ -12,8 +11,14 @@ public sealed record CustomerStatus
     /// <summary><c>connected</c>, <c>degraded</c> (an endpoint has trouble), <c>offline</c> (no endpoint has an agent) or <c>suspended</c>.</summary>
     public required string State { get; init; }
 
-    /// <summary>Why it is degraded or offline, for people; else null.</summary>
+    /// <summary>Why it is not simply connected, for programs: a <see cref="HealthCause"/> such as <c>not_registered</c>; else null.</summary>
+    public string? Cause { get; init; }
+
+    /// <summary>Why it is degraded or offline, or what is wrong with its suspension, for people; else null.</summary>
     public string? Reason { get; init; }
+
+    /// <summary>What somebody should look at, whatever its state; null from a node before 0.3.0.</summary>
+    public IReadOnlyList<CustomerWarning>? Warnings { get; init; }
 
     /// <summary>When its oldest open tunnel began, or when it was last seen. Null if no running node has seen an agent of it.</summary>
     public DateTimeOffset? Since { get; init; }
@@ -26,6 +31,18 @@ public sealed record CustomerStatus
 
     /// <summary>Those of them that were errors.</summary>
     public required double ErrorsPerSecond { get; init; }
+
+    /// <summary>Payload from its agents, as the running nodes have counted it since they started.</summary>
+    public long BytesReceived { get; init; }
+
+    /// <summary>The same to its agents.</summary>
+    public long BytesSent { get; init; }
+
+    /// <summary>The connections to its services that are open, idle ones included.</summary>
+    public int Connections { get; init; }
+
+    /// <summary>How many of its endpoints have an agent that reaches the service; null from a node before 0.3.0.</summary>
+    public int? ReadyEndpoints { get; init; }
 
     /// <summary>The endpoints that its record permits.</summary>
     public required IReadOnlyList<PermittedEndpoint> Endpoints { get; init; }
@@ -49,13 +66,10 @@ public sealed record CustomerStatus
 /// <param name="IsPublic">True if the proxy port leads to it too.</param>
 /// <param name="State">How it does in the cluster.</param>
 /// <param name="Reason">Why it is not healthy; else null.</param>
-public sealed record PermittedEndpoint(string Id, string Protocol, bool IsPublic, EndpointState State, string? Reason);
+/// <param name="Cause">The same for programs, as in <see cref="CustomerStatus.Cause"/>.</param>
+public sealed record PermittedEndpoint(string Id, string Protocol, bool IsPublic, EndpointState State, string? Reason, string? Cause = null);
 
-/// <summary>The values of <see cref="CustomerStatus.State"/>.</summary>
-internal static class CustomerStates
-{
-    public const string Connected = "connected";
-    public const string Degraded = "degraded";
-    public const string Offline = "offline";
-    public const string Suspended = "suspended";
-}
+/// <summary>A warning about a customer.</summary>
+/// <param name="Cause"><c>cloned_agent</c>, <c>served_by_token</c> or <c>old_agent</c>.</param>
+/// <param name="Reason">The same for people.</param>
+public sealed record CustomerWarning(string Cause, string Reason);

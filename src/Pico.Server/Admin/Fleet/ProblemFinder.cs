@@ -1,6 +1,7 @@
 using Pico.Model;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Customers;
+using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Fleet;
 
@@ -16,10 +17,10 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
     /// <summary>Sums up the cluster. <paramref name="unhealthy"/> are all endpoints that are not healthy.</summary>
     public ClusterSummary Summarize(ClusterView cluster, IReadOnlyList<NodeStatus> nodes, IReadOnlyList<EndpointView> unhealthy)
     {
-        var troubled = cluster.Customers.All.Select(record => customers.Describe(record, cluster)).Where(CustomerReporter.HasTrouble).ToList();
+        var verdicts = cluster.Customers.All.Select(record => (record.Name, Health: customers.Assess(record, cluster))).ToList();
         var ofEndpoints = unhealthy.Where(view => cluster.CustomerOf(view.Id) is null).Select(view => Of(endpoints.Describe(view, mostUpstreams: 0)));
-        var byUnseen = troubled.Select(Of).Concat(ofEndpoints)
-            .OrderBy(static problem => problem.State switch { "offline" => 0, "degraded" => 2, _ => 1 })
+        var byUnseen = verdicts.SelectMany(static each => Of(each.Name, each.Health)).Concat(ofEndpoints)
+            .OrderBy(static problem => problem.State switch { "offline" => 0, "degraded" => 2, "warning" => 3, _ => 1 })
             .ThenByDescending(static problem => problem.Since)
             .ThenBy(static problem => problem.Name, StringComparer.Ordinal)
             .ToLookup(static problem => problem.Reason == Outage.NeverSeen);
@@ -30,16 +31,29 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
             .. byUnseen[false],
             .. byUnseen[true].GroupBy(static problem => problem.Kind).SelectMany(Condense),
         ];
-        var offline = troubled.Count(static customer => customer.State == CustomerStates.Offline);
-        return new ClusterSummary(cluster.Customers.All.Count, offline, troubled.Count - offline, cluster.Outages.Count, all.Count, [.. all.Take(MaxProblems)]);
+        var offline = verdicts.Count(static each => each.Health.State == CustomerState.Offline);
+        var degraded = verdicts.Count(static each => each.Health.State == CustomerState.Degraded);
+        return new ClusterSummary(verdicts.Count, offline, degraded, cluster.Outages.Count, all.Count, [.. all.Take(MaxProblems)])
+        {
+            CustomersWithOldAgents = verdicts.Count(static each => each.Health.Warnings.Any(static warning => warning.Cause == HealthCause.OldAgent)),
+        };
     }
 
     private static IEnumerable<ClusterProblem> Condense(IGrouping<string, ClusterProblem> unseen) => unseen.Count() is var count && count <= MaxUnseen
         ? unseen
         : [new ClusterProblem($"{unseen.Key}s", $"{count} {unseen.Key}s", "offline", Outage.NeverSeen)];
 
-    private static ClusterProblem Of(CustomerStatus customer) =>
-        new("customer", customer.Name, customer.State, customer.Reason, customer.Agents.Count == 0 ? customer.Since : null);
+    // Old agents and tokens are there on purpose or by the hundred, so only the list shows those warnings.
+    private static IEnumerable<ClusterProblem> Of(string name, CustomerHealth health)
+    {
+        var hasLeft = health is { State: CustomerState.Offline, Cause: not (HealthCause.Registering or HealthCause.NotRegistered) };
+        if (health.State is CustomerState.Offline or CustomerState.Degraded)
+            yield return new("customer", name, MetricLabel.Of(health.State), health.Reason, hasLeft ? health.Since : null);
+        if (health.Cause == HealthCause.StillConnected)
+            yield return new("customer", name, "warning", $"It is suspended. {health.Reason}");
+        else if (health.Warnings is [{ Cause: HealthCause.ClonedAgent } clones, ..])
+            yield return new("customer", name, "warning", clones.Reason);
+    }
 
     private static ClusterProblem Of(EndpointStatus endpoint)
     {

@@ -1,5 +1,5 @@
 using System.Diagnostics.Metrics;
-using Pico.Options.Customers;
+using Pico.Model;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Node;
@@ -8,52 +8,91 @@ using Pico.Server.Upstreams.Metrics;
 
 namespace Pico.Server.Admin.Metrics;
 
-/// <summary>Who is offline. Every node knows the records and the routes, so each gives the whole cluster's figures without asking another.</summary>
+/// <summary>
+/// The verdicts on the customers, and their traffic. A scrape asks no other node. Every node knows the records and the routes, so each gives the whole
+/// cluster's states; warnings and traffic are those of its own tunnels.
+/// </summary>
 internal sealed class CustomerMetrics
 {
-    private static readonly string[] States = [CustomerStates.Connected, CustomerStates.Offline, CustomerStates.Suspended];
+    private static readonly CustomerState[] States = [CustomerState.Connected, CustomerState.Offline, CustomerState.Suspended];
 
     private readonly CustomerBook _customers;
-    private readonly RouteTable _routes;
     private readonly NodeLifecycle _lifecycle;
+    private readonly ClusterViews _views;
+    private readonly CustomerReporter _reporter;
+    private readonly OwnCustomers _own;
 
-    public CustomerMetrics(IMeterFactory meters, CustomerBook customers, RouteTable routes, NodeLifecycle lifecycle)
+    public CustomerMetrics(
+        IMeterFactory meters, CustomerBook customers, RouteTable routes, NodeLifecycle lifecycle, ClusterViews views, CustomerReporter reporter,
+        OwnCustomers own)
     {
-        (_customers, _routes, _lifecycle) = (customers, routes, lifecycle);
+        (_customers, _lifecycle, _views, _reporter, _own) = (customers, lifecycle, views, reporter, own);
         var meter = ServerMeter.Of(meters);
         meter.CreateObservableGauge(
             "pico.customers", MeasureStates, "{customer}", "Customers whose records have endpoints. Each ready node counts the whole cluster.");
         meter.CreateObservableGauge(
             SeriesLimits.PerCustomer, MeasureOffline, null, "1 for each customer of whom no endpoint has an agent; the 1,000 that were lost last.");
         meter.CreateObservableGauge(
+            "pico.customers.warned", MeasureWarnings, "{customer}", "Customers with a warning about the agents that have a tunnel to this node.");
+        meter.CreateObservableCounter(
+            SeriesLimits.CustomerBytes, MeasureBytes, "By", "Payload in a customer's tunnels to this node; the 2,000 customers with the most.");
+        meter.CreateObservableGauge(
+            SeriesLimits.CustomerConnections, MeasureConnections, "{connection}",
+            "Open connections to a customer's services through its tunnels to this node, idle ones included; the same customers.");
+        meter.CreateObservableGauge(
             "pico.endpoints.offline", () => routes.Offline.All.Count(), "{endpoint}",
             "Endpoints without an agent that are expected, or were lost within a day.");
     }
 
     // A node that has not joined knows no routes, and would take everybody for offline.
-    private bool CanJudge => _lifecycle.IsReady && (_customers.IsKnown || !_customers.IsEnabled);
+    private bool CanJudge => _lifecycle.IsReady && !_own.AreAwaited;
+
+    private static KeyValuePair<string, object?> Customer(string name) => new("customer", name);
 
     // The routes say nothing of a record without endpoints.
-    private IEnumerable<CustomerRecord> Records => CanJudge ? _customers.List.All.Where(static record => record.Endpoints.Count > 0) : [];
-
-    private string StateOf(CustomerRecord record) => record.IsSuspended ? CustomerStates.Suspended
-        : record.Endpoints.Any(endpoint => _routes.TryGet(endpoint.Id, out _)) ? CustomerStates.Connected
-        : CustomerStates.Offline;
+    private IEnumerable<(string Name, CustomerHealth Health)> Assess()
+    {
+        if (!CanJudge || _customers.List.All.Count == 0)
+            return [];
+        var view = _views.Alone();
+        return view.Customers.All.Where(static record => record.Endpoints.Count > 0).Select(record => (record.Name, _reporter.Assess(record, view)));
+    }
 
     private IEnumerable<Measurement<int>> MeasureStates()
     {
         if (!CanJudge)
             return [];
-        var counts = Records.CountBy(StateOf).ToDictionary();
-        return States.Select(state => new Measurement<int>(counts.GetValueOrDefault(state), new KeyValuePair<string, object?>("state", state)));
+        var counts = Assess().CountBy(static each => each.Health.IsServed ? CustomerState.Connected : each.Health.State).ToDictionary();
+        return States.Select(state => new Measurement<int>(counts.GetValueOrDefault(state), MetricLabel.Of("state", state)));
     }
 
-    private IEnumerable<Measurement<int>> MeasureOffline() => Records
-        .Where(record => StateOf(record) == CustomerStates.Offline)
-        .OrderByDescending(record => record.Endpoints.Max(endpoint => LostAt(endpoint.Id)))
-        .ThenBy(static record => record.Name, StringComparer.Ordinal)
+    private IEnumerable<Measurement<int>> MeasureOffline() => Assess()
+        .Where(static each => each.Health.State == CustomerState.Offline)
+        .OrderByDescending(static each => each.Health.Since)
+        .ThenBy(static each => each.Name, StringComparer.Ordinal)
         .Take(EndpointSeries.MaxEndpoints)
-        .Select(static record => new Measurement<int>(1, new KeyValuePair<string, object?>("customer", record.Name)));
+        .Select(static each => new Measurement<int>(1, Customer(each.Name)));
 
-    private DateTimeOffset? LostAt(string endpointId) => _routes.Offline.Find(endpointId) is { WasServed: true } lost ? lost.Since : null;
+    private IEnumerable<Measurement<int>> MeasureWarnings()
+    {
+        var counts = _own.Presence().SelectMany(AgentWarnings.Of).CountBy(static warning => warning.Cause).ToDictionary();
+        return AgentWarnings.Causes.Select(cause => new Measurement<int>(counts.GetValueOrDefault(cause), MetricLabel.Of("cause", cause)));
+    }
+
+    private IEnumerable<CustomerTraffic> Busiest() => _own.Traffic()
+        .OrderByDescending(static traffic => traffic.BytesReceived + traffic.BytesSent)
+        .ThenBy(static traffic => traffic.Name, StringComparer.Ordinal)
+        .Take(SeriesLimits.MaxCustomers);
+
+    private IEnumerable<Measurement<long>> MeasureBytes()
+    {
+        foreach (var traffic in Busiest())
+        {
+            yield return new Measurement<long>(traffic.BytesReceived, Customer(traffic.Name), new("direction", "received"));
+            yield return new Measurement<long>(traffic.BytesSent, Customer(traffic.Name), new("direction", "sent"));
+        }
+    }
+
+    private IEnumerable<Measurement<int>> MeasureConnections() =>
+        Busiest().Select(static traffic => new Measurement<int>(traffic.Connections, Customer(traffic.Name)));
 }

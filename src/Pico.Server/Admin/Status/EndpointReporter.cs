@@ -1,5 +1,6 @@
 using Pico.Model;
 using Pico.Server.Admin.Fleet;
+using Pico.Server.Cluster.Relaying;
 using Pico.Server.Errors;
 using Pico.Server.Node;
 using Pico.Server.Upstreams;
@@ -29,9 +30,11 @@ internal sealed class EndpointReporter(NodeIdentity node, TimeProvider time)
         var (open, all) = (0, 0);
         foreach (var upstream in endpoint.Upstreams)
         {
-            all++;
-            if (upstream is { IsOpen: true, IsEjected: false })
-                open++;
+            // In a roll tunnels close and nodes drain, and nothing fails. A draining node still serves when no other does.
+            var isDraining = upstream is RemoteUpstream { Peer.IsDraining: true };
+            var isUsable = upstream.IsOpen && !(isDraining ? upstream.IsSilent : upstream.IsEjected);
+            open += isUsable ? 1 : 0;
+            all += isUsable || (upstream.IsOpen && !isDraining) ? 1 : 0;
         }
 
         var figures = FiguresOf(endpoint.KnownTraffic);
@@ -66,7 +69,7 @@ internal sealed class EndpointReporter(NodeIdentity node, TimeProvider time)
             Id = view.Id,
             Protocol = view.Protocol,
             State = view.State,
-            Reason = view.Outage?.Explain() ?? worst?.Reason ?? ReasonHere(view),
+            Reason = view.Outage?.Explain() ?? ErrorOf(view),
             FailingSince = worst?.FailingSince ?? time.GetUtcNow() - figures.FailingFor,
             RequestsPerSecond = Math.Round(view.RequestsPerSecond, 2),
             ErrorsPerSecond = Math.Round(view.ErrorsPerSecond, 2),
@@ -87,6 +90,9 @@ internal sealed class EndpointReporter(NodeIdentity node, TimeProvider time)
     public double P99Of(in EndpointView view) => Math.Max(
         view.Traffic?.Durations(time.GetTimestamp(), time.TimestampFrequency)?.P99.TotalMilliseconds ?? 0,
         view.Others.Count == 0 ? 0 : view.Others.Max(static other => other.P99Milliseconds ?? 0));
+
+    /// <summary>The error behind the endpoint's worst state at any node; null if there was none.</summary>
+    public static string? ErrorOf(in EndpointView view) => view.Worst?.Reason ?? ReasonHere(view);
 
     private static string? ReasonHere(in EndpointView view)
     {

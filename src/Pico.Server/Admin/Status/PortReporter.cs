@@ -27,15 +27,14 @@ internal sealed class PortReporter(IPortList ports, RouteTable routes, NodeIdent
 
     private PortStatus Describe(PortView port)
     {
-        var (agents, services, count) = (new List<PortAgent>(), new List<(string Agent, ServiceChange? Change)>(), 0);
+        var (agents, count) = (new List<PortAgent>(), 0);
         var upstreams = routes.TryGet(port.Options.EndpointId, out var endpoint) ? endpoint.Upstreams : [];
         foreach (var upstream in upstreams)
         {
             count += upstream.Weight;
             if (agents.Count == EndpointReporter.UpstreamsInList || upstream is not LocalUpstream { Record: { } tunnel })
                 continue;
-            agents.Add(new(upstream.AgentId, upstream.AgentName, tunnel.ConnectedAt, customers.ExpiryOf(tunnel.Token)));
-            services.Add((upstream.AgentId, history.ServiceOf(upstream)));
+            agents.Add(new(upstream.AgentId, upstream.AgentName, tunnel.ConnectedAt, customers.ExpiryOf(tunnel.Token), history.ServiceOf(upstream)));
         }
 
         return new PortStatus
@@ -51,16 +50,8 @@ internal sealed class PortReporter(IPortList ports, RouteTable routes, NodeIdent
             Upstreams = count,
             Agents = agents,
             Refusal = history.RefusalOfEndpoint(port.Options.EndpointId),
-            Service = LastChange(services),
+            Service = ServiceChange.Merge(agents.Select(static agent => (agent.Id, agent.Service))),
         };
-    }
-
-    // Each agent's latest report holds, and one agent that reaches the service is enough.
-    private static ServiceChange? LastChange(List<(string Agent, ServiceChange? Change)> services)
-    {
-        var latest = services.GroupBy(static service => service.Agent, static service => service.Change)
-            .Select(static all => all.MaxBy(static c => c?.At)).ToList();
-        return latest.Contains(null) ? null : latest.OrderBy(static change => change!.Error is not null).ThenByDescending(static c => c!.At).FirstOrDefault();
     }
 
     private static string? Mismatch(PortOptions port, EndpointUpstreams endpoint)

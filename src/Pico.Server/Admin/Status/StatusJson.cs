@@ -3,7 +3,6 @@ using System.Text.Json.Serialization;
 using Pico.Model;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Fleet;
-using Pico.Server.Admin.Streaming;
 
 namespace Pico.Server.Admin.Status;
 
@@ -18,7 +17,6 @@ namespace Pico.Server.Admin.Status;
 [JsonSerializable(typeof(StatusPage<ServerEvent>))]
 [JsonSerializable(typeof(StatusPage<ErrorCode>))]
 [JsonSerializable(typeof(NodeReport))]
-[JsonSerializable(typeof(PortChanges))]
 [JsonSerializable(typeof(PortPage))]
 [JsonSerializable(typeof(EventPage))]
 public sealed partial class StatusJson : JsonSerializerContext

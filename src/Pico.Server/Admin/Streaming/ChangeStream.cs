@@ -11,7 +11,7 @@ namespace Pico.Server.Admin.Streaming;
 /// The controller's stream: this node's ports and customers once in full (<c>status</c>), then only what has changed (<c>change</c>).
 /// It is asked for by a header on the path of the ports, so a released node answers the same request with whole lists.
 /// </summary>
-internal sealed class ChangeStream(PortReporter ports, OwnReport own, FleetChanges changes, TimeProvider time)
+internal sealed class ChangeStream(PortReporter ports, OwnCustomers own, FleetChanges changes, TimeProvider time)
 {
     /// <summary>The header that asks for it.</summary>
     public const string HeaderName = "Pico-Changes";
@@ -43,14 +43,20 @@ internal sealed class ChangeStream(PortReporter ports, OwnReport own, FleetChang
                 page.Items.GroupBy(static port => port.Endpoint), static all => all.Key,
                 static all => string.Concat(all.Select(static port => Json(port with { Connections = 0 }, StatusJson.Compact.PortStatus))));
             var (customers, removedCustomers) = sentCustomers.Compare(
-                own.Customers(), static customer => customer.Name, static customer => Json(customer, StatusJson.Compact.CustomerPresence));
+                own.Presence(), static customer => customer.Name, static customer => Json(customer, StatusJson.Compact.CustomerPresence));
             var pause = PauseAfter(time.GetElapsedTime(began));
             if (head != sentHead || items.Count + removed.Count + customers.Count + removedCustomers.Count > 0)
             {
-                var change = new PortChanges(
-                    page.Node, head.ServicePorts, head.FileError, head.AwaitsCustomers, [.. items.SelectMany(static all => all)], removed, customers,
-                    removedCustomers);
-                var line = JsonSerializer.SerializeToUtf8Bytes(change, StatusJson.Compact.PortChanges);
+                var change = new PortChanges(head.ServicePorts, [.. items.SelectMany(static all => all)])
+                {
+                    Node = page.Node,
+                    FileError = head.FileError,
+                    AwaitsCustomers = head.AwaitsCustomers,
+                    Removed = removed,
+                    Customers = customers,
+                    RemovedCustomers = removedCustomers,
+                };
+                var line = JsonSerializer.SerializeToUtf8Bytes(change, PortChanges.Json);
                 await stream.SendAsync(sentHead is null ? "status" : "change", id: null, line, cancellationToken);
                 (sentHead, saidAt) = (head, time.GetTimestamp());
             }
@@ -106,16 +112,3 @@ internal sealed class ChangeStream(PortReporter ports, OwnReport own, FleetChang
         }
     }
 }
-
-/// <summary>A message of <see cref="ChangeStream"/>. The first has everything.</summary>
-/// <param name="Node">The node that answers.</param>
-/// <param name="ServicePorts">See <see cref="PortPage.ServicePorts"/>.</param>
-/// <param name="FileError">See <see cref="PortPage.FileError"/>.</param>
-/// <param name="AwaitsCustomers">True while the node has not read the records, and so admits no customer.</param>
-/// <param name="Items">All ports of each endpoint that has changed.</param>
-/// <param name="Removed">The endpoints that have no port any more.</param>
-/// <param name="Customers">Each customer that has changed, as far as this node knows it.</param>
-/// <param name="RemovedCustomers">The customers whose record is gone.</param>
-public sealed record PortChanges(
-    string Node, string? ServicePorts, string? FileError, bool AwaitsCustomers, IReadOnlyList<PortStatus> Items, IReadOnlyList<string> Removed,
-    IReadOnlyList<CustomerPresence> Customers, IReadOnlyList<string> RemovedCustomers);

@@ -20,15 +20,21 @@ internal static class SeriesLimits
     /// <summary>The instrument whose label names customers. The exporter keeps each name that it ever had.</summary>
     public const string PerCustomer = "pico.customer.offline";
 
+    /// <summary>How many customers' traffic a node reports: those with the most bytes.</summary>
+    public const int MaxCustomers = 2000;
+
+    /// <summary>The instruments of that traffic.</summary>
+    public const string CustomerBytes = "pico.customer.bytes", CustomerConnections = "pico.customer.connections";
+
     /// <summary>The instruments whose labels name endpoints.</summary>
     public static FrozenSet<string> PerEndpoint { get; } = FrozenSet.Create(
         StringComparer.Ordinal,
         "pico.requests", "pico.request.duration", "pico.request.time_to_head", "pico.tcp.connections", "pico.endpoint.bytes", "pico.endpoint.in_flight", "pico.endpoint.upstreams",
         "pico.upstream.ejections", "pico.upstream.recoveries");
 
-    public static int Of(Instrument instrument) =>
+    public static int Of(Instrument instrument, bool hasCustomers = true) =>
         instrument.Name == TokenExpiryMetrics.Name ? 2 * TokenExpiryMetrics.MaxSubjects
-        : instrument.Name == PerCustomer ? OfEndpoints
+        : instrument.Name is PerCustomer or CustomerBytes or CustomerConnections ? (hasCustomers ? OfEndpoints : OfOthers)
         : !PerEndpoint.Contains(instrument.Name) ? OfOthers
         : instrument is Histogram<double> ? OfEndpointHistograms
         : OfEndpoints;

@@ -119,7 +119,7 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
         await UntilAsync("acme", "Ready False NotRegistered");
         Assert.Contains("acme-bd", await leader.EventAsync("acme", "Refused"), StringComparison.Ordinal);
 
-        _scene.Agents = [new("one", null)];
+        _scene.Agents = [AgentAtPort("one")];
         _scene.Customers = [new("acme", [Agent(new ServedEndpoint("acme-db", "tcp", new(Noon, "Connection refused.")))])];
         await UntilAsync("acme", "Ready False ServiceUnreachable");
 
@@ -178,7 +178,7 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
     [Fact]
     public async Task NewLeader_WritesNothingForACustomerThatIsAsItWas()
     {
-        _scene.Agents = [new("one", null)];
+        _scene.Agents = [AgentAtPort("one")];
         _scene.Customers = [new("acme", [Agent(new ServedEndpoint("acme-db", "tcp"))], LastRefusal: new(Noon, "No.", "192.0.2.1"))];
         Put("acme", Database);
         await using (_scene.Lead())

@@ -58,7 +58,7 @@ public sealed class RemoteReconcileTests : IAsyncLifetime
         await using var leader = _scene.Lead();
         await _scene.UntilAsync("db", "Connected False NotConnected");
 
-        _scene.Agents = [new("one", new DateTimeOffset(2030, 1, 2, 3, 4, 5, TimeSpan.Zero))];
+        _scene.Agents = [RemoteScene.AgentAtPort("one", new DateTimeOffset(2030, 1, 2, 3, 4, 5, TimeSpan.Zero))];
         var status = await _scene.UntilAsync("db", "Ready True AgentsReady");
         Assert.Equal("1/1 2030-01-02T03:04:05Z", $"{status["agents"]} {status["tokenExpires"]}");
 

@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Pico.Kubernetes.Remote;
 using Pico.Model;
 
 namespace Pico.Tests.Kubernetes.Remote;
@@ -35,13 +34,28 @@ internal sealed class RemoteScene : IAsyncDisposable
     public string Range { get; set; } = "20000-29999";
 
     /// <summary>The agents that every endpoint has.</summary>
-    public AnsweredAgent[] Agents { get; set; } = [];
+    public PortAgent[] Agents { get; set; } = [];
 
     /// <summary>What the server knows of customers; null as from a released server.</summary>
     public CustomerPresence[]? Customers { get; set; }
 
     /// <summary>True if the server has never read the records.</summary>
     public bool AwaitsCustomers { get; set; }
+
+    public static PortAgent AgentAtPort(string agent, DateTimeOffset? tokenExpires = null) => new(agent, agent, DateTimeOffset.UnixEpoch, tokenExpires);
+
+    public static PortStatus Port(string id, int port, string state, int upstreams, params PortAgent[] agents) => new()
+    {
+        Endpoint = id,
+        Port = port,
+        Address = "",
+        Source = "PicoEndpoint",
+        State = state,
+        Protocol = "tcp",
+        Connections = 0,
+        Upstreams = upstreams,
+        Agents = agents,
+    };
 
     public async Task StartAsync()
     {
@@ -89,18 +103,17 @@ internal sealed class RemoteScene : IAsyncDisposable
     {
         for (var last = ""; !context.RequestAborted.IsCancellationRequested;)
         {
-            var answer = JsonSerializer.Serialize(Answer(), ServerAnswerJson.Default.ServerAnswer);
+            var answer = JsonSerializer.Serialize(Answer(), PortChanges.Json);
             await context.Response.WriteAsync(answer == last ? ":\n\n" : $"event: status\ndata: {last = answer}\n\n", CancellationToken.None);
             await Task.Delay(BetweenLooks, TimeProvider.System, CancellationToken.None);
         }
     }
 
-    private ServerAnswer Answer()
+    private PortChanges Answer()
     {
         var agents = Agents;
         return new(Range, [.. Api.Objects(Endpoints).Select(e =>
-            new AnsweredPort(
-                (string)e["spec"]!["endpointId"]!, (int?)e["status"]?["targetPort"] ?? 0, "PicoEndpoint", "listening", null, agents.Length, agents))])
+            Port((string)e["spec"]!["endpointId"]!, (int?)e["status"]?["targetPort"] ?? 0, "listening", agents.Length, agents))])
         {
             Customers = Customers,
             AwaitsCustomers = AwaitsCustomers,

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Threading.Channels;
 using Pico.Kubernetes.Remote;
+using Pico.Model;
 
 namespace Pico.Tests.Kubernetes.Remote;
 
@@ -9,7 +10,7 @@ public sealed class ServerMessagesTests
     private const string Status = "event: status\ndata: " + """{"servicePorts":"1-9","items":[{"endpoint":"a"},{"endpoint":"b"}],"customers":[]}""" + "\n\n";
 
     private readonly Channel<byte[]> _body = Channel.CreateUnbounded<byte[]>();
-    private readonly Channel<ServerAnswer> _answers = Channel.CreateUnbounded<ServerAnswer>();
+    private readonly Channel<PortChanges> _answers = Channel.CreateUnbounded<PortChanges>();
     private readonly TestClock _time = new();
 
     [Fact]

@@ -1,13 +1,14 @@
 using System.Net;
 using Pico.Kubernetes.Remote;
 using Pico.Model;
+using static Pico.Tests.Kubernetes.Remote.RemoteScene;
 
 namespace Pico.Tests.Kubernetes.Remote;
 
 public sealed class ServerSurveyTests
 {
     private static readonly DateTimeOffset Expiry = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
-    private static readonly AnsweredAgent Agent = new("one", Expiry);
+    private static readonly PortAgent Agent = AgentAtPort("one", Expiry);
 
     private readonly TestClock _time = new();
     private readonly ServerSurvey _survey;
@@ -17,7 +18,7 @@ public sealed class ServerSurveyTests
     [Fact]
     public void Agents_CountOnce_WithTheEarliestExpiry()
     {
-        After(0, Says("a", 4, Agent, new("two", null)), Says("b", 4, Agent, new("three", Expiry.AddDays(1))));
+        After(0, Says("a", 4, Agent, AgentAtPort("two")), Says("b", 4, Agent, AgentAtPort("three", Expiry.AddDays(1))));
 
         Assert.Equal(new RemoteFacts(3, Expiry, 20000, ""), _survey.Of("db"));
     }
@@ -63,7 +64,7 @@ public sealed class ServerSurveyTests
     [Fact]
     public void Port_ThatOneServerCannotOpen_IsNotOpen()
     {
-        After(0, Says("a", 1, Agent), Says("b", 1) with { Answer = new("20000-20009", [new("db", 20000, "PicoEndpoint", "failed", "in use", 1, [])]) });
+        After(0, Says("a", 1, Agent), Says("b", 1) with { Answer = new("20000-20009", [Port("db", 20000, "failed", 1) with { Error = "in use" }]) });
 
         Assert.Equal(new RemoteFacts(1, Expiry, 0, "Server b: in use."), _survey.Of("db"));
         Assert.Null(_survey.State!.Range);
@@ -107,8 +108,8 @@ public sealed class ServerSurveyTests
 
     private static ServerReport Silent(string name, bool isReady) => new(new(name, name, new(IPAddress.Loopback, 1), isReady, true, []), null, "refused");
 
-    private static ServerReport Says(string name, int upstreams, params AnsweredAgent[] agents) => new(
-        Silent(name, isReady: true).Server, new("20000-29999", [new("db", 20000, "PicoEndpoint", upstreams > 0 ? "listening" : "refusing", null, upstreams, agents)]), "");
+    private static ServerReport Says(string name, int upstreams, params PortAgent[] agents) => new(
+        Silent(name, isReady: true).Server, new("20000-29999", [Port("db", 20000, upstreams > 0 ? "listening" : "refusing", upstreams, agents)]), "");
 
     private void After(int seconds, params ServerReport[] reports)
     {

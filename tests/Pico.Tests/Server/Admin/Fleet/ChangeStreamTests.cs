@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.ServerSentEvents;
 using System.Text.Json;
-using Pico.Server.Admin.Status;
+using Pico.Model;
 using Pico.Server.Admin.Streaming;
 using Pico.Server.Proxy.Ports;
 using Pico.Tests.Server.Hosting.Ports;
@@ -29,14 +29,14 @@ public sealed class ChangeStreamTests
         Assert.NotNull(await acme.RegisterAsync("acme-dd"));
         Assert.Equal(HttpStatusCode.OK, await scene.RequestAsync(0, "acme-web"));
         await scene.ConnectAsync(0, "bolt", "web");
-        var coming = await UntilAsync(stream, change => change.Customers.Any(customer => customer.Serves("bolt-web")));
+        var coming = await UntilAsync(stream, change => change.Customers!.Any(customer => customer.Serves("bolt-web")));
         scene.Change("bolt", _ => null);
-        var going = await UntilAsync(stream, change => change.RemovedCustomers.Contains("bolt"));
+        var going = await UntilAsync(stream, change => change.RemovedCustomers!.Contains("bolt"));
 
-        Assert.Equal(("status", 2, "acme"), (name, first.Items.Count, Assert.Single(first.Customers).Name));
-        Assert.Contains("acme-bd", first.Customers[0].LastRefusal!.Reason, StringComparison.Ordinal);
+        Assert.Equal(("status", 2, "acme"), (name, first.Items.Count, Assert.Single(first.Customers!).Name));
+        Assert.Contains("acme-bd", first.Customers![0].LastRefusal!.Reason, StringComparison.Ordinal);
         Assert.All(coming.Concat(going).SelectMany(change => change.Items), port => Assert.Equal("bolt-web", port.Endpoint));
-        Assert.All(coming.Concat(going).SelectMany(change => change.Customers), customer => Assert.Equal("bolt", customer.Name));
+        Assert.All(coming.Concat(going).SelectMany(change => change.Customers!), customer => Assert.Equal("bolt", customer.Name));
     }
 
     [Fact(Timeout = 120_000)]
@@ -60,7 +60,7 @@ public sealed class ChangeStreamTests
         await using var stream = FollowAsync(scene.Cluster[0]).GetAsyncEnumerator(Cancel);
 
         Assert.Equal(HttpStatusCode.BadGateway, await scene.RequestAsync(0, "acme-web"));
-        await UntilAsync(stream, change => change.Customers.Any(customer => customer.ServiceErrorOf("acme-web") is not null));
+        await UntilAsync(stream, change => change.Customers!.Any(customer => customer.ServiceErrorOf("acme-web") is not null));
         Assert.Equal("The agent cannot connect to the service.", (await scene.Cluster[0].PortAsync("acme-web")).Service?.Error);
         Volatile.Write(ref isDown, false);
         Assert.Equal(HttpStatusCode.OK, await scene.RequestAsync(0, "acme-web"));
@@ -81,7 +81,7 @@ public sealed class ChangeStreamTests
     private static async Task<(string Name, PortChanges Change)> NextAsync(IAsyncEnumerator<SseItem<string>> stream)
     {
         Assert.True(await stream.MoveNextAsync());
-        return (stream.Current.EventType, JsonSerializer.Deserialize(stream.Current.Data, StatusJson.Default.PortChanges)!);
+        return (stream.Current.EventType, JsonSerializer.Deserialize(stream.Current.Data, PortChanges.Json)!);
     }
 
     private static async Task<List<PortChanges>> UntilAsync(IAsyncEnumerator<SseItem<string>> stream, Predicate<PortChanges> isLast)

@@ -1,0 +1,37 @@
+using Pico.Options.Net;
+
+namespace Pico.Model;
+
+/// <summary>Which agents are older than the servers, and what they lack.</summary>
+public static class AgentVersions
+{
+    // What each version brought that a vendor notices. An older agent lacks it.
+    private static readonly (Version Since, string Feature)[] Features =
+    [
+        (new(0, 2, 0), "resuming a tunnel after its connection breaks"),
+        (new(0, 2, 0), "priority for small messages on a thin line"),
+        (new(0, 3, 0), "ending the sessions of an endpoint that leaves its file"),
+        (new(0, 3, 0), "dialling the next address while one hangs"),
+        (new(0, 3, 0), "returning the credit of idle connections"),
+    ];
+
+    /// <summary>The version of this program, which the servers of one installation share outside a roll.</summary>
+    public static Version? Current { get; } = Of(UserAgent.Value);
+
+    /// <summary>The version in <paramref name="software"/>, such as <c>pico/0.2.0-rc.1</c>, without its suffix; null if it is not Pico's or has none.</summary>
+    public static Version? Of(string software)
+    {
+        if (software.Split('/') is not ["pico" or "pico-agent", var text] || !Version.TryParse(text.Split('-', '+')[0], out var version))
+            return null;
+        return new Version(version.Major, version.Minor, Math.Max(version.Build, 0));
+    }
+
+    /// <summary>What an agent of <paramref name="version"/> lacks, in whole sentences; null unless it is older than <see cref="Current"/>.</summary>
+    public static string? Explain(Version? version)
+    {
+        if (version is null || version >= Current)
+            return null;
+        var lacks = string.Join("; ", Features.Where(feature => version < feature.Since).Select(static feature => feature.Feature));
+        return $"An agent has version {version}, which is older than the servers' {Current}.{(lacks.Length > 0 ? $" It lacks: {lacks}." : "")}";
+    }
+}

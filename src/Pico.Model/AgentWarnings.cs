@@ -1,0 +1,40 @@
+namespace Pico.Model;
+
+/// <summary>What is worth a warning about a customer's agents, although they serve.</summary>
+public static class AgentWarnings
+{
+    /// <summary>The causes that are warnings, the most urgent first.</summary>
+    public static IReadOnlyList<HealthCause> Causes { get; } = [HealthCause.ClonedAgent, HealthCause.ServedByToken, HealthCause.OldAgent];
+
+    /// <summary>At most one warning of each cause. The words hold no time, so they change only when the agents do.</summary>
+    public static IReadOnlyList<HealthFinding> Of(CustomerPresence presence) =>
+        [.. new[] { FindClones(presence), FindToken(presence), FindOldest(presence) }.OfType<HealthFinding>()];
+
+    // An agent that is being replaced gives up its endpoints, and then is no rival.
+    private static HealthFinding? FindClones(CustomerPresence presence)
+    {
+        if (presence.Agents.Count < 2)
+            return null;
+        var clones = presence.Agents.Where(static agent => agent.Endpoints.Count > 0)
+            .GroupBy(static agent => (agent.Credential, agent.Name), static agent => agent.Address)
+            .Where(static addresses => addresses.Distinct().Count() > 1)
+            .MinBy(static addresses => addresses.Key.Name, StringComparer.Ordinal);
+        if (clones is null)
+            return null;
+        var places = string.Join(" and ", clones.Distinct().Order(StringComparer.Ordinal));
+        return new(
+            HealthCause.ClonedAgent,
+            $"Agents named {clones.Key.Name} use one secret from {places}, and share its clients. A machine was cloned, or the secret has leaked.");
+    }
+
+    private static HealthFinding? FindToken(CustomerPresence presence)
+    {
+        var id = presence.TokenAgents?.SelectMany(static agent => agent.Endpoints).Select(static endpoint => endpoint.Id).Min(StringComparer.Ordinal);
+        return id is null ? null : new(HealthCause.ServedByToken, $"An agent serves {id} with a token, and not with a secret of this record.");
+    }
+
+    private static HealthFinding? FindOldest(CustomerPresence presence) =>
+        presence.Agents.Min(static agent => AgentVersions.Of(agent.Software)) is { } oldest && AgentVersions.Explain(oldest) is { } reason
+            ? new(HealthCause.OldAgent, reason)
+            : null;
+}

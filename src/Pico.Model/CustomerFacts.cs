@@ -1,0 +1,89 @@
+using Pico.Options.Customers;
+
+namespace Pico.Model;
+
+/// <summary>What is known of one customer, and the one verdict that follows from it.</summary>
+/// <param name="Record">Its record.</param>
+/// <param name="Presence">What the nodes know of its agents.</param>
+/// <param name="Endpoints">What is known of each entry of the record, in order.</param>
+public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Presence, IReadOnlyList<EndpointFacts> Endpoints)
+{
+    /// <summary>How long a new agent may take to register, before a missing endpoint counts as a mistake.</summary>
+    public static readonly TimeSpan TimeToRegister = TimeSpan.FromSeconds(3);
+
+    /// <summary>What is wrong in its record.</summary>
+    public IReadOnlyList<string> Problems { get; init; } = [];
+
+    /// <summary>See <see cref="FleetSnapshot.NodeWithoutRecords"/>.</summary>
+    public string? NodeWithoutRecords { get; init; }
+
+    private bool HasAgent => Presence.Agents.Count > 0;
+
+    private bool IsServed => Endpoints.Count > 0 ? Endpoints.Any(static endpoint => endpoint.IsServed) : HasAgent;
+
+    private Outage? LastLoss => Endpoints.Select(static endpoint => endpoint.Outage).Where(static o => o is { WasServed: true }).MaxBy(static o => o!.Since);
+
+    private string? Mistake => Problems is [var first, ..] ? $"Its record is wrong: {first}." : null;
+
+    /// <summary>Judges the customer and its endpoints.</summary>
+    public CustomerHealth Assess(DateTimeOffset now)
+    {
+        var endpoints = Endpoints.Select(endpoint => Assess(endpoint, now)).ToList();
+        var (state, (cause, reason)) = Record.IsSuspended ? (CustomerState.Suspended, WhySuspended())
+            : !IsServed ? (CustomerState.Offline, WhyOffline(now))
+            : WhyDegraded(endpoints) is { } trouble ? (CustomerState.Degraded, trouble)
+            : (CustomerState.Connected, (HealthCause.None, null));
+        var since = HasAgent ? Presence.Agents[0].ConnectedAt : IsServed ? null : LastLoss?.Since ?? Presence.LastSeen?.At;
+        return new CustomerHealth(state, cause, reason, since, endpoints, AgentWarnings.Of(Presence));
+    }
+
+    private static (HealthCause, string?) WhyRefused(Refusal refusal) => refusal.IsOutdated
+        ? (HealthCause.RecordChanged, "Its agent was refused before the record last changed. A running agent tries again within a minute.")
+        : (HealthCause.Refused, refusal.Reason);
+
+    private EndpointHealth Assess(EndpointFacts endpoint, DateTimeOffset now)
+    {
+        var health = EndpointHealth.Assess(endpoint, Presence.ServiceErrorOf(endpoint.Id));
+        if (Record.IsSuspended)
+            return health with { Cause = HealthCause.Suspended };
+        if (endpoint.IsServed || !HasAgent)
+            return health;
+        var reason = health.Cause == HealthCause.NeverSeen ? "The connected agent has not registered it." : health.Reason;
+        return health with { Cause = WhyUnregistered(now), Reason = reason };
+    }
+
+    private HealthCause WhyUnregistered(DateTimeOffset now) =>
+        Presence.Agents.Any(agent => now - agent.ConnectedAt < TimeToRegister) ? HealthCause.Registering : HealthCause.NotRegistered;
+
+    // A mistake in a record can suspend it, and the operator must learn that.
+    private (HealthCause, string?) WhySuspended() => HasAgent
+        ? (HealthCause.StillConnected, "An agent is still connected. If that lasts, some node has an older record.")
+        : (HealthCause.Suspended, Mistake);
+
+    private (HealthCause, string?) WhyOffline(DateTimeOffset now)
+    {
+        var loss = LastLoss;
+        // A tunnel that ended long before, because it moved, is no cause. Nor is a refusal from before the loss.
+        var departure = Presence.LastSeen?.At < loss?.Since - Outage.Slack ? null : Presence.LastSeen;
+        var refusal = Presence.LastRefusal?.At < (loss?.Since ?? departure?.At) ? null : Presence.LastRefusal;
+        var answer = refusal is { IsOutdated: false } ? refusal.Reason : null;
+        if (HasAgent)
+            return (WhyUnregistered(now), answer ?? "Its agent is connected, but has registered none of its endpoints.");
+        if (NodeWithoutRecords is { } node)
+            return (HealthCause.RecordsNotRead, $"The node {node} has not read the records, so it admits no customer.");
+        if (Record.Credentials.All(credential => credential.Expires <= now))
+            return (HealthCause.NoCredential, answer ?? Mistake ?? "Its record has no secret that is valid now.");
+        if (refusal is not null)
+            return WhyRefused(refusal);
+        if ((departure?.Reason ?? loss?.Explain()) is { } reason)
+            return (HealthCause.Departed, reason);
+        return Mistake is { } mistake ? (HealthCause.InvalidRecord, mistake) : (HealthCause.NeverSeen, Outage.NeverSeen);
+    }
+
+    private (HealthCause, string?)? WhyDegraded(List<EndpointHealth> endpoints)
+    {
+        if (endpoints.MaxBy(static endpoint => endpoint.State) is { State: not EndpointState.Healthy } worst)
+            return (worst.Cause, $"{worst.Id} is {EndpointStates.NameOf(worst.State)}{(worst.Reason is null ? "." : $": {worst.Reason}")}");
+        return Mistake is { } mistake ? (HealthCause.InvalidRecord, mistake) : null;
+    }
+}

@@ -1,0 +1,50 @@
+namespace Pico.Model;
+
+/// <summary>What is known of one endpoint.</summary>
+/// <param name="Id">Its ID.</param>
+/// <param name="IsServed">True if it has an agent. A node asks its routes, so that a node that does not answer makes nobody offline.</param>
+public sealed record EndpointFacts(string Id, bool IsServed)
+{
+    /// <summary>Since when it is offline and why; null if it is served, or that is not known.</summary>
+    public Outage? Outage { get; init; }
+
+    /// <summary>Its worst state for the clients of any node, by tunnels and requests.</summary>
+    public EndpointState StateByTraffic { get; init; }
+
+    /// <summary>The error behind <see cref="StateByTraffic"/>; null if there was none.</summary>
+    public string? TrafficError { get; init; }
+}
+
+/// <summary>The verdict on one endpoint.</summary>
+/// <param name="Id">Its ID.</param>
+/// <param name="State">How it does.</param>
+/// <param name="Cause">Why it is not healthy.</param>
+/// <param name="Reason">The same for people; null if it is healthy, or nothing more is known.</param>
+public sealed record EndpointHealth(string Id, EndpointState State, HealthCause Cause, string? Reason)
+{
+    /// <summary>True if it has an agent that reaches its service, as far as is known. What the service answers does not count.</summary>
+    public bool IsReady => Cause is HealthCause.None or HealthCause.RequestsFail;
+
+    /// <summary>Judges an endpoint. <paramref name="serviceError"/> is null unless the service failed at every agent.</summary>
+    public static EndpointHealth Assess(EndpointFacts facts, string? serviceError)
+    {
+        var (id, state) = (facts.Id, facts.StateByTraffic);
+        if (!facts.IsServed)
+            return new(id, EndpointState.Offline, CauseOf(facts.Outage), facts.Outage?.Explain());
+        // Figures fade when clients give up. A service that failed stays so until it accepts a connection.
+        if (serviceError is not null && state < EndpointState.Failing)
+            return new(id, EndpointState.Failing, HealthCause.ServiceUnreachable, serviceError);
+        if (serviceError is not null)
+            return new(id, state, HealthCause.ServiceUnreachable, facts.TrafficError ?? serviceError);
+        return state == EndpointState.Healthy
+            ? new(id, state, HealthCause.None, null)
+            : new(id, state, HealthCause.RequestsFail, facts.TrafficError ?? "tunnels to it are left out");
+    }
+
+    private static HealthCause CauseOf(Outage? outage) => outage switch
+    {
+        { LastRefusal: not null } => HealthCause.Refused,
+        { WasServed: true } => HealthCause.Departed,
+        _ => HealthCause.NeverSeen,
+    };
+}

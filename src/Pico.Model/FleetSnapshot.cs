@@ -1,0 +1,78 @@
+namespace Pico.Model;
+
+/// <summary>The reports of several nodes at one moment, joined. It never changes, and any thread may read it.</summary>
+public sealed class FleetSnapshot
+{
+    private readonly ILookup<string, CustomerPresence> _presence;
+    private readonly ILookup<string, CustomerTraffic> _traffic;
+    private readonly ILookup<string, (NodeReport Node, PortStatus Port)> _ports;
+    private readonly Dictionary<string, Outage> _outages = new(StringComparer.OrdinalIgnoreCase);
+
+    private FleetSnapshot(IReadOnlyList<NodeReport> reports)
+    {
+        Reports = reports;
+        NodeWithoutRecords = reports.FirstOrDefault(static report => report is { IsReady: true, AwaitsCustomers: true })?.Node;
+        _presence = reports.SelectMany(static report => report.Customers).ToLookup(static part => part.Name);
+        _traffic = reports.SelectMany(static report => report.Traffic ?? []).ToLookup(static part => part.Name);
+        _ports = reports.SelectMany(static report => report.Ports ?? [], static (report, port) => (report, port)).ToLookup(static each => each.port.Endpoint);
+        foreach (var outage in reports.SelectMany(static report => report.Outages))
+            _outages[outage.Id] = _outages.TryGetValue(outage.Id, out var known) ? known.Merge(outage) : outage;
+    }
+
+    /// <summary>The reports.</summary>
+    public IReadOnlyList<NodeReport> Reports { get; }
+
+    /// <summary>A ready node that has never read the customers' records; null if there is none.</summary>
+    public string? NodeWithoutRecords { get; }
+
+    /// <summary>The customers of which some node has seen an agent.</summary>
+    public IEnumerable<string> Customers => _presence.Select(static parts => parts.Key);
+
+    /// <summary>The remote endpoints that some node lists among its ports.</summary>
+    public IEnumerable<string> RemoteEndpoints => _ports.Select(static ports => ports.Key);
+
+    /// <summary>The endpoints that some node takes for offline, in no order.</summary>
+    public IEnumerable<Outage> Outages => _outages.Values;
+
+    /// <summary>Joins <paramref name="reports"/>. Where one node is named for many, it is the first of them.</summary>
+    public static FleetSnapshot Merge(IReadOnlyList<NodeReport> reports) => new(reports);
+
+    /// <summary>Why the endpoint is offline; null if no node says that it is.</summary>
+    public Outage? OutageOf(string endpointId) => _outages.GetValueOrDefault(endpointId);
+
+    /// <summary>What the nodes know of a customer's agents.</summary>
+    public CustomerPresence PresenceOf(string name) => CustomerPresence.Merge(name, [.. _presence[name]]);
+
+    /// <summary>What a customer's tunnels have carried at all nodes.</summary>
+    public CustomerTraffic TrafficOf(string name)
+    {
+        var parts = _traffic[name];
+        return new(name, parts.Sum(static part => part.BytesReceived), parts.Sum(static part => part.BytesSent), parts.Sum(static part => part.Connections));
+    }
+
+    /// <summary>What the ports say about a remote endpoint. <paramref name="before"/> stands in for agents at a node that has not answered.</summary>
+    public RemoteFacts RemoteOf(string endpointId, RemoteFacts before)
+    {
+        var all = _ports[endpointId].Select(static each => each.Port).ToList();
+        var ready = _ports[endpointId].Where(static each => each.Node.IsReady).ToList();
+        var error = ready.Where(static each => each.Port.Error is { Length: > 0 })
+            .Select(static each => $"Server {each.Node.Node}: {each.Port.Error!.TrimEnd('.')}.")
+            .FirstOrDefault("");
+        if (!all.Exists(static port => port.Upstreams > 0))
+            return RemoteFacts.None with { Error = error, Refusal = all.Select(static port => port.Refusal).MaxBy(static refusal => refusal?.At) };
+
+        var isOpenAtAll = ready.Count > 0 && ready.Count == Reports.Count(static report => report.IsReady)
+            && ready.TrueForAll(each => each.Port.State == "listening" && each.Port.Port == ready[0].Port.Port);
+        var openPort = isOpenAtAll && error.Length == 0 ? ready[0].Port.Port : 0;
+        // A node before 0.3.0 gives one change for all of its agents.
+        var agents = all.SelectMany(static port => port.Agents ?? [], static (port, agent) => agent with { Service = agent.Service ?? port.Service }).ToList();
+        if (agents.Count == 0)
+            return new(Math.Max(before.Agents, 1), before.TokenExpires, openPort, error);
+
+        var seconds = agents.Min(static agent => agent.TokenExpiresAt?.ToUnixTimeSeconds());
+        return new(agents.DistinctBy(static agent => agent.Id).Count(), seconds is { } end ? DateTimeOffset.FromUnixTimeSeconds(end) : null, openPort, error)
+        {
+            ServiceError = ServiceChange.Merge(agents.Select(static agent => (agent.Id, agent.Service)))?.Error,
+        };
+    }
+}

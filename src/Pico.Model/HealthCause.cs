@@ -1,0 +1,69 @@
+namespace Pico.Model;
+
+/// <summary>Why something is not well. Every reader of the status puts this closed list into its own words.</summary>
+public enum HealthCause
+{
+    /// <summary>Nothing is wrong.</summary>
+    None,
+
+    /// <summary>The record suspends the customer.</summary>
+    Suspended,
+
+    /// <summary>The record suspends the customer, but some node still has its agent.</summary>
+    StillConnected,
+
+    /// <summary>A ready node has not read the records.</summary>
+    RecordsNotRead,
+
+    /// <summary>The record has no secret that is valid now.</summary>
+    NoCredential,
+
+    /// <summary>A node has refused the agent since one was last connected.</summary>
+    Refused,
+
+    /// <summary>A node refused the agent, and the record has changed since.</summary>
+    RecordChanged,
+
+    /// <summary>An agent has just connected, and has not registered the endpoint yet.</summary>
+    Registering,
+
+    /// <summary>An agent is connected, and does not register the endpoint.</summary>
+    NotRegistered,
+
+    /// <summary>The last agent has gone.</summary>
+    Departed,
+
+    /// <summary>No running node has seen an agent.</summary>
+    NeverSeen,
+
+    /// <summary>The record has a mistake.</summary>
+    InvalidRecord,
+
+    /// <summary>No agent of the endpoint can connect to its service.</summary>
+    ServiceUnreachable,
+
+    /// <summary>Requests fail, or tunnels are left out. Only the nodes see this, since the controller gets no traffic.</summary>
+    RequestsFail,
+
+    /// <summary>A warning: two agents have one secret and one name, at different addresses.</summary>
+    ClonedAgent,
+
+    /// <summary>A warning: an agent serves the customer's IDs with a token, which its record cannot withdraw.</summary>
+    ServedByToken,
+
+    /// <summary>A warning: an agent is older than the servers.</summary>
+    OldAgent,
+}
+
+/// <summary>Groups of <see cref="HealthCause"/>.</summary>
+public static class HealthCauses
+{
+    /// <summary>Those that a customer or its endpoints can have.</summary>
+    public static IReadOnlyList<HealthCause> OfCustomers { get; } =
+        [.. Enum.GetValues<HealthCause>().Where(static cause => cause is > HealthCause.None and <= HealthCause.OldAgent)];
+}
+
+/// <summary>One cause, with its explanation.</summary>
+/// <param name="Cause">What is wrong.</param>
+/// <param name="Reason">The same for people, in whole sentences.</param>
+public sealed record HealthFinding(HealthCause Cause, string Reason);

@@ -1,0 +1,78 @@
+using Pico.Model;
+using Pico.Server.Admin.Api;
+using Pico.Server.Admin.Status;
+using Pico.Server.Node;
+
+namespace Pico.Server.Admin.Fleet;
+
+/// <summary>Pages of the cluster's customers: filtered, searched and sorted.</summary>
+internal sealed class CustomerPages(CustomerReporter customers)
+{
+    /// <summary>What cursors call the order by state. Released nodes know it by this name, and a client's next page may come from one.</summary>
+    private const string ByState = "customer";
+
+    /// <summary>What the list takes.</summary>
+    public static IReadOnlyList<AdminParameter> Parameters { get; } =
+    [
+        AdminParameter.Search, AdminParameter.Customer, AdminParameter.CustomerState, AdminParameter.Cause, AdminParameter.CustomerSort,
+        AdminParameter.Limit, AdminParameter.Continue,
+    ];
+
+    /// <summary>Gives a page.</summary>
+    public StatusPage<CustomerStatus> List(AdminQuery query, ClusterView cluster)
+    {
+        var (search, name) = (query.Text(AdminParameter.Search), query.Text(AdminParameter.Customer));
+        var (state, cause) = (query.Choice(AdminParameter.CustomerState), query.Choice(AdminParameter.Cause));
+        var sort = query.Choice(AdminParameter.CustomerSort) is { } asked and not "state" ? asked : ByState;
+        if (query.TryContinue(out var after) && after.Sort != sort)
+            throw new QueryException("continue does not belong to a page of customers in this order.");
+
+        var (selection, matching) = (new PageSelection<CustomerStatus>(query.Limit(), after), 0);
+        foreach (var record in cluster.Customers.All.Where(record => name is null || record.Name.Equals(name, StringComparison.OrdinalIgnoreCase)))
+        {
+            var customer = customers.Describe(record, cluster);
+            if (!HasState(customer, state) || !HasCause(customer, cause) || !HasText(customer, search))
+                continue;
+            matching++;
+            selection.Add(FigureOf(customer, sort), customer.Name, customer);
+        }
+
+        var (things, next) = selection.Take(sort);
+        return new(things, cluster.Customers.All.Count, next?.ToString()) { Matching = matching, Unanswered = cluster.Others.Unanswered };
+    }
+
+    private static bool HasState(CustomerStatus customer, string? state) =>
+        state is null || customer.State == state || (state == AdminParameter.Unhealthy && customer.State is "offline" or "degraded");
+
+    private static bool HasCause(CustomerStatus customer, string? cause) => cause is null || customer.Cause == cause
+        || customer.Endpoints.Any(endpoint => endpoint.Cause == cause) || customer.Warnings!.Any(warning => warning.Cause == cause);
+
+    private static bool HasText(CustomerStatus customer, string? search) => search is null || customer.Agents
+        .SelectMany(static agent => new[] { agent.Name, agent.Address })
+        .Concat(customer.Endpoints.Select(static endpoint => endpoint.Id))
+        .Append(customer.Name)
+        .Any(text => text.Contains(search, StringComparison.OrdinalIgnoreCase));
+
+    // The greatest figure comes first, and equal ones by name.
+    private static double FigureOf(CustomerStatus customer, string sort) => sort switch
+    {
+        "name" => 0,
+        "since" => PageSelection.Recency(customer.Since),
+        "traffic" => (double)customer.BytesReceived + customer.BytesSent,
+        "version" => OldestVersionOf(customer) is { } version ? -((version.Major * 1e8) + (version.Minor * 1e4) + version.Build) : double.MinValue,
+        _ => RankOf(customer),
+    };
+
+    // An offline customer has the version of its last agent.
+    private static Version? OldestVersionOf(CustomerStatus customer) =>
+        customer.Agents.Count > 0 ? customer.Agents.Min(static agent => AgentVersions.Of(agent.Software)) : AgentVersions.Of(customer.LastSeen?.Software ?? "");
+
+    private static double RankOf(CustomerStatus customer) => customer.State switch
+    {
+        "offline" => 2 + PageSelection.Recency(customer.Since ?? customer.LastRefusal?.At),
+        "degraded" => 1,
+        _ when customer.Cause == MetricLabel.Of(HealthCause.StillConnected) => 0.75,
+        _ when customer.Warnings!.Any(static warning => warning.Cause == MetricLabel.Of(HealthCause.ClonedAgent)) => 0.5,
+        _ => 0,
+    };
+}

@@ -1,0 +1,125 @@
+using Pico.Model;
+using Pico.Options.Customers;
+using Pico.Server.Auth.Customers;
+using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Tunnels;
+
+namespace Pico.Server.Admin.Fleet;
+
+/// <summary>What this node knows of the customers: their agents, and what their tunnels have carried. Any thread.</summary>
+internal sealed class OwnCustomers(AgentTunnels tunnels, CustomerBook customers, AgentHistory history)
+{
+    private readonly Lock _lock = new(); // a tunnel ends and its bytes stay at one moment, so that counters never go down
+    private readonly Dictionary<string, Account> _accounts = []; // under _lock
+
+    /// <summary>True while this node has not read the records.</summary>
+    public bool AreAwaited => customers is { IsEnabled: true, IsKnown: false };
+
+    /// <summary>Begins to listen, once, before the server starts.</summary>
+    public void Listen()
+    {
+        tunnels.Added += OnAdded;
+        tunnels.Removed += OnRemoved;
+        customers.Changed += ForgetDeleted;
+    }
+
+    /// <summary>The customers of which this node has seen an agent, in no order.</summary>
+    public IReadOnlyList<CustomerPresence> Presence()
+    {
+        var list = customers.List;
+        if (list.All.Count == 0)
+            return [];
+        var connected = tunnels.All.ToLookup(static tunnel => tunnel.Token.Customer);
+        var byToken = TokenAgents(connected[""], list);
+        return
+        [
+            .. from customer in list.All
+               let name = customer.Name
+               let departure = history.DepartureOfCustomer(name)
+               let refusal = history.RefusalOfCustomer(name)
+               where connected.Contains(name) || byToken.Contains(name) || departure is not null || refusal is not null
+               let agents = PresentAgent.Merge(connected[name].Select(tunnel => Describe(tunnel, tunnel.Upstreams.Select(static entry => entry.Value))))
+               select new CustomerPresence(name, agents, departure, refusal)
+               {
+                   TokenAgents = byToken.Contains(name) ? PresentAgent.Merge(byToken[name]) : null,
+               },
+        ];
+    }
+
+    /// <summary>The traffic of each customer that has had a tunnel to this node, in no order.</summary>
+    public IReadOnlyList<CustomerTraffic> Traffic()
+    {
+        lock (_lock)
+        {
+            return [.. _accounts.Select(static entry => entry.Value.Read(entry.Key))];
+        }
+    }
+
+    private ILookup<string, PresentAgent> TokenAgents(IEnumerable<TunnelRecord> withTokens, CustomerList list)
+    {
+        var served =
+            from tunnel in withTokens
+            from entry in tunnel.Upstreams
+            let customer = list.FindEndpoint(entry.Value.EndpointId)?.Customer.Name
+            where customer is not null
+            group entry.Value by (Tunnel: tunnel, Customer: customer);
+        return served.ToLookup(static upstreams => upstreams.Key.Customer, upstreams => Describe(upstreams.Key.Tunnel, upstreams));
+    }
+
+    private PresentAgent Describe(TunnelRecord tunnel, IEnumerable<Upstream> upstreams)
+    {
+        var agent = tunnel.Connection.Remote;
+        var served = upstreams.Select(upstream => new ServedEndpoint(upstream.EndpointId, ProtocolNames.Of(upstream.Protocol), history.ServiceOf(upstream)));
+        var address = AgentHistory.HostOf(tunnel.Connection.RemoteAddress);
+        return new PresentAgent(agent.Id, agent.Name, agent.Software, address, tunnel.ConnectedAt, tunnel.Token.Fingerprint, [.. served]);
+    }
+
+    private void OnAdded(TunnelRecord tunnel)
+    {
+        if (tunnel.Token.Customer is not { Length: > 0 } name)
+            return;
+        lock (_lock)
+        {
+            if (!_accounts.TryGetValue(name, out var account))
+                _accounts[name] = account = new Account();
+            account.Open.Add(tunnel);
+        }
+    }
+
+    private void OnRemoved(TunnelRecord tunnel)
+    {
+        var name = tunnel.Token.Customer;
+        lock (_lock)
+        {
+            if (!_accounts.TryGetValue(name, out var account) || !account.Open.Remove(tunnel))
+                return;
+            account.Ended = account.Ended.With(tunnel.Connection);
+            if (customers.List.Find(name) is null)
+                _accounts.Remove(name);
+        }
+    }
+
+    private void ForgetDeleted()
+    {
+        var list = customers.List;
+        lock (_lock)
+        {
+            foreach (var name in _accounts.Keys.Where(name => list.Find(name) is null).ToList())
+                _accounts.Remove(name);
+        }
+    }
+
+    // The tunnels count their bytes anyway, so a customer's traffic costs nothing on a byte's way.
+    private sealed class Account
+    {
+        public List<TunnelRecord> Open { get; } = [];
+
+        public TunnelTotals Ended { get; set; }
+
+        public CustomerTraffic Read(string name)
+        {
+            var totals = Open.Aggregate(Ended, static (sum, tunnel) => sum.With(tunnel.Connection));
+            return new CustomerTraffic(name, totals.Received, totals.Sent, Open.Sum(static tunnel => tunnel.Connection.StreamCount));
+        }
+    }
+}
