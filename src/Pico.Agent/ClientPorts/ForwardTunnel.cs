@@ -8,8 +8,12 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>The one tunnel of a port forwarder, opened on demand. One that the server asks to leave serves its streams to their end.</summary>
-internal sealed class ForwardTunnel(ITunnelDialer dialer, TimeProvider time, ILogger logger) : ITunnelHandler, IAsyncDisposable
+internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider time, ILogger logger) : ITunnelHandler, IAsyncDisposable
 {
+    private const int ProbeBytes = 4 * 1024;
+
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(4);
+
     private readonly string _id = Guid.NewGuid().ToString("N");
 
     // Held while connecting, so that many connections at once cause one tunnel.
@@ -92,14 +96,32 @@ internal sealed class ForwardTunnel(ITunnelDialer dialer, TimeProvider time, ILo
         }
     }
 
+    /// <summary>This tunnel cannot resume, so a path that drops large packets must be found before a stream stalls on it.</summary>
     private async Task<TunnelConnection> DialAsync(CancellationToken cancellationToken)
     {
-        var (transport, _) = await dialer.DialAsync(cancellationToken);
+        var tunnel = await HandshakeAsync(cancellationToken);
+        if (!SegmentSize.IsSupported || dialer.Segments.IsSmall(isBesideAnother: false))
+        {
+            tunnel.Start();
+            return tunnel;
+        }
+
+        var probe = PacketProbe.StartAsync(tunnel, ProbeBytes, CancellationToken.None);
+        await probe.WaitAsync(ProbeTimeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (probe.IsCompleted || cancellationToken.IsCancellationRequested)
+            return tunnel; // if it has ended, the open says why
+
+        _ = tunnel.CloseAsync(TunnelError.TransportLost, "large packets do not pass").AsTask();
+        dialer.Segments.Reduce();
+        LogLargePackets(tunnel.RemoteAddress, SegmentSize.Small);
+        return await DialAsync(cancellationToken);
+    }
+
+    private async Task<TunnelConnection> HandshakeAsync(CancellationToken cancellationToken)
+    {
+        var (transport, _) = await dialer.DialAsync(await dialer.ReadCredentialAsync(cancellationToken), DialMode.Brief, cancellationToken);
         var hello = new TunnelHello { Id = _id, Name = Environment.MachineName, Software = UserAgent.Value };
-        var tunnel = await TunnelConnection
-            .ConnectAsync(transport, hello, this, DialedTunnels.Options, time, logger, cancellationToken);
-        tunnel.Start();
-        return tunnel;
+        return await TunnelConnection.ConnectAsync(transport, hello, this, DialedTunnels.Options, time, logger, cancellationToken);
     }
 
     /// <summary>The server closes what takes it too long.</summary>
@@ -108,4 +130,8 @@ internal sealed class ForwardTunnel(ITunnelDialer dialer, TimeProvider time, ILo
         await Task.WhenAny(tunnel.WhenIdleAsync(CancellationToken.None), tunnel.Completion);
         await tunnel.DisposeAsync();
     }
+
+    [LoggerMessage(3246, LogLevel.Warning,
+        "{Address} answered the handshake, but no large message. The path may drop large packets (MTU). New connections use segments of {Size} bytes.")]
+    private partial void LogLargePackets(string address, int size);
 }

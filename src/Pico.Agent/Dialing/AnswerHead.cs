@@ -14,17 +14,22 @@ internal readonly record struct AnswerHead(string Status, string[] Lines)
     /// <summary>
     /// Reads byte by byte, so that nothing of what follows the head is taken from the stream. Throws <see cref="TunnelException"/>, whose message names
     /// <paramref name="who"/>, when what comes is no head of HTTP/1.
+    /// It skips interim answers other than 101 (RFC 9110, section 15.2), and takes lines that end without CR (RFC 9112, section 2.2).
     /// </summary>
     public static async Task<AnswerHead> ReadAsync(Stream stream, string who, CancellationToken cancellationToken)
     {
         var head = new byte[MaxLength];
-        for (var length = 0; length < head.Length;)
+        for (var (start, length) = (0, 0); length < head.Length;)
         {
             if (await stream.ReadAsync(head.AsMemory(length, 1), cancellationToken) == 0)
-                throw new TunnelException(TunnelError.TransportLost, length == 0 ? $"{who} closed the connection without an answer" : $"{who} closed the connection within its answer");
+                throw new TunnelException(TunnelError.TransportLost, length == start ? $"{who} closed the connection without an answer" : $"{who} closed the connection within its answer");
             length++;
-            if (head.AsSpan(0, length).EndsWith("\r\n\r\n"u8))
-                return Parse(Encoding.ASCII.GetString(head, 0, length), who);
+            if (head.AsSpan(start, length - start) is not ([.., (byte)'\n', (byte)'\n'] or [.., (byte)'\n', (byte)'\r', (byte)'\n']))
+                continue;
+            var answer = Parse(Encoding.ASCII.GetString(head, start, length - start), who);
+            if (answer.Status[0] != '1' || answer.Status == "101")
+                return answer;
+            start = length;
         }
 
         throw new TunnelException(TunnelError.ProtocolError, $"the answer of {who} has a head of more than {MaxLength} bytes");
@@ -51,7 +56,7 @@ internal readonly record struct AnswerHead(string Status, string[] Lines)
 
     private static AnswerHead Parse(string head, string who)
     {
-        var lines = head.Split("\r\n", StringSplitOptions.RemoveEmptyEntries);
+        var lines = head.Split(["\r\n", "\n"], StringSplitOptions.RemoveEmptyEntries);
         var parts = lines.Length == 0 ? [] : lines[0].Split(' ', 3);
         return parts.Length >= 2 && parts[0].StartsWith("HTTP/1.", StringComparison.Ordinal) && parts[1].Length == 3
             ? new AnswerHead(parts[1], lines)

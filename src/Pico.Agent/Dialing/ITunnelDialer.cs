@@ -1,3 +1,4 @@
+using System.Net;
 using Pico.Tunnel;
 
 namespace Pico.Agent.Dialing;
@@ -5,22 +6,27 @@ namespace Pico.Agent.Dialing;
 /// <summary>Connects to some server of those that are configured.</summary>
 internal interface ITunnelDialer
 {
+    /// <summary>Whether its connections use small segments.</summary>
+    SegmentSize Segments { get; }
+
     /// <summary>Reads the credential as it is now. Throws <see cref="TunnelException"/> when there is none.</summary>
     Task<Credential> ReadCredentialAsync(CancellationToken cancellationToken);
 
-    /// <summary>Gives a transport that is ready for the tunnel's handshake. Throws <see cref="TunnelException"/> with the reason in words.</summary>
-    Task<DialedTransport> DialAsync(Credential credential, CancellationToken cancellationToken);
+    /// <summary>Gives a transport that is ready for a new tunnel's handshake. Throws <see cref="TunnelException"/> with the reason in words.</summary>
+    Task<DialedTransport> DialAsync(Credential credential, DialMode mode, CancellationToken cancellationToken);
 
-    /// <summary>Dials the server and address that <paramref name="way"/> stands for. The next number stands for the next of them.</summary>
-    Task<DialedTransport> DialAsync(Credential credential, uint way, CancellationToken cancellationToken);
-
-    /// <summary>Dials with the credential as it is now.</summary>
-    Task<DialedTransport> DialAsync(CancellationToken cancellationToken);
+    /// <summary>Dials for a resume, with the credential as it is now. It begins <paramref name="skipped"/> addresses after <paramref name="home"/>.</summary>
+    Task<DialedTransport> RedialAsync(DialWay home, int skipped, CancellationToken cancellationToken);
 }
+
+/// <summary>Where a connection was made.</summary>
+/// <param name="Server">The server's place among those that are configured.</param>
+/// <param name="Address">The address of that server, or of its proxy.</param>
+internal readonly record struct DialWay(int Server, IPAddress Address);
 
 /// <summary>A transport to a server that took the credential.</summary>
 internal readonly record struct DialedTransport(TunnelTransport Transport, Credential Credential)
 {
-    /// <summary>The number that dials the same address again.</summary>
-    public uint Way { get; init; }
+    /// <summary>Where it was made.</summary>
+    public DialWay Way { get; init; }
 }

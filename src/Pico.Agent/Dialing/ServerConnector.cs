@@ -1,4 +1,4 @@
-using System.Net;
+using System.Net.Sockets;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Options.Net;
@@ -10,7 +10,7 @@ using Pico.Tunnel.Tls;
 namespace Pico.Agent.Dialing;
 
 /// <summary>
-/// The bytes to a server: TCP (→ TLS → CONNECT, where a proxy is on the way) → TLS for <c>wss://</c>. Certificates are read at every connect, and nothing of TLS is touched
+/// The bytes to a server, above TCP: (TLS → CONNECT, where a proxy is on the way) → TLS for <c>wss://</c>. Certificates are read at every connect, and nothing of TLS is touched
 /// where none is spoken.
 /// </summary>
 internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies, TimeSpan connectTimeout, TimeProvider time)
@@ -39,10 +39,14 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
         }
     }
 
-    /// <summary>Gives a stream to <paramref name="server"/> over <paramref name="address"/>, which is that of the proxy if there is one, and where it leads for logs.</summary>
-    public async Task<ServerConnection> ConnectAsync(Uri server, HttpProxy? proxy, IPAddress address, CancellationToken cancellationToken)
+    /// <summary>Gives a stream to <paramref name="server"/>, and where it leads for logs.</summary>
+    /// <param name="socket">Connected to the proxy if there is one, else to the server. This takes ownership of it.</param>
+    /// <param name="server">The server.</param>
+    /// <param name="proxy">The proxy to it, or null.</param>
+    /// <param name="onAnswer">Called after each step that the far end has answered.</param>
+    /// <param name="cancellationToken">Ends the handshakes.</param>
+    public async Task<ServerConnection> OpenAsync(Socket socket, Uri server, HttpProxy? proxy, Action? onAnswer, CancellationToken cancellationToken)
     {
-        var socket = await TcpConnector.ConnectAsync(new[] { address }, (proxy?.Address ?? server).Port, connectTimeout, time, cancellationToken);
         var remote = proxy is null ? socket.RemoteEndPoint!.ToString()! : $"{server.Authority} through the proxy {proxy}";
         var line = new LineStream(socket, ownsSocket: true);
         line.Tune(Congestion, time);
@@ -54,10 +58,12 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
                 if (proxy.Address.Scheme == "https")
                     stream = await TlsClient.AuthenticateAsync(stream, proxy.Address.IdnHost, new TlsSettings { CaFile = proxies.CaFile }, TlsAdvice.Proxy, cancellationToken);
                 await ProxyConnect.ConnectAsync(stream, proxy, server, cancellationToken);
+                onAnswer?.Invoke();
             }
 
             if (server.Scheme == "wss")
                 stream = new BatchedTls(await TlsClient.AuthenticateAsync(new RecordStream(stream), server.IdnHost, tls, TlsAdvice.Server, cancellationToken));
+            onAnswer?.Invoke();
             return new ServerConnection(stream, remote, line);
         }
         catch

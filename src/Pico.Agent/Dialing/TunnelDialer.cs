@@ -12,111 +12,170 @@ using Pico.Tunnel.Transports;
 namespace Pico.Agent.Dialing;
 
 /// <summary>
-/// Connects to a server: name → addresses → <see cref="ServerConnector"/> → WebSocket. Each call begins at the next server and address, so that an agent finds
-/// distinct nodes behind one name; the first begins at random, so that many agents spread. Behind an HTTP proxy the names are the proxy's to resolve.
+/// Connects to a server: names → addresses → <see cref="DialRound"/> → <see cref="ServerConnector"/> → WebSocket.
+/// Each new tunnel begins at the next server and address, so that an agent finds distinct nodes behind one name.
+/// The first begins at random, so that many agents spread. Behind an HTTP proxy the names are the proxy's to resolve.
 /// </summary>
 internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, ServerConnector connector, ICredentialSource credentials, TimeProvider time)
     : ITunnelDialer
 {
+    /// <summary>With this time-out, a name waits for its resolver as long as a dial waits for an address, and then gives its last addresses.</summary>
+    private static readonly TimeSpan HastyLookUp = 4 * TcpConnector.AttemptDelay;
+
     private readonly Uri[] _servers = [.. servers.Select(Normalize)];
     private readonly ConcurrentDictionary<string, ResolvedName> _names = []; // of the servers and their proxies
     private uint _dials = (uint)Random.Shared.Next();
 
     /// <inheritdoc/>
+    public SegmentSize Segments { get; } = new(time);
+
+    /// <inheritdoc/>
     public Task<Credential> ReadCredentialAsync(CancellationToken cancellationToken) => credentials.ReadAsync(cancellationToken);
 
-    /// <inheritdoc/>
+    /// <summary>Dials with the credential as it is now, for somebody who waits.</summary>
     public async Task<DialedTransport> DialAsync(CancellationToken cancellationToken) =>
-        await DialAsync(await ReadCredentialAsync(cancellationToken), cancellationToken);
+        await DialAsync(await ReadCredentialAsync(cancellationToken), DialMode.Brief, cancellationToken);
 
     /// <inheritdoc/>
-    public Task<DialedTransport> DialAsync(Credential credential, CancellationToken cancellationToken) =>
-        DialAsync(credential, Interlocked.Increment(ref _dials), cancellationToken);
-
-    /// <inheritdoc/>
-    public async Task<DialedTransport> DialAsync(Credential credential, uint way, CancellationToken cancellationToken)
+    public async Task<DialedTransport> DialAsync(Credential credential, DialMode mode, CancellationToken cancellationToken)
     {
-        var (round, index) = Math.DivRem(way, (uint)_servers.Length);
+        var (turn, server) = Math.DivRem(Interlocked.Increment(ref _dials), (uint)_servers.Length);
+        var targets = await ListAsync((int)server, addresses => addresses[turn % addresses.Length], connector.ConnectTimeout, cancellationToken);
+        return await DialAsync(targets, credential, mode, cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public async Task<DialedTransport> RedialAsync(DialWay home, int skipped, CancellationToken cancellationToken)
+    {
+        var credential = await ReadCredentialAsync(cancellationToken);
+        var targets = await ListAsync(home.Server, _ => home.Address, HastyLookUp, cancellationToken);
+        var first = skipped % targets.Length;
+        return await DialAsync([.. targets[first..], .. targets[..first]], credential, DialMode.Resume, cancellationToken);
+    }
+
+    /// <summary>The addresses of all servers, beginning with <paramref name="firstServer"/>. A name that is slow to resolve holds up no other.</summary>
+    private async Task<Target[]> ListAsync(int firstServer, Func<IPAddress[], IPAddress> firstOf, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var lookUps = new Task<Target[]>[_servers.Length];
+        for (var i = 0; i < lookUps.Length; i++)
+            lookUps[i] = ResolveAsync((firstServer + i) % lookUps.Length, firstOf, lookUps.Length > 1 ? HastyLookUp : timeout, over.Token);
+        Task all = Task.WhenAll(lookUps);
+        await foreach (var ended in Task.WhenEach(lookUps))
+        {
+            if (ended.IsCompletedSuccessfully)
+                break;
+        }
+
+        await all.WaitAsync(TcpConnector.AttemptDelay, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await over.CancelAsync();
+        await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+        var targets = new List<Target>();
+        foreach (var found in lookUps.Where(static lookUp => lookUp.IsCompletedSuccessfully))
+            targets.AddRange(await found);
+        return targets.Count > 0 ? [.. targets] : await lookUps[0];
+    }
+
+    private async Task<Target[]> ResolveAsync(int index, Func<IPAddress[], IPAddress> firstOf, TimeSpan timeout, CancellationToken cancellationToken)
+    {
         var server = _servers[index];
         var proxy = connector.ProxyTo(server);
-        var first = proxy?.Address ?? server;
         try
         {
-            var name = _names.GetOrAdd(first.IdnHost, host => new ResolvedName(host, TimeSpan.Zero, time));
-            IPAddress[] addresses = [.. await name.GetAsync(connector.ConnectTimeout, cancellationToken)];
+            var name = _names.GetOrAdd((proxy?.Address ?? server).IdnHost, host => new ResolvedName(host, TimeSpan.Zero, time));
+            IPAddress[] addresses = [.. await name.GetAsync(timeout, cancellationToken)];
             // Resolvers shuffle; the same order each time makes the next one another one.
             Array.Sort(addresses, static (a, b) => a.GetAddressBytes().AsSpan().SequenceCompareTo(b.GetAddressBytes()));
-            var transport = await DialAsync(
-                server, proxy, addresses, (int)(round % (uint)addresses.Length), credential.Token, cancellationToken);
-            return new DialedTransport(transport, credential) { Way = way };
+            return Array.ConvertAll(AddressOrder.Of(addresses, firstOf(addresses)), address => new Target(new DialWay(index, address), server, proxy));
         }
         catch (SocketException e)
         {
-            cancellationToken.ThrowIfCancellationRequested();
             throw new TunnelException(TunnelError.TransportLost, proxy is null ? e.Message : $"the proxy {e.Message}", e);
         }
     }
 
-    /// <summary>An address that answers but refuses (draining, say) leaves the others to be tried; a rejected credential would be everywhere.</summary>
-    private async Task<TunnelTransport> DialAsync(
-        Uri server, HttpProxy? proxy, IPAddress[] addresses, int first, string token, CancellationToken cancellationToken)
+    private async Task<DialedTransport> DialAsync(Target[] targets, Credential credential, DialMode mode, CancellationToken cancellationToken)
     {
-        Exception? cause = null;
-        TunnelException? told = null;
-        for (var i = 0; i < addresses.Length; i++)
-        {
-            var address = addresses[(first + i) % addresses.Length];
-            using var timeout = new CancellationTokenSource(connector.ConnectTimeout, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
-            try
+        var round = new DialRound(targets.Length, mode, connector.ConnectTimeout, time);
+        return await round.RunAsync(
+            async (attempt, token) =>
             {
-                return await DialAsync(server, proxy, address, token, either.Token);
-            }
-            catch (Exception e)
-            {
-                cancellationToken.ThrowIfCancellationRequested();
-                // What one address has answered says more than that another cannot be reached.
-                cause = IsAnswer(cause) && !IsAnswer(e) ? cause : TcpConnector.MoreTelling(cause, e);
-                if (cause == e)
-                    told = Explain(e, server, proxy, address, timeout.IsCancellationRequested);
-                if (told!.Error is TunnelError.Unauthorized or TunnelError.TokenExpired)
-                    break;
-            }
-        }
-
-        throw told!;
-
-        static bool IsAnswer(Exception? failure) => failure is TunnelException or AuthenticationException;
+                var (socket, target) = await ConnectAsync(attempt, attempt.Choose(targets), token);
+                var transport = await UpgradeAsync(socket, target, credential, attempt, round.AnswerTimeout, token);
+                return new DialedTransport(transport, credential) { Way = target.Way };
+            },
+            cancellationToken);
     }
 
-    private async Task<TunnelTransport> DialAsync(Uri server, HttpProxy? proxy, IPAddress address, string token, CancellationToken cancellationToken)
+    private async Task<(Socket Socket, Target Target)> ConnectAsync(DialRound.Attempt attempt, Target[] targets, CancellationToken cancellationToken)
     {
-        var (stream, remote, line) = await connector.ConnectAsync(server, proxy, address, cancellationToken);
         try
         {
-            await WebSocketUpgrade.UpgradeAsync(stream, server, path, token, cancellationToken);
-            return new WebSocketTransport(stream, isClient: true, remote) { Line = line };
+            var endPoints = Array.ConvertAll(targets, static target => new IPEndPoint(target.Way.Address, (target.Proxy?.Address ?? target.Server).Port));
+            Action<Socket>? prepare = Segments.IsSmall(attempt.IsBesideAnother) ? SegmentSize.Limit : null;
+            var (socket, index) = await TcpConnector.RaceAsync(endPoints, connector.ConnectTimeout, prepare, time, cancellationToken);
+            attempt.RecordConnected(index);
+            return (socket, targets[index]);
         }
-        catch
+        catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
-            await stream.DisposeAsync();
-            throw;
+            throw Explain(e, targets, connector.ConnectTimeout);
         }
     }
 
-    private TunnelException Explain(Exception e, Uri server, HttpProxy? proxy, IPAddress address, bool timedOut)
+    private async Task<TunnelTransport> UpgradeAsync(
+        Socket socket, Target target, Credential credential, DialRound.Attempt attempt, TimeSpan answerTimeout, CancellationToken cancellationToken)
     {
-        if (e is TunnelException tunnel)
-            return tunnel;
-        var way = proxy is null ? $" at {address}" : $" through the proxy {proxy} at {address}";
+        var connectedAt = time.GetTimestamp();
+        using var timeout = new CancellationTokenSource(answerTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        Stream? stream = null;
+        try
+        {
+            (stream, var remote, var line) = await connector.OpenAsync(socket, target.Server, target.Proxy, OnAnswer, either.Token);
+            await WebSocketUpgrade.UpgradeAsync(stream, target.Server, path, credential.Token, either.Token);
+            return new WebSocketTransport(stream, isClient: true, remote) { Line = line };
+        }
+        catch (Exception e)
+        {
+            if (stream is not null)
+                await stream.DisposeAsync();
+            cancellationToken.ThrowIfCancellationRequested();
+            if (e is TunnelException || !timeout.IsCancellationRequested)
+                throw e as TunnelException ?? Explain(e, [target], answerTimeout);
+            // A certificate or a token fills a packet too.
+            var isReduced = Segments.RecordStall(connectedAt) && SegmentSize.IsSupported;
+            var note = isReduced ? "; the next dials use smaller packets, in case the path drops large ones (MTU)" : "";
+            throw Explain(new TimeoutException(e.Message, e), [target], answerTimeout, note);
+        }
+
+        // The node has paid for a handshake that it has answered, so that must not run out of time just then.
+        void OnAnswer()
+        {
+            attempt.RecordProgress();
+            timeout.CancelAfter(answerTimeout);
+        }
+    }
+
+    private static TunnelException Explain(Exception e, Target[] targets, TimeSpan timeout, string note = "")
+    {
+        var (names, places) = (List(static target => target.Name), List(static target => $"{target.Name} at {target.Way.Address}"));
         return new(TunnelError.TransportLost, e switch
         {
-            _ when timedOut || e is TimeoutException => $"{server.Authority}{way} did not answer within {connector.ConnectTimeout.TotalSeconds:0.#} s",
-            AuthenticationException => $"TLS with {server.Authority}{way} failed: {e.Message}",
-            _ => $"{server.Authority}{(proxy is null ? "" : way)} cannot be reached: {Cause.Of(e)}",
+            TimeoutException => $"{places} did not answer within {timeout.TotalSeconds:0.#} s{note}",
+            AuthenticationException => $"TLS with {places} failed: {e.Message}",
+            _ => $"{(targets[0].Proxy is null ? names : places)} cannot be reached: {Cause.Of(e)}",
         }, e);
+
+        string List(Func<Target, string> words) => string.Join(", ", targets.Select(words).Distinct());
     }
 
     private static Uri Normalize(Uri server) =>
         ServerUrl.TryParse(server.OriginalString, out var url, out var error) ? url : throw new ArgumentException(error, nameof(server));
+
+    private sealed record Target(DialWay Way, Uri Server, HttpProxy? Proxy)
+    {
+        public string Name => Proxy is null ? Server.Authority : $"{Server.Authority} through the proxy {Proxy}";
+    }
 }

@@ -16,11 +16,11 @@ internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time)
     private volatile IPAddress? _lastGood; // a lost update costs one vain try
 
     /// <summary>
-    /// Throws what the last address did. <paramref name="timeout"/> is for all addresses together; the caller bounds the rest of the time.
+    /// Throws what <see cref="TcpConnector"/> throws. <paramref name="timeout"/> is for each address; the caller bounds the whole time.
     /// </summary>
     public async Task<ServiceConnection> ConnectAsync(TimeSpan timeout, CancellationToken cancellationToken, SocketPriority priority = SocketPriority.Own)
     {
-        var socket = await ConnectAsync(timeout, priority, isProbe: false, cancellationToken);
+        var socket = await ConnectAsync(timeout, TcpConnector.Admitting(priority), cancellationToken);
         if (spec.Tls is null)
             return new SocketConnection(socket);
         var isHttp2 = spec.Protocol == EndpointProtocol.H2C;
@@ -33,22 +33,16 @@ internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time)
     public async Task ProbeAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         using IDisposable connection = spec.Tls is null
-            ? await ConnectAsync(timeout, SocketPriority.Own, isProbe: true, cancellationToken)
+            ? await ConnectAsync(timeout, SilentProbe.Prepare, cancellationToken)
             : await ConnectAsync(timeout, cancellationToken);
     }
 
-    private async ValueTask<Socket> ConnectAsync(TimeSpan timeout, SocketPriority priority, bool isProbe, CancellationToken cancellationToken)
+    private async ValueTask<Socket> ConnectAsync(TimeSpan timeout, Action<Socket>? prepare, CancellationToken cancellationToken)
     {
-        var addresses = WithFirst(await _name.GetAsync(timeout, cancellationToken), _lastGood);
-        var socket = await TcpConnector.ConnectAsync(addresses, spec.Port, timeout / addresses.Length, time, cancellationToken, priority, isProbe);
+        var addresses = await _name.GetAsync(timeout, cancellationToken);
+        var socket = await TcpConnector.ConnectAsync(addresses, spec.Port, timeout, time, cancellationToken, prepare, _lastGood);
         if (addresses.Length > 1)
             _lastGood = ((IPEndPoint)socket.RemoteEndPoint!).Address;
         return socket;
-    }
-
-    private static IPAddress[] WithFirst(IPAddress[] addresses, IPAddress? first)
-    {
-        var index = Array.IndexOf(addresses, first);
-        return index <= 0 ? addresses : [addresses[index], .. addresses.AsSpan(0, index), .. addresses.AsSpan(index + 1)];
     }
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Net;
 
@@ -48,7 +49,7 @@ internal static class ListeningSocket
         }
     }
 
-    /// <summary>The next connection, with Nagle's algorithm off. What fails for one connection (it is gone again, too many files) does not end it.</summary>
+    /// <summary>The next connection, with Nagle's algorithm off and keep-alive on. What fails for one connection (it is gone again, too many files) does not end it.</summary>
     public static async Task<Socket> AcceptAsync(Socket listener, TimeProvider time, CancellationToken cancellationToken)
     {
         while (true)
@@ -57,7 +58,11 @@ internal static class ListeningSocket
             {
                 var socket = await listener.AcceptAsync(cancellationToken);
                 if (socket.AddressFamily != AddressFamily.Unix)
+                {
                     socket.NoDelay = true;
+                    TcpKeepAlive.Enable(socket);
+                }
+
                 return socket;
             }
             catch (SocketException)

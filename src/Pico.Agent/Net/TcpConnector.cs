@@ -5,9 +5,15 @@ using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Net;
 
-/// <summary>Connects to a host that may have several addresses: one by one, each with its own time-out, until one answers.</summary>
+/// <summary>
+/// Connects to a host that may have several addresses (RFC 8305). The next address starts when one fails, or beside it after <see cref="AttemptDelay"/>.
+/// The first connection wins. Servers, proxies, services and destinations are all dialled this way.
+/// </summary>
 internal static class TcpConnector
 {
+    /// <summary>How long an address may be silent before the next one is dialled too.</summary>
+    public static readonly TimeSpan AttemptDelay = TimeSpan.FromMilliseconds(250);
+
     private const string Localhost = "localhost";
 
     private static readonly IPAddress[] Loopbacks = Socket.OSSupportsIPv6 ? [IPAddress.Loopback, IPAddress.IPv6Loopback] : [IPAddress.Loopback];
@@ -24,44 +30,67 @@ internal static class TcpConnector
         return addresses.Length > 0 ? addresses : throw new SocketException((int)SocketError.HostNotFound);
     }
 
-    /// <summary>
-    /// Gives a connected socket with Nagle's algorithm off, and <see cref="TcpKeepAlive"/> on. When no address answers it throws what says most of the service (<see cref="MoreTelling"/>);
-    /// <see cref="TimeoutException"/> is a time-out of <paramref name="perAddress"/>.
-    /// </summary>
-    public static async Task<Socket> ConnectAsync(
-        ReadOnlyMemory<IPAddress> addresses, int port, TimeSpan perAddress, TimeProvider time, CancellationToken cancellationToken,
-        SocketPriority priority = SocketPriority.Own, bool isProbe = false)
+    /// <summary>Connects as <see cref="RaceAsync"/> does, in the <see cref="AddressOrder"/> that begins at <paramref name="first"/>.</summary>
+    public static Task<Socket> ConnectAsync(
+        IPAddress[] addresses, int port, TimeSpan perAddress, TimeProvider time, CancellationToken cancellationToken,
+        Action<Socket>? prepare = null, IPAddress? first = null)
     {
-        Exception? told = null;
-        for (var i = 0; i < addresses.Length; i++)
+        return addresses is [var only] ? ConnectAsync(new IPEndPoint(only, port), perAddress, prepare, time, cancellationToken) : RaceAllAsync();
+
+        async Task<Socket> RaceAllAsync()
         {
-            var endPoint = new IPEndPoint(addresses.Span[i], port);
-            using var timeout = new CancellationTokenSource(perAddress, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
-            Socket? socket = null;
-            try
+            var endPoints = Array.ConvertAll(AddressOrder.Of(addresses, first), address => new IPEndPoint(address, port));
+            return (await RaceAsync(endPoints, perAddress, prepare, time, cancellationToken)).Socket;
+        }
+    }
+
+    /// <summary>
+    /// Gives a connected socket with Nagle's algorithm off and <see cref="TcpKeepAlive"/> on, and its place in <paramref name="endPoints"/>.
+    /// When none answers, it throws what says most of the service (<see cref="MoreTelling"/>).
+    /// </summary>
+    /// <param name="endPoints">At least one, in the order of dialling.</param>
+    /// <param name="perAddress">When an address counts as silent, which is a <see cref="TimeoutException"/>. All of them start within this time.</param>
+    /// <param name="prepare">Gets each socket before it connects, and may throw.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="cancellationToken">Ends all dials.</param>
+    public static async Task<(Socket Socket, int Index)> RaceAsync(
+        IPEndPoint[] endPoints, TimeSpan perAddress, Action<Socket>? prepare, TimeProvider time, CancellationToken cancellationToken)
+    {
+        var delay = perAddress > TimeSpan.Zero && perAddress / endPoints.Length < AttemptDelay ? perAddress / endPoints.Length : AttemptDelay;
+        await using var race = new DialRace<(Socket Socket, int Index)>(Discard, time, cancellationToken);
+        Exception? told = null;
+        for (var next = 0; next < endPoints.Length || race.Count > 0;)
+        {
+            if (next < endPoints.Length)
             {
-                socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-                // Asking raises the process's limit, which an application that only dials tunnels has not asked for.
-                if (priority != SocketPriority.Own && !FileDescriptors.MayKeep(socket, priority))
-                    throw new SocketException((int)SocketError.TooManyOpenSockets);
-                if (isProbe)
-                    SilentProbe.Prepare(socket);
-                await socket.ConnectAsync(endPoint, either.Token);
-                TcpKeepAlive.Enable(socket);
-                return socket;
+                var index = next++;
+                _ = race.Start(async token => (await ConnectAsync(endPoints[index], perAddress, prepare, time, token), index));
             }
-            catch (Exception e)
-            {
-                socket?.Dispose();
-                cancellationToken.ThrowIfCancellationRequested();
-                told = MoreTelling(told, timeout.IsCancellationRequested ? new TimeoutException($"{endPoint} did not answer within {perAddress.TotalSeconds:0.#} s", e)
-                    : e is SocketException s ? new SocketException((int)s.SocketErrorCode, $"{endPoint}: {s.Message}") : e);
-            }
+
+            if (await race.NextAsync(next < endPoints.Length ? delay : Timeout.InfiniteTimeSpan) is not { } ended)
+                continue;
+            if (ended.Exception?.InnerException is not { } failure)
+                return await ended;
+            told = MoreTelling(told, failure);
         }
 
-        throw told ?? new SocketException((int)SocketError.HostNotFound);
+        throw told!;
+
+        static ValueTask Discard((Socket Socket, int Index) loser)
+        {
+            loser.Socket.Dispose();
+            return ValueTask.CompletedTask;
+        }
     }
+
+    /// <summary>For <c>prepare</c>: refuses a socket whose descriptor the process needs for something of a higher priority.</summary>
+    public static Action<Socket>? Admitting(SocketPriority priority) => priority switch
+    {
+        // Asking raises the process's limit, which an application that only dials tunnels has not asked for.
+        SocketPriority.Own => null,
+        SocketPriority.Low => static socket => Admit(socket, SocketPriority.Low),
+        _ => static socket => Admit(socket, SocketPriority.Normal),
+    };
 
     /// <summary>Picks the error to report for two addresses. The later error wins, unless it only means that this machine cannot use that address.</summary>
     internal static Exception MoreTelling(Exception? earlier, Exception later) =>
@@ -73,6 +102,38 @@ internal static class TcpConnector
     /// </summary>
     internal static IPAddress[] CompleteLocalhost(IPAddress[] known) =>
         known.Length == 0 || Array.Exists(known, IPAddress.IsLoopback) ? [.. known.Union(Loopbacks)] : known;
+
+    private static void Admit(Socket socket, SocketPriority priority)
+    {
+        if (!FileDescriptors.MayKeep(socket, priority))
+            throw new SocketException((int)SocketError.TooManyOpenSockets);
+    }
+
+    private static async Task<Socket> ConnectAsync(
+        IPEndPoint endPoint, TimeSpan limit, Action<Socket>? prepare, TimeProvider time, CancellationToken cancellationToken)
+    {
+        using var timeout = new CancellationTokenSource(limit, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        Socket? socket = null;
+        try
+        {
+            socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+            prepare?.Invoke(socket);
+            await socket.ConnectAsync(endPoint, either.Token);
+            TcpKeepAlive.Enable(socket);
+            return socket;
+        }
+        catch (Exception e)
+        {
+            socket?.Dispose();
+            cancellationToken.ThrowIfCancellationRequested();
+            if (timeout.IsCancellationRequested)
+                throw new TimeoutException($"{endPoint} did not answer within {limit.TotalSeconds:0.#} s", e);
+            if (e is SocketException failure)
+                throw new SocketException((int)failure.SocketErrorCode, $"{endPoint}: {failure.Message}");
+            throw;
+        }
+    }
 
     private static async Task<IPAddress[]> ResolveLocalhostAsync(CancellationToken cancellationToken)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Pico.Agent.Forwarding;
@@ -7,14 +8,21 @@ using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Proxying;
 
-/// <summary>Connects for proxy endpoints. It resolves a name each time, judges each address, and connects only to addresses that it has judged.</summary>
+/// <summary>
+/// Connects for proxy endpoints. It resolves a name each time, judges each address, and connects only to addresses that it has judged.
+/// Of those, the one that answered last is tried first.
+/// </summary>
 /// <param name="ownPort">The number of the agent's own port; null if it has none.</param>
 /// <param name="time">The clock.</param>
 internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time) : IDisposable
 {
     private const int MaxLookUps = 16;
 
+    /// <summary>Clients choose the names, so there can be any number. To forget one costs a quarter of a second.</summary>
+    private const int MaxWinners = 1024;
+
     private readonly SemaphoreSlim _lookUps = new(MaxLookUps);
+    private readonly ConcurrentDictionary<(string? Name, int Port), IPAddress> _winners = [];
 
     /// <summary>Throws <see cref="ForbiddenDestinationException"/>, or what <see cref="TcpConnector"/> throws.</summary>
     public async Task<ServiceConnection> ConnectAsync(AllowList allow, Destination destination, TimeSpan timeout, CancellationToken cancellationToken)
@@ -23,7 +31,17 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
         var allowed = Array.FindAll(found, address => allow.Allows(destination, address, IsOwnPort(address, destination.Port)));
         if (allowed.Length == 0)
             throw new ForbiddenDestinationException($"no rule allows port {destination.Port} of {string.Join(" or ", found.AsEnumerable())}");
-        var socket = await TcpConnector.ConnectAsync(allowed, destination.Port, timeout / allowed.Length, time, cancellationToken, SocketPriority.Low);
+        var key = (destination.Name, destination.Port);
+        var last = _winners.GetValueOrDefault(key);
+        var socket = await TcpConnector.ConnectAsync(
+            allowed, destination.Port, timeout, time, cancellationToken, TcpConnector.Admitting(SocketPriority.Low), last);
+        if (allowed.Length > 1 && socket.RemoteEndPoint is IPEndPoint { Address: var winner } && !winner.Equals(last))
+        {
+            if (_winners.Count >= MaxWinners)
+                _winners.Clear();
+            _winners[key] = winner;
+        }
+
         return new SocketConnection(socket);
     }
 

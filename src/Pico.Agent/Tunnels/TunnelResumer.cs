@@ -1,63 +1,80 @@
-using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
+using Pico.Options;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using Pico.Tunnel.Resuming;
 
 namespace Pico.Agent.Tunnels;
 
 /// <summary>
-/// Finds a new connection for one tunnel whose connection is lost or silent:
+/// Finds a new connection for one tunnel whose connection is lost or silent, by the rules of <see cref="ResumeTries"/>:
 /// <code>
 ///   dial ─1▶ resume at the same node ───────────────▶ done
 ///    ▲   ├─2▶ resume through another node ──────────▶ done, and the tunnel is replaced
 ///    │   ├─3▶ the tunnel or the credential is gone ─▶ the tunnel ends
 ///    └───┴─4─ no answer, or from a node that cannot help: the latter also has the tunnel replaced meanwhile
 /// </code>
-/// A silent connection stays until a new one has won, since it may come back.
+/// The tunnel ends by itself when the time that its node has announced is over. A silent connection stays until a new one has won, since it may come back.
+/// Several dials can run at once, but only one connection at a time carries a HELLO. Otherwise the two sides could choose different winners.
 /// </summary>
 /// <param name="tunnel">A tunnel that can be resumed.</param>
 /// <param name="dialer">Makes connections.</param>
-/// <param name="way">How its first connection was dialled. That way is tried first, since it most likely leads to the tunnel's node.</param>
+/// <param name="way">Where its first connection was made.</param>
 /// <param name="hello">Who the agent is.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Where breaks are logged.</param>
-internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDialer dialer, uint way, TunnelHello hello, TimeProvider time, ILogger logger)
+internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDialer dialer, DialWay way, TunnelHello hello, TimeProvider time, ILogger logger)
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
+    /// <summary>A shorter break is no outage to report. An agent that stops waits no longer than this for a try.</summary>
+    private static readonly TimeSpan BriefBreak = TimeSpan.FromSeconds(5);
 
-    /// <summary>The longest pause while the node may be waiting for only <see cref="ResumeTable.AfterClose"/>.</summary>
-    private static readonly TimeSpan HastyPause = TimeSpan.FromMilliseconds(500);
-
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
-
-    /// <summary>A try that fails only after this long has met silence, and the node may have met it too.</summary>
-    private static readonly TimeSpan SlowFailure = TimeSpan.FromSeconds(2);
+    /// <summary>A resumed connection that is found silent within this time has stalled at what was sent again.</summary>
+    private static readonly TimeSpan FruitlessWithin = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource<TunnelEnd> _displaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _stopping = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ChangeSignal _heard = new();
+    private readonly RepeatedMessage _failure = new(time);
+    private DialWay _home = way; // where the tunnel's own node last answered
     private int _requests;
-    private volatile bool _isStopping;
+    private volatile Moment? _resumed;
+    private volatile Moment? _lost;
+    private volatile string _problem = "";
 
     /// <summary>Raised when the tunnel has lost its connection, and when it was resumed.</summary>
     public event Action? Changed;
 
+    /// <summary>Raised for each try that fails during an <see cref="Outage"/>.</summary>
+    public event Action<TunnelError>? Failed;
+
+    /// <summary>The configured bound on delays between tries.</summary>
+    public required TimeSpan MaxDelay { get; init; }
+
     /// <summary>Completes when another tunnel shall take the new streams. This one goes on for those that it has.</summary>
     public Task<TunnelEnd> Displaced => _displaced.Task;
 
-    /// <summary>The agent stops: the next try that fails ends the tunnel.</summary>
-    public void Stop() => _isStopping = true;
+    /// <summary>Why the tunnel has had no connection for more than a few seconds; null otherwise.</summary>
+    public string? Outage => tunnel.IsResuming && _lost is { } lost && time.GetElapsedTime(lost.At) >= BriefBreak ? _problem : null;
+
+    /// <summary>The agent stops: the next try that fails or hangs ends the tunnel.</summary>
+    public void Stop() => _stopping.TrySetResult();
 
     /// <summary>The node has left a ping unanswered.</summary>
     public void OnSilent()
     {
         LogSilent(tunnel.Remote.Id);
+        if (_resumed is { } resumed && time.GetElapsedTime(resumed.At) < FruitlessWithin && dialer.Segments.RecordStall(resumed.At))
+            LogLargePackets(tunnel.Remote.Id, SegmentSize.IsSupported ? $"New connections use segments of {SegmentSize.Small} bytes" : "Lower the MTU");
         Request();
     }
+
+    /// <summary>The node answers again, so a dial that still hangs is not needed.</summary>
+    public void OnHeard() => _heard.Raise();
 
     /// <summary>The tunnel has no connection.</summary>
     public void OnConnectionLost(string reason)
     {
+        (_problem, _lost) = (reason, new Moment(time.GetTimestamp()));
         LogLost(tunnel.Remote.Id, reason);
         Changed?.Invoke();
         Request();
@@ -66,6 +83,8 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
     /// <summary>The tunnel reads from a new connection.</summary>
     public void OnResumed()
     {
+        (_lost, _resumed) = (null, new Moment(time.GetTimestamp()));
+        _failure.Clear();
         LogResumed(tunnel.Remote.Id, tunnel.RemoteAddress);
         Changed?.Invoke();
     }
@@ -92,64 +111,109 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
     private async Task ResumeAsync(CancellationToken over)
     {
         var began = time.GetTimestamp();
-        var hasMetSilence = false;
-        for (var tries = 0u; tunnel.IsSilent && !tunnel.Completion.IsCompleted; tries++)
+        var tries = new ResumeTries(MaxDelay, Random.Shared.NextDouble);
+        while (tunnel.IsSilent && !tunnel.Completion.IsCompleted)
         {
-            var tried = time.GetTimestamp();
-            hasMetSilence |= !tunnel.IsResuming;
-            var isFirstWay = tries % 2 == 0;
-            if (await TryAsync(isFirstWay ? way : way + (tries / 2) + 1, over) is not { } failure)
+            if (await TryAsync(tries, over) is not (var failure, var isAtOwnServer))
             {
                 // Something that cuts every connection at once must not make this spin.
-                await Task.Delay(FirstPause, time, over);
+                await Task.Delay(ResumeTries.FirstPause, time, over);
+                (began, tries) = (time.GetTimestamp(), new ResumeTries(MaxDelay, Random.Shared.NextDouble));
+                continue;
+            }
+
+            var error = (failure as TunnelException)?.Error ?? TunnelError.Internal;
+            var verdict = tries.Judge(error, isAtOwnServer, time.GetElapsedTime(began));
+            var isGone = verdict == ResumeVerdict.GiveUp && tunnel.IsResuming; // 3
+            if (isGone || (_stopping.Task.IsCompleted && tunnel.IsSilent))
+            {
+                var reason = isGone ? "it cannot be resumed" : "the agent stops, and it cannot be resumed";
+                await tunnel.CloseAsync(tunnel.IsResuming ? TunnelError.TransportLost : TunnelError.None, $"{reason}: {failure.Message}");
                 return;
             }
 
-            hasMetSilence |= time.GetElapsedTime(tried) >= SlowFailure || ReachedNobody(failure);
-            var isHasty = time.GetElapsedTime(began) < ResumeTable.AfterClose;
-            var isGone = (failure as TunnelException)?.Error switch // 3
-            {
-                TunnelError.UnknownTunnel => isFirstWay, // another server may belong to another cluster
-                TunnelError.Unauthorized or TunnelError.TokenExpired => !isHasty, // another node may know a new credential already
-                _ => false,
-            };
-            var isOver = (isGone || !(isHasty || hasMetSilence)) && tunnel.IsResuming;
-            if (isOver || (_isStopping && tunnel.IsSilent))
-            {
-                await tunnel.CloseAsync(tunnel.IsResuming ? TunnelError.TransportLost : TunnelError.None, $"it cannot be resumed: {failure.Message}");
-                return;
-            }
-
-            if (failure is not TunnelException { Error: TunnelError.TransportLost or TunnelError.HandshakeTimeout }) // 4
+            if (verdict != ResumeVerdict.TryAgain) // 4
                 _displaced.TrySetResult(new TunnelEnd(TunnelError.NodeUnreachable, failure.Message));
-            LogFailed(tunnel.Remote.Id, failure.Message);
-            var bound = Math.Min(FirstPause.Ticks << (int)Math.Min(tries, 8), (isHasty ? HastyPause : LongestPause).Ticks);
-            await Task.Delay(TimeSpan.FromTicks(Random.Shared.NextInt64(bound / 2, bound)), time, over);
+            var pause = tries.Pause(time.GetElapsedTime(began));
+            Report(error, failure.Message, pause);
+            await Task.Delay(pause, time, over);
         }
     }
 
-    /// <summary>This machine's own network is away. To the node that is silence, however quickly a dial fails here.</summary>
-    private static bool ReachedNobody(Exception? failure) => failure is SocketException socket
-        ? socket.SocketErrorCode is not (SocketError.ConnectionRefused or SocketError.ConnectionReset or SocketError.ConnectionAborted or SocketError.Shutdown)
-        : failure is not null && ReachedNobody(failure.InnerException);
-
-    /// <summary>Null if the tunnel has a connection that answers; else why not.</summary>
-    private async Task<Exception?> TryAsync(uint nextWay, CancellationToken over)
+    private void Report(TunnelError error, string reason, TimeSpan pause)
     {
+        _problem = reason;
+        var isOutage = Outage is not null;
+        if (isOutage)
+            Failed?.Invoke(error);
+        if (isOutage && !Displaced.IsCompleted && _failure.ShouldSay(error.ToString()))
+            LogOutage(reason, tunnel.Remote.Id, pause.TotalSeconds);
+        else
+            LogFailed(tunnel.Remote.Id, reason, pause.TotalSeconds);
+    }
+
+    /// <summary>Null if the tunnel has a connection that answers. Else why not, and for <see cref="ResumeTries.Judge"/> who was asked.</summary>
+    private async Task<(Exception Failure, bool? IsAtOwnServer)?> TryAsync(ResumeTries tries, CancellationToken over)
+    {
+        bool? isAtOwnServer = null;
         try
         {
-            var (transport, _) = await dialer.DialAsync(await dialer.ReadCredentialAsync(over), nextWay, over);
-            if (!tunnel.IsSilent)
-                await transport.DisposeAsync(); // the old one is back
-            else if (await tunnel.ResumeAsync(transport, hello, over)) // 1
+            var began = time.GetTimestamp();
+            if (await DialAsync(tries.Skipped, over) is not { } dialed)
+                return null;
+            isAtOwnServer = dialed.Way.Server == _home.Server;
+            if (await SendHelloAsync(dialed.Transport, tries.HelloTimeout(time.GetElapsedTime(began)), over))
                 _displaced.TrySetResult(new TunnelEnd(TunnelError.None, "it was resumed through another node")); // 2
+            else
+                _home = dialed.Way; // 1
             return null;
         }
         catch (Exception failure) when (!over.IsCancellationRequested)
         {
-            return failure;
+            return (failure, isAtOwnServer);
         }
     }
+
+    /// <summary>Null if the old connection has come back meanwhile.</summary>
+    private async Task<DialedTransport?> DialAsync(int skipped, CancellationToken over)
+    {
+        using var abandon = CancellationTokenSource.CreateLinkedTokenSource(over);
+        var dialing = dialer.RedialAsync(_home, skipped, abandon.Token);
+        // The signal is taken before the state is read, so that none is missed.
+        for (var heard = _heard.Next; !dialing.IsCompleted && tunnel.IsSilent; heard = _heard.Next)
+        {
+            if (await Task.WhenAny(dialing, heard, _stopping.Task) != _stopping.Task)
+                continue;
+            await ((Task)dialing).WaitAsync(BriefBreak, time, over).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            break;
+        }
+
+        var isNeeded = tunnel.IsSilent;
+        await abandon.CancelAsync();
+        await ((Task)dialing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (isNeeded && !dialing.IsCanceled)
+            return await dialing;
+        if (dialing.IsCompletedSuccessfully)
+            await (await dialing).Transport.DisposeAsync();
+        return isNeeded && _stopping.Task.IsCompleted ? throw new TunnelException(TunnelError.TransportLost, "no server has answered") : null;
+    }
+
+    /// <summary>True if the connection leads through another node.</summary>
+    private async Task<bool> SendHelloAsync(TunnelTransport transport, TimeSpan answerTimeout, CancellationToken over)
+    {
+        using var timeout = new CancellationTokenSource(answerTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, over);
+        try
+        {
+            return await tunnel.ResumeAsync(transport, hello, either.Token);
+        }
+        catch (OperationCanceledException e) when (!over.IsCancellationRequested)
+        {
+            throw new TunnelException(TunnelError.HandshakeTimeout, $"{transport.RemoteAddress} did not answer within {answerTimeout.TotalSeconds:0.#} s", e);
+        }
+    }
+
+    private sealed record Moment(long At);
 
     [LoggerMessage(3240, LogLevel.Information, "The tunnel to node {Node} is silent. Dialling beside its connection")]
     private partial void LogSilent(string node);
@@ -160,6 +224,13 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
     [LoggerMessage(3242, LogLevel.Information, "The tunnel to node {Node} resumed at {Address}")]
     private partial void LogResumed(string node, string address);
 
-    [LoggerMessage(3243, LogLevel.Debug, "The tunnel to node {Node} has not resumed yet: {Reason}")]
-    private partial void LogFailed(string node, string reason);
+    [LoggerMessage(3243, LogLevel.Debug, "The tunnel to node {Node} has not resumed yet: {Reason}. Next try in {Seconds:0.0} s.")]
+    private partial void LogFailed(string node, string reason, double seconds);
+
+    [LoggerMessage(3244, LogLevel.Warning, "No tunnel: {Reason}. The streams to node {Node} still wait. Next try in {Seconds:0.0} s.")]
+    private partial void LogOutage(string reason, string node, double seconds);
+
+    [LoggerMessage(3245, LogLevel.Warning,
+        "Two new connections to node {Node} fell silent right after their handshake. The path may drop large packets (MTU); pico-agent check tests that. {Remedy}.")]
+    private partial void LogLargePackets(string node, string remedy);
 }

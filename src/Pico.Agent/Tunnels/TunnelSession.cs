@@ -126,12 +126,16 @@ internal sealed class TunnelSession : ITunnelHandler
             await Tunnel.WhenIdleAsync(patience);
             await _running.WhenNoneAsync(patience);
         }
-        catch (Exception e) when (e is OperationCanceledException or TunnelException)
+        catch (OperationCanceledException)
         {
             cut = _running.Count;
         }
+        catch (TunnelException)
+        {
+            // The tunnel has ended by itself, and its end says why.
+        }
 
-        await Tunnel.CloseAsync(TunnelError.None, reason);
+        await Tunnel.CloseAsync(TunnelError.None, cut > 0 ? $"{reason}, and {cut} of its streams did not finish in time" : reason);
         return cut;
     }
 
@@ -182,6 +186,8 @@ internal sealed class TunnelSession : ITunnelHandler
     {
         if (isSilent)
             Resumer?.OnSilent();
+        else
+            Resumer?.OnHeard();
     }
 
     /// <inheritdoc/>

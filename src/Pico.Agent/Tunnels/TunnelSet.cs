@@ -20,6 +20,7 @@ internal sealed partial class TunnelSet(
     private readonly List<TunnelSession> _sessions = [];
     private readonly List<Task> _finishing = [];
     private CancellationToken _over; // the agent stops, and waits for no stream any more
+    private bool _hasDialed;
 
     /// <summary>Every tunnel that lives.</summary>
     public TunnelSession[] Sessions
@@ -28,6 +29,19 @@ internal sealed partial class TunnelSet(
         {
             lock (_lock)
                 return [.. _sessions];
+        }
+    }
+
+    /// <summary>The tunnels that have a connection, or have lost it only just now.</summary>
+    public TunnelSession[] Connected => Array.FindAll(Sessions, static session => session.Resumer?.Outage is null);
+
+    /// <summary>Why no tunnel is <see cref="Connected"/>; null if one is, or if nothing has failed yet.</summary>
+    public string? Outage
+    {
+        get
+        {
+            var outages = Array.ConvertAll(Sessions, static session => session.Resumer?.Outage);
+            return outages.Length == 0 ? LastFailure?.Message : Array.Exists(outages, static outage => outage is null) ? null : outages[^1];
         }
     }
 
@@ -77,7 +91,9 @@ internal sealed partial class TunnelSet(
     /// <summary>Dials and handshakes; the session registers from then on. Throws <see cref="TunnelException"/>.</summary>
     public async Task<(TunnelSession Session, bool IsDuplicate)> ConnectAsync(Credential credential, bool acceptsDuplicate, bool isMoving, CancellationToken cancellationToken)
     {
-        var dialed = await dialer.DialAsync(credential, cancellationToken);
+        // Whoever has just started the agent shall soon read what is wrong.
+        var mode = Interlocked.Exchange(ref _hasDialed, true) ? DialMode.Patient : DialMode.Brief;
+        var dialed = await dialer.DialAsync(credential, mode, cancellationToken);
         var hello = new TunnelHello
         {
             Id = _agentId,
@@ -100,8 +116,9 @@ internal sealed partial class TunnelSet(
         if (session.Tunnel.CanResume)
         {
             var identity = new TunnelHello { Id = hello.Id, Name = hello.Name, Software = hello.Software };
-            session.Resumer = new TunnelResumer(session.Tunnel, dialer, dialed.Way, identity, time, logger);
+            session.Resumer = new TunnelResumer(session.Tunnel, dialer, dialed.Way, identity, time, logger) { MaxDelay = options.ReconnectMaxDelay };
             session.Resumer.Changed += RaiseChanged;
+            session.Resumer.Failed += Statistics.CountFailed;
         }
 
         lock (_lock)
@@ -151,15 +168,13 @@ internal sealed partial class TunnelSet(
     }
 
     /// <summary>
-    /// A tunnel that was left for a new token may serve its streams for as long as the old token would have let it, so that long ones outlive rotations; one that
-    /// moves or is displaced for as long as they last, since its node goes on. A node that drains decides itself when its streams end.
+    /// A tunnel that was left for a new token may serve its streams for as long as the old token would have let it, so that long ones outlive rotations; any
+    /// other for as long as they last, since its node goes on. A node that drains decides itself when its streams end, and an agent that stops has its grace period.
     /// </summary>
     private TimeSpan Patience(TunnelSession session)
     {
-        if (session.IsMoving || session.IsDisplaced || session.IsNodeDraining)
+        if (session.IsMoving || session.IsDisplaced || session.IsNodeDraining || !session.IsOutdated)
             return LongestPatience;
-        if (!session.IsOutdated)
-            return options.GracePeriod;
         var left = session.Expires is { } expires ? expires - time.GetUtcNow() : LongestPatience;
         return options.GracePeriod + TimeSpan.FromTicks(Math.Clamp(left.Ticks, 0, LongestPatience.Ticks));
     }

@@ -24,9 +24,6 @@ internal sealed partial class TunnelSlot
     /// <summary>A tunnel that held for less counts as a failed try.</summary>
     private static readonly TimeSpan LastingAfter = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long the old tunnel waits for the new one's registrations.</summary>
-    private static readonly TimeSpan RegistrationWait = TimeSpan.FromSeconds(30);
-
     /// <summary>How long the old tunnel serves on beside the new one's registrations: other nodes hear of those within a second, and know of the old ones only until then.</summary>
     private static readonly TimeSpan NoticeTime = TimeSpan.FromSeconds(1);
 
@@ -188,8 +185,7 @@ internal sealed partial class TunnelSlot
     {
         try
         {
-            await Task.WhenAny(replacement.Registrar.FirstPass, replacement.Tunnel.Completion)
-                .WaitAsync(RegistrationWait, _time, stop);
+            await Task.WhenAny(replacement.Registrar.FirstPass, replacement.NeedsReplacement).WaitAsync(stop);
             await left.Tunnel.Completion.WaitAsync(NoticeTime, _time, stop);
         }
         catch (TimeoutException)

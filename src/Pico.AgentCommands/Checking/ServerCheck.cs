@@ -163,7 +163,8 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         {
             var cancellationToken = Begin(CheckStep.Tls);
             var withoutTls = new UriBuilder(server) { Scheme = "ws", Port = server.Port }.Uri;
-            var (stream, _, _) = await _connector.ConnectAsync(withoutTls, _proxy, _address!, cancellationToken);
+            var socket = await TcpConnector.ConnectAsync([_address!], (_proxy?.Address ?? server).Port, StepTimeout, time, cancellationToken);
+            var (stream, _, _) = await _connector.OpenAsync(socket, withoutTls, _proxy, onAnswer: null, cancellationToken);
             var unverified = new TlsSettings { Insecure = true, ServerName = options.ServerTls.ServerName };
             await using var tls = await TlsClient.AuthenticateAsync(stream, server.IdnHost, unverified, TlsAdvice.Server, cancellationToken);
             return tls.RemoteCertificate?.Issuer;

@@ -135,7 +135,7 @@ public sealed class TunnelDialerTests
         for (var i = 0; i < 2; i++)
             outcomes.Add(await SucceedsAsync(dialer));
 
-        Assert.Equal([false, true], outcomes.Order());
+        Assert.Equal([true, true], outcomes);
     }
 
     [Fact]

@@ -1,0 +1,162 @@
+using Pico.Agent.Net;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Agent.Dialing;
+
+/// <summary>How a dial treats an address that has taken its connection, and does not answer.</summary>
+internal enum DialMode
+{
+    /// <summary>Somebody waits for the result: the address is given up after the connect time-out.</summary>
+    Brief,
+
+    /// <summary>The dial keeps its place in a busy node's queue. After the connect time-out, another starts beside it.</summary>
+    Patient,
+
+    /// <summary>As <see cref="Patient"/>, but the other starts after a second, since the tunnel's node may wait for only five.</summary>
+    Resume,
+}
+
+/// <summary>
+/// Gets one connection to a server, by attempts that each race TCP over the addresses and then shake hands on the winner:
+/// <code>
+///   attempt ─1▶ is upgraded: it wins, and the others are closed
+///           ├─2▶ is refused, as by a node that drains: the next attempt has the addresses that are left
+///           └─3▶ makes no progress: it goes on, and another starts beside it
+/// </code>
+/// A hanging balancer and a node's handshake queue look the same from here. So no attempt is dropped for a newer one,
+/// and attempts at the same addresses become rarer. Thus a storm of handshakes does not feed itself.
+/// </summary>
+/// <param name="ways">How many addresses there are.</param>
+/// <param name="mode">How long it waits.</param>
+/// <param name="connectTimeout">The configured time-out.</param>
+/// <param name="time">The clock.</param>
+internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout, TimeProvider time)
+{
+    private const double DelayGrowth = 2.5;
+
+    private static readonly TimeSpan FirstDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LongestDelay = TimeSpan.FromSeconds(10);
+
+    /// <summary>Longer than a node keeps a handshake in its queue.</summary>
+    private static readonly TimeSpan PatientTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly Dictionary<Task, Attempt> _running = [];
+    private TimeSpan _repeatDelay = mode == DialMode.Resume ? FirstDelay : connectTimeout;
+    private long _progressAt;
+    private int _tried; // how many addresses have had their turn; it goes on counting when they are repeated
+
+    /// <summary>How long a connected attempt may wait for each answer.</summary>
+    public TimeSpan AnswerTimeout => mode == DialMode.Brief || connectTimeout > PatientTimeout ? connectTimeout : PatientTimeout;
+
+    private bool HasUntried => _tried < ways;
+
+    private bool IsAnyConnected => _running.Values.Any(static attempt => attempt.IsConnected);
+
+    /// <summary>Throws the <see cref="TunnelException"/> that says most.</summary>
+    /// <param name="dial">Makes one attempt. It throws <see cref="TunnelException"/>, around a <see cref="TimeoutException"/> after silence.</param>
+    /// <param name="cancellationToken">Ends all attempts.</param>
+    public async Task<DialedTransport> RunAsync(Func<Attempt, CancellationToken, Task<DialedTransport>> dial, CancellationToken cancellationToken)
+    {
+        await using var race = new DialRace<DialedTransport>(static loser => loser.Transport.DisposeAsync(), time, cancellationToken);
+        TunnelException? told = null;
+        Start(ways);
+        while (true)
+        {
+            var ended = await race.NextAsync(UntilNextLook());
+            foreach (var running in _running.Values)
+                (_tried, _progressAt) = (Math.Max(_tried, running.Tried), Math.Max(_progressAt, running.ProgressAt));
+            if (ended is null)
+            {
+                if (Delay() is { } delay && time.GetElapsedTime(_progressAt) >= delay)
+                    StartBeside(); // 3
+                continue;
+            }
+
+            _running.Remove(ended, out var attempt);
+            try
+            {
+                return await ended; // 1
+            }
+            catch (TunnelException e) when (e.Error is not (TunnelError.Unauthorized or TunnelError.TokenExpired)) // that would be everywhere
+            {
+                var isSilence = e.InnerException is TimeoutException;
+                // What one address has answered says more than that another cannot be reached.
+                told = told is null || (attempt!.IsConnected && !isSilence) ? e : told;
+                if (!attempt!.IsConnected)
+                    _tried = Math.Max(_tried, ways);
+                var hasWaitedLong = isSilence && attempt.IsConnected && mode != DialMode.Brief;
+                var waitsForOthers = attempt.IsConnected ? race.Count > 0 && !hasWaitedLong : IsAnyConnected;
+                if (HasUntried)
+                    Start(ways - _tried); // 2
+                else if (!waitsForOthers)
+                    throw told;
+            }
+        }
+
+        void StartBeside()
+        {
+            var repeats = mode == DialMode.Resume || !HasUntried;
+            if (repeats && _repeatDelay < LongestDelay)
+                _repeatDelay = _repeatDelay * DelayGrowth < LongestDelay ? _repeatDelay * DelayGrowth : LongestDelay;
+            Start(repeats ? ways : ways - _tried);
+        }
+
+        void Start(int count)
+        {
+            var attempt = new Attempt(_tried, count, isBesideAnother: race.Count > 0, time);
+            _progressAt = time.GetTimestamp();
+            _running.Add(race.Start(token => dial(attempt, token)), attempt);
+        }
+    }
+
+    /// <summary>After how long without progress another attempt starts; null if none would help now.</summary>
+    private TimeSpan? Delay()
+    {
+        // A new source port may get past a balancer's dead backend, which a repeated SYN does not.
+        if (mode == DialMode.Resume)
+            return _repeatDelay;
+        if (!_running.Values.All(static attempt => attempt.IsConnected))
+            return null;
+        return HasUntried ? FirstDelay : mode == DialMode.Patient ? _repeatDelay : null;
+    }
+
+    private TimeSpan UntilNextLook()
+    {
+        var left = Delay() is { } delay ? delay - time.GetElapsedTime(_progressAt) : FirstDelay;
+        // A timer drops parts of a millisecond, and would fire too early.
+        return TimeSpan.FromMilliseconds(Math.Max(1, Math.Ceiling(left.TotalMilliseconds)));
+    }
+
+    /// <summary>One attempt: the addresses that it has, and how far it has come. Whoever dials reports that, from any thread.</summary>
+    internal sealed class Attempt(int first, int count, bool isBesideAnother, TimeProvider time)
+    {
+        private volatile int _tried;
+        private long _progressAt = long.MinValue;
+
+        /// <summary>True if an earlier attempt still waited when this one began.</summary>
+        public bool IsBesideAnother => isBesideAnother;
+
+        /// <summary>True once an address has taken its TCP connection.</summary>
+        public bool IsConnected => _tried > 0;
+
+        /// <summary>How many of the round's addresses come up to the one that has taken its connection, that one included.</summary>
+        public int Tried => _tried;
+
+        /// <summary>When the far end was last heard.</summary>
+        public long ProgressAt => Volatile.Read(ref _progressAt);
+
+        /// <summary>Picks this attempt's addresses from those of the round, in the order of dialling.</summary>
+        public T[] Choose<T>(T[] all) => [.. Enumerable.Range(first, count).Select(index => all[index % all.Length])];
+
+        /// <summary>The chosen address at <paramref name="index"/> has taken the connection.</summary>
+        public void RecordConnected(int index)
+        {
+            RecordProgress();
+            _tried = first + index + 1;
+        }
+
+        /// <summary>The far end has answered a step of the handshake.</summary>
+        public void RecordProgress() => Volatile.Write(ref _progressAt, time.GetTimestamp());
+    }
+}

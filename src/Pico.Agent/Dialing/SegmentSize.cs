@@ -1,0 +1,77 @@
+using System.Net.Sockets;
+
+namespace Pico.Agent.Dialing;
+
+/// <summary>
+/// Decides when connections to servers use small TCP segments. Some paths drop large packets without telling the sender (RFC 2923).
+/// A connection then works until either side has much to send. The size is announced in the SYN, so it limits both directions. Any thread.
+/// </summary>
+internal sealed class SegmentSize(TimeProvider time)
+{
+    /// <summary>With all headers, such a segment stays within the 1,280 bytes that every IPv6 path carries.</summary>
+    public const int Small = 1200;
+
+    private const int TcpLevel = 6;
+    private const int TcpMaxSegment = 2;
+
+    /// <summary>After this time full segments get another chance, since the suspicion may have been wrong.</summary>
+    private static readonly TimeSpan SmallFor = TimeSpan.FromHours(1);
+
+    /// <summary>A connection that is made later than this after another has stalled is not its successor.</summary>
+    private static readonly TimeSpan LongestGap = TimeSpan.FromMinutes(1);
+
+    private readonly Lock _lock = new();
+    private long? _stalledAt;
+    private long? _reducedAt;
+
+    /// <summary>True where the system lets a program choose the size.</summary>
+    public static bool IsSupported => OperatingSystem.IsLinux();
+
+    /// <summary>Asks for small segments, before <paramref name="socket"/> connects.</summary>
+    public static void Limit(Socket socket)
+    {
+        try
+        {
+            if (IsSupported)
+                socket.SetRawSocketOption(TcpLevel, TcpMaxSegment, BitConverter.GetBytes(Small));
+        }
+        catch (SocketException)
+        {
+            // A sandbox lacks the option.
+        }
+    }
+
+    /// <summary>True if a dial shall use small segments. On a path that was ever suspected, one that starts beside a hanging dial always does.</summary>
+    public bool IsSmall(bool isBesideAnother)
+    {
+        lock (_lock)
+            return _reducedAt is { } reduced && (isBesideAnother || time.GetElapsedTime(reduced) < SmallFor);
+    }
+
+    /// <summary>
+    /// Records that the connection made at <paramref name="connectedAt"/> has fallen silent before it was of use.
+    /// True if it is the second in a row, and so has made the segments small.
+    /// </summary>
+    public bool RecordStall(long connectedAt)
+    {
+        lock (_lock)
+        {
+            // Connections that stall together share one outage.
+            var isSecond = _stalledAt is { } last && connectedAt >= last && time.GetElapsedTime(last, connectedAt) < LongestGap;
+            _stalledAt = time.GetTimestamp();
+            return isSecond && Reduce();
+        }
+    }
+
+    /// <summary>Makes the next connections use small segments. False if they would have anyway.</summary>
+    public bool Reduce()
+    {
+        lock (_lock)
+        {
+            if (IsSmall(isBesideAnother: false))
+                return false;
+            _reducedAt = time.GetTimestamp();
+            return true;
+        }
+    }
+}

@@ -1,0 +1,81 @@
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Agent.Tunnels;
+
+/// <summary>What follows from a try to resume that has failed.</summary>
+internal enum ResumeVerdict
+{
+    /// <summary>No node has answered, so a new tunnel would fare no better.</summary>
+    TryAgain,
+
+    /// <summary>A node answers, but does not resume the tunnel. The tries go on, and a new tunnel takes the new streams.</summary>
+    Replace,
+
+    /// <summary>A node says that there is nothing to resume.</summary>
+    GiveUp,
+}
+
+/// <summary>
+/// The rules for the tries after one break, without clock or log. Only a node's word ends them.
+/// A close or a refused dial says nothing of how long the node waits, since it may come from a proxy on the way.
+/// </summary>
+/// <param name="maxDelay">The configured bound on delays between tries.</param>
+/// <param name="random">Gives numbers from 0 to 1.</param>
+internal sealed class ResumeTries(TimeSpan maxDelay, Func<double> random)
+{
+    /// <summary>The shortest pause between two tries.</summary>
+    public static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>After a close, a node may wait for only a few seconds. For so long, the pauses stay short.</summary>
+    private static readonly TimeSpan HastyFor = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan HastyPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
+
+    /// <summary>A refusal that another node could contradict counts when it is repeated after this time.</summary>
+    private static readonly TimeSpan DoubtFor = TimeSpan.FromSeconds(5);
+
+    /// <summary>A node that passes the HELLO on says within 2 s if it cannot.</summary>
+    private static readonly TimeSpan FirstHelloTimeout = TimeSpan.FromSeconds(2.5);
+
+    private int _failures;
+    private int _unanswered;
+    private TimeSpan? _refusedAt;
+
+    /// <summary>How many addresses the next dial skips. Every second one begins at the tunnel's own, which most likely leads to its node.</summary>
+    public int Skipped => _failures % 2 == 0 ? 0 : (_failures / 2) + 1;
+
+    /// <summary>How long to wait for the answer to HELLO. A node that was slow to answer the dial, or the last HELLO, gets longer.</summary>
+    public TimeSpan HelloTimeout(TimeSpan dialTime) => (FirstHelloTimeout * (1 << Math.Min(_unanswered, 2))) + dialTime;
+
+    /// <summary>Judges a failed try.</summary>
+    /// <param name="error">How it failed.</param>
+    /// <param name="isAtOwnServer">Whether its HELLO went to the server that the tunnel was opened at; null if the dial failed.</param>
+    /// <param name="elapsed">The time since the break.</param>
+    public ResumeVerdict Judge(TunnelError error, bool? isAtOwnServer, TimeSpan elapsed)
+    {
+        _failures++;
+        switch (error)
+        {
+            case TunnelError.UnknownTunnel when isAtOwnServer == true:
+                return ResumeVerdict.GiveUp;
+            // Another server may belong to another cluster, and another node may know a new credential already.
+            case TunnelError.UnknownTunnel or TunnelError.Unauthorized or TunnelError.TokenExpired:
+                _refusedAt ??= elapsed;
+                return elapsed - _refusedAt >= DoubtFor ? ResumeVerdict.GiveUp : ResumeVerdict.Replace;
+            case var _ when isAtOwnServer is null:
+                return ResumeVerdict.TryAgain;
+            case TunnelError.TransportLost or TunnelError.HandshakeTimeout:
+                return ++_unanswered > 2 && elapsed >= DoubtFor ? ResumeVerdict.Replace : ResumeVerdict.TryAgain;
+            default:
+                return ResumeVerdict.Replace;
+        }
+    }
+
+    /// <summary>The pause before the next try, <paramref name="elapsed"/> after the break. It is random, so that a fleet's tries spread.</summary>
+    public TimeSpan Pause(TimeSpan elapsed)
+    {
+        var bound = Math.Min(FirstPause.Ticks << Math.Clamp(_failures - 1, 0, 8), (elapsed < HastyFor ? HastyPause : LongestPause).Ticks);
+        return TimeSpan.FromTicks(Math.Min(bound, maxDelay.Ticks)) * ((1 + random()) / 2);
+    }
+}
