@@ -63,9 +63,9 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
         Start(ways);
         while (true)
         {
+            ReadProgress();
             var ended = await race.NextAsync(UntilNextLook());
-            foreach (var running in _running.Values)
-                (_tried, _progressAt) = (Math.Max(_tried, running.Tried), Math.Max(_progressAt, running.ProgressAt));
+            ReadProgress();
             if (ended is null)
             {
                 if (Delay() is { } delay && time.GetElapsedTime(_progressAt) >= delay)
@@ -108,6 +108,12 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
             _progressAt = time.GetTimestamp();
             _running.Add(race.Start(token => dial(attempt, token)), attempt);
         }
+    }
+
+    private void ReadProgress()
+    {
+        foreach (var running in _running.Values)
+            (_tried, _progressAt) = (Math.Max(_tried, running.Tried), Math.Max(_progressAt, running.ProgressAt));
     }
 
     /// <summary>After how long without progress another attempt starts; null if none would help now.</summary>

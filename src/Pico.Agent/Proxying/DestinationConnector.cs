@@ -14,7 +14,8 @@ namespace Pico.Agent.Proxying;
 /// </summary>
 /// <param name="ownPort">The number of the agent's own port; null if it has none.</param>
 /// <param name="time">The clock.</param>
-internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time) : IDisposable
+/// <param name="resolve">Asks the resolver. Default: the system's.</param>
+internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time, Func<string, IPAddress[]>? resolve = null) : IDisposable
 {
     private const int MaxLookUps = 16;
 
@@ -71,7 +72,7 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
     {
         try
         {
-            return Array.ConvertAll(Dns.GetHostAddresses(name), Destination.Unmap);
+            return Array.ConvertAll((resolve ?? Dns.GetHostAddresses)(name), Destination.Unmap);
         }
         finally
         {

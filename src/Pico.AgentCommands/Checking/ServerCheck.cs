@@ -16,10 +16,17 @@ namespace Pico.AgentCommands.Checking;
 
 /// <summary>
 /// Goes the way to one server with the agent's own parts, and stops at the first step that fails:
-/// name → TCP → proxy → TLS → WebSocket → credential → each endpoint's permission. Behind a proxy, name and TCP are the proxy's.
+/// name → TCP → proxy → TLS → WebSocket → credential → large packets → each endpoint's permission.
+/// Behind a proxy, name and TCP are the proxy's.
 /// </summary>
 internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport report, TimeProvider time, CancellationToken stop) : IDisposable
 {
+    private const string PacketsStep = "packets";
+    private const int ProbeKilobytes = 16;
+
+    private const string MtuRemedy = "The path may drop large packets. Lower this machine's MTU, let the router clamp TCP's MSS, "
+        + "or run: sysctl net.ipv4.tcp_mtu_probing=1";
+
     private readonly ServerConnector _connector = new(options.ServerTls, options.HttpProxy, options.ServerConnectTimeout, time);
     private readonly CancellationTokenSource _deadline = new(Timeout.InfiniteTimeSpan, time);
     private string _step = CheckStep.Proxy;
@@ -39,6 +46,8 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
             await ConnectAsync();
             await SecureAsync();
             await using var tunnel = await OpenTunnelAsync();
+            await PacketProbe.StartAsync(tunnel, ProbeKilobytes * 1024, Begin(PacketsStep));
+            report.Pass(_step, $"{ProbeKilobytes} KB have passed each way");
             await AskPermissionsAsync(tunnel, endpoints);
         }
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException or TimeoutException or OperationCanceledException)
@@ -111,7 +120,6 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         var transport = new WebSocketTransport(_stream!, isClient: true, server.Authority);
         var tunnel = await TunnelConnection.ConnectAsync(
             transport, hello, new DryHandler(), TunnelOptions.Default, time, NullLogger.Instance, Begin(CheckStep.WebSocket));
-        tunnel.Start();
         report.Pass(_step, $"node {tunnel.Remote.Id} answers ({tunnel.Remote.Software})");
         report.Pass(CheckStep.Credential, credential.Token.Length > 0 ? "the server accepts it" : "the server asks for none");
         return tunnel;
@@ -150,9 +158,15 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         {
             report.Fail(_step, text, Remedies.OfCertificate(issuer, server));
         }
+        else if (_step == PacketsStep && failure is OperationCanceledException)
+        {
+            report.Fail(_step, $"small messages pass, but {ProbeKilobytes} KB got {text}", MtuRemedy);
+        }
         else
         {
-            report.Fail(_step, text, Remedies.Of(_step, failure, server, _proxy));
+            // A certificate or a token fills a packet too.
+            var mayBeMtu = failure is OperationCanceledException && _step is CheckStep.Tls or CheckStep.WebSocket;
+            report.Fail(_step, text, Remedies.Of(_step, failure, server, _proxy) + (mayBeMtu ? $" {MtuRemedy}" : ""));
         }
     }
 

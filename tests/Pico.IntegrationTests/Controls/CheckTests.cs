@@ -16,7 +16,7 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
 
         Assert.True(exitCode == 0, text);
         Assert.Equal(
-            ["name", "TCP", "proxy", "TLS", "WebSocket", "credential", "permission", "service"],
+            ["name", "TCP", "proxy", "TLS", "WebSocket", "credential", "packets", "permission", "service"],
             text.Split('\n').Where(line => line.StartsWith("ok ", StringComparison.Ordinal)).Select(line => line[8..20].Trim()));
         Assert.Contains("issued by CN=vendor-authority", text, StringComparison.Ordinal);
         Assert.DoesNotContain(TinyProxyService.Password, text, StringComparison.Ordinal);

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections.Concurrent;
 using Pico.Tunnel;
 
 namespace Pico.Tests.Tunnel;
@@ -38,6 +39,48 @@ public sealed class ResumeSeedTests(ITestOutputHelper output)
         Assert.InRange(resumes, SeedsPerCase, int.MaxValue);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(100)]
+    public async Task Streams_WhoseAgentMeetsHangingDialsAndRelaysThatGoAway_DeliverExactlyWhatWasSent(int first)
+    {
+        var met = new ConcurrentDictionary<TroubledNetwork.Trouble, int>();
+        for (var seed = first; seed < first + 100; seed++)
+        {
+            try
+            {
+                await RunWithAgentAsync(seed, met).WaitAsync(TimeSpan.FromSeconds(60), TimeProvider.System, TestContext.Current.CancellationToken);
+            }
+            catch (Exception)
+            {
+                output.WriteLine($"seed {seed}");
+                throw;
+            }
+        }
+
+        output.WriteLine(string.Join(", ", met));
+        Assert.Equal(Enum.GetValues<TroubledNetwork.Trouble>(), met.Keys.Order());
+    }
+
+    /// <summary>A connection that breaks at a random byte, after at least <paramref name="least"/>.</summary>
+    internal static Wire NextWire(Random random, int least, bool mayBeSilent = true)
+    {
+        var at = least + random.Next(random.Next(4) switch { 0 => 130, 1 => 2_000, _ => 150_000 });
+        var isUp = random.Next(2) == 0;
+        var largestRead = random.Next(4) == 0 ? random.Next(500, 5_000) : int.MaxValue;
+        return new Wire(isUp ? at : long.MaxValue, isUp ? long.MaxValue : at, breaksSilently: random.Next(3) == 0 && mayBeSilent, largestRead);
+    }
+
+    private static async Task RunWithAgentAsync(int seed, ConcurrentDictionary<TroubledNetwork.Trouble, int> met)
+    {
+        var random = new Random(seed);
+        var wire = NextWire(random, least: 200);
+        await using var pair = await ResumablePair.CreateAsync(wire, budget: random.Next(2) == 0 ? 0 : 16 * 1024 * 1024);
+        var transfers = TransferAsync(pair, new Random(random.Next()));
+        await new TroubledNetwork(pair, wire, random, trouble => met.AddOrUpdate(trouble, 1, static (_, count) => count + 1)).RunAsync(transfers);
+        await transfers;
+    }
+
     private static async Task<int> RunAsync(int seed)
     {
         var random = new Random(seed);
@@ -51,14 +94,6 @@ public sealed class ResumeSeedTests(ITestOutputHelper output)
         await pair.DisposeAsync();
         Assert.Equal(0, pair.Options.ReplayBudget.Held);
         return pair.Server.Line.Resumes;
-    }
-
-    private static Wire NextWire(Random random, int least)
-    {
-        var at = least + random.Next(random.Next(4) switch { 0 => 130, 1 => 2_000, _ => 150_000 });
-        var isUp = random.Next(2) == 0;
-        var largestRead = random.Next(4) == 0 ? random.Next(500, 5_000) : int.MaxValue;
-        return new Wire(isUp ? at : long.MaxValue, isUp ? long.MaxValue : at, breaksSilently: random.Next(3) == 0, largestRead);
     }
 
     private static async Task ResumeAsync(ResumablePair pair, Wire wire)
