@@ -41,7 +41,7 @@ public interface ITunnelHandler
     {
     }
 
-    /// <summary>The tunnel has lost its connection, and waits up to <paramref name="patience"/> for another. Then it resumes or ends.</summary>
+    /// <summary>The tunnel has lost its connection, and waits <paramref name="patience"/> for another. A node may extend that wait.</summary>
     void OnConnectionLost(TunnelConnection tunnel, string reason, TimeSpan patience)
     {
     }

@@ -23,6 +23,7 @@ public sealed partial class TunnelConnection
     private bool _dataFin;
     private long _dataReceived;
     private TunnelEnd? _peerReason;
+    private long _peerReasonAt;
     private LineReporter _lineReporter;
 
     /// <summary>Dispatches all complete frames, and partial DATA payloads.</summary>
@@ -133,6 +134,7 @@ public sealed partial class TunnelConnection
             case FrameType.Refuse or FrameType.Reset: Streams.OnBroken(header, payload); break;
             case FrameType.Window: Credit.OnWindow(header.Id, MessageCodec.ReadUInt32(payload, header.Type)); break;
             case FrameType.Return: Credit.OnReturn(header.Id, MessageCodec.ReadUInt32(payload, header.Type)); break;
+            case FrameType.Reclaim: Credit.OnReclaim(); break;
             case FrameType.Delivered: Streams.Find(header.Id)?.OnDelivered(MessageCodec.ReadInt64(payload, header.Type)); break;
             case FrameType.Ping: OnPing(payload); break;
             case FrameType.Pong: OnPong(payload); break;
@@ -188,7 +190,7 @@ public sealed partial class TunnelConnection
     {
         var (reason, message) = MessageCodec.ReadGoAway(payload);
         var isNews = IsNews(_peerReason?.Error, reason);
-        _peerReason = new TunnelEnd(reason, message);
+        (_peerReason, _peerReasonAt) = (new TunnelEnd(reason, message), _keepAlive.LastReceived);
         if (!isNews)
             return;
         Streams.StopOpening();

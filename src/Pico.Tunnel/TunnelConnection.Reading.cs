@@ -61,9 +61,9 @@ public sealed partial class TunnelConnection
                 }
 
                 Deliver();
-                if (await AwaitConnectionAsync(Lost(failure)) is { } end)
+                if (await AwaitConnectionAsync(failure) is { } end)
                 {
-                    BeginEnd(_peerReason ?? end, sayWhy: failure is null);
+                    BeginEnd(end, sayWhy: failure is null);
                     return;
                 }
             }
@@ -83,7 +83,7 @@ public sealed partial class TunnelConnection
         }
         catch (Exception e)
         {
-            BeginEnd(_peerReason ?? Lost(e), sayWhy: false);
+            BeginEnd(FindPeerReason() ?? Lost(e), sayWhy: false);
         }
         finally
         {
@@ -92,8 +92,21 @@ public sealed partial class TunnelConnection
         }
     }
 
-    private static TunnelEnd Lost(Exception? failure) =>
-        new(TunnelError.TransportLost, failure is null ? "the peer closed the connection" : $"receiving failed: {TransportFailure.Words(failure)}");
+    private static TunnelEnd Lost(Exception? failure) => new(TunnelError.TransportLost, failure switch
+    {
+        null => "the peer closed the connection",
+        StreamException { Error: StreamError.Draining } => "the node that relayed the connection stops",
+        StreamException { Error: StreamError.TunnelLost } => "the link to the node that relayed the connection is lost",
+        StreamException { Error: StreamError.Cancelled } => "the connection to the node that relayed it was cut",
+        _ => $"receiving failed: {TransportFailure.Words(failure)}",
+    });
+
+    /// <summary>The peer's last GO_AWAY, if it is why the connection has ended. A peer that went on serving after it, and left streams open, was cut off.</summary>
+    private TunnelEnd? FindPeerReason()
+    {
+        var isOnPurpose = _resumable?.HasPeerEnded ?? (StreamCount == 0 || _peerReasonAt == _keepAlive.LastReceived);
+        return isOnPurpose ? _peerReason : null;
+    }
 
     private void HandleReceived(bool delivers)
     {

@@ -2,11 +2,13 @@ using System.Diagnostics.CodeAnalysis;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Resuming;
+using Pico.Tunnel.Streams;
 
 namespace Pico.Tunnel;
 
 /// <summary>
-/// Lets the tunnel outlive its connection (docs/protocol.md, section 7). <see cref="ResumableTransport"/> keeps the bytes; this part keeps the time:
+/// Lets the tunnel outlive its connection (docs/protocol.md, section 7). <see cref="ResumableTransport"/> keeps the bytes; this part keeps the time,
+/// by the rules of <see cref="ResumeWait"/>:
 /// <code>
 ///   the connection fails, or is silent for too long ─1▶ the reader waits ─2▶ both HELLOs name the tunnel ─3▶ the reader goes on
 ///                                                              └─4▶ the time is over: the tunnel ends
@@ -19,7 +21,8 @@ public sealed partial class TunnelConnection
     private readonly ResumableTransport? _resumable;
     private readonly Resumption? _resumption;
 
-    private volatile bool _hasTimedOut; // this side has dropped the connection for its silence
+    private volatile TunnelEnd? _timedOut; // why this side has dropped the connection
+    private ResumeWait? _wait; // the reader's: the last one, until the agent has used a connection
     private volatile WrittenAtBreak? _writtenAtBreak;
 
     /// <summary>True while the tunnel has no connection, and waits for another.</summary>
@@ -27,6 +30,9 @@ public sealed partial class TunnelConnection
 
     /// <summary>True if both sides can resume the tunnel.</summary>
     public bool CanResume => _resumable is not null;
+
+    /// <summary>On a node: the identity of the credential that the tunnel was opened with. It tells one customer's fault from an outage.</summary>
+    public string Credential { get; set; } = "";
 
     internal bool DialsToResume => _isClient && _resumable is not null;
 
@@ -93,45 +99,58 @@ public sealed partial class TunnelConnection
         return new TunnelException(TunnelError.UnknownTunnel, message);
     }
 
-    private bool TryDropSilentConnection()
+    private bool TryDropSilentConnection(TunnelEnd why)
     {
         if (_resumable is null)
             return false;
-        _hasTimedOut = true;
+        _timedOut = why;
         return _resumable.TryDropCurrent();
     }
 
-    /// <summary>On the reader, whose connection has ended. Null if it can read on; else why the tunnel ends.</summary>
-    private async Task<TunnelEnd?> AwaitConnectionAsync(TunnelEnd lost)
+    /// <summary>On the reader, whose connection has ended, maybe by a <paramref name="failure"/>. Null if it can read on; else why the tunnel ends.</summary>
+    private async Task<TunnelEnd?> AwaitConnectionAsync(Exception? failure)
     {
+        var lost = _timedOut ?? (_resumable?.SendFailure is { } sending and not StreamException
+            ? new TunnelEnd(TunnelError.TransportLost, $"sending failed: {TransportFailure.Words(sending)}")
+            : Lost(failure));
         if (_resumable is null || !_resumable.LeaveConnection())
-            return lost;
+        {
+            return _resumable is not { IsFruitless: true } ? FindPeerReason() ?? lost : lost with
+            {
+                Message = $"{lost.Message}, and {ResumableTransport.MaxFruitless} connections in a row delivered nothing. The path may drop large packets (MTU)",
+            };
+        }
+
         _receiver.Restart();
         _options.ResumeTable?.CountBreak();
-        if (!_resumable.TryTakeConnection() && await WaitForResumeAsync(_resumable, _hasTimedOut ? TimedOut : lost) is { } end)
+        if (_resumable.WasHeard)
+            _wait = null;
+        var isRelayGone = failure is StreamException { Error: StreamError.Draining or StreamError.TunnelLost };
+        if (!_resumable.TryTakeConnection() && await WaitForResumeAsync(_resumable, lost, isRelayGone) is { } end)
             return end;
-        (_hasTimedOut, _writtenAtBreak) = (false, null);
+        (_timedOut, _writtenAtBreak) = (null, null);
         _options.ResumeTable?.CountResume();
         _silence.SignalLineIsBack();
         Call(() => _handler.OnResumed(this)); // 3
         return null;
     }
 
-    private async Task<TunnelEnd?> WaitForResumeAsync(ResumableTransport resumable, TunnelEnd lost) // 1
+    private async Task<TunnelEnd?> WaitForResumeAsync(ResumableTransport resumable, TunnelEnd lost, bool isRelayGone) // 1
     {
-        var table = _options.ResumeTable;
+        var table = _isClient ? null : _options.ResumeTable;
         if (table?.TryBeginWait() == false)
             return lost with { Message = $"{lost.Message}, and too many tunnels wait for a connection" };
         try
         {
-            // A client's owner gives up earlier if it knows that the node has.
-            var patience = _isClient || WasSilent() || _resumption!.Timeout < ResumeTable.AfterClose ? _resumption!.Timeout : ResumeTable.AfterClose;
+            var wait = _wait = table is null ? null : PlanWait(table, isRelayGone);
             RecordWritten(resumable);
-            await using var deadline = _time.CreateTimer(
-                static state => ((ResumableTransport)state!).StopResuming(onlyIfDetached: true), resumable, patience, Timeout.InfiniteTimeSpan); // 4
-            Call(() => _handler.OnConnectionLost(this, lost.Message, patience));
-            return await resumable.TakeConnectionAsync() ? null
-                : lost with { Message = $"{lost.Message}, and the tunnel was not resumed within {patience.TotalSeconds:0.#} s" };
+            // An agent tries for as long as its node may wait.
+            await using var deadline = new ResumeDeadline(resumable, () => wait is null ? _resumption!.Timeout : table!.LengthOf(wait), _time); // 4
+            Call(() => _handler.OnConnectionLost(this, lost.Message, deadline.Length));
+            if (!await resumable.TakeConnectionAsync())
+                return lost with { Message = $"{lost.Message}, and the tunnel was not resumed within {deadline.Length.TotalSeconds:0.#} s" };
+            table?.RecordResume(wait!.Loss, _time.GetElapsedTime(0));
+            return null;
         }
         finally
         {
@@ -139,11 +158,26 @@ public sealed partial class TunnelConnection
         }
     }
 
-    private bool WasSilent()
+    /// <summary>The facts by which a node decides how long it waits.</summary>
+    private ResumeWait PlanWait(ResumeTable table, bool isRelayGone)
     {
+        var now = _time.GetElapsedTime(0);
+        // An agent that gave up on its resuming HELLO has closed that connection. That is the earlier loss still, and no crash.
+        var earlier = _wait;
+        var loss = earlier?.Loss ?? table.RecordLoss(new ConnectionLoss(Remote.Id, Credential, now));
         lock (Sender.Gate)
-            return _hasTimedOut || _silence.HasMissedProbe
-                || _time.GetElapsedTime(0, _keepAlive.Silence(_time.GetTimestamp())) >= SilenceWatch.ResumeAfter;
+        {
+            var unanswered = _time.GetElapsedTime(0, _keepAlive.Silence(_time.GetTimestamp()));
+            return new ResumeWait(loss, _resumption!.Timeout, table.MinTimeout)
+            {
+                Began = now,
+                Silence = _time.GetElapsedTime(_keepAlive.LastReceived),
+                ProbeInterval = Remote.ProbeInterval,
+                HasStream = Streams.All.Any(static stream => stream.Phase == StreamPhase.Open),
+                WasSilent = _timedOut is not null || _silence.HasMissedProbe || unanswered >= SilenceWatch.ResumeAfter || earlier is { IsLong: true },
+                IsRelayGone = isRelayGone,
+            };
+        }
     }
 
     private void StopResuming()

@@ -56,6 +56,8 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         _silence = new SilenceWatch(this, _resumable, handler);
         _keepAlive = new KeepAlive(
             time.TicksOf(options.PingInterval), time.TicksOf(options.PingTimeout), time.TicksOf(TimeSpan.FromMilliseconds(500)), time.GetTimestamp());
+        if (remote.KnowsReclaim)
+            Credit.Budget.Join(Credit);
     }
 
     /// <summary>The peer's HELLO.</summary>
@@ -100,7 +102,8 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(hello);
         var handshake = new Handshake(transport, options, time);
-        var remote = await handshake.ExchangeAsync(hello, cancellationToken);
+        var probeInterval = hello.CanResume ? SilenceWatch.IdleProbeInterval : TimeSpan.Zero;
+        var remote = await handshake.ExchangeAsync(hello with { ProbeInterval = probeInterval }, cancellationToken);
         return new TunnelConnection(handshake, isClient: true, remote, hello.CanResume ? remote.Resumption : null, handler, logger);
     }
 
@@ -144,7 +147,8 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         _reading = ReadAsync();
         lock (Sender.Gate)
             Sender.AppendPing(_keepAlive.BeginPing(_time.GetTimestamp()));
-        _timer = _time.CreateTimer(static state => ((TunnelConnection)state!).CheckAlive(), this, _options.PingInterval, Timeout.InfiniteTimeSpan);
+        var first = DialsToResume && SilenceWatch.IdleProbeInterval < _options.PingInterval ? SilenceWatch.IdleProbeInterval : _options.PingInterval;
+        _timer = _time.CreateTimer(static state => ((TunnelConnection)state!).CheckAlive(), this, first, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Registers an endpoint. Returns null if the peer accepts it, otherwise a readable reason.</summary>
@@ -233,6 +237,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
                 var next = now;
                 if (!IsResuming)
                     (ping, timedOut, next) = _keepAlive.Check(now);
+                ping |= CanResume && !IsResuming && _keepAlive.IsSampleOld(now);
                 if (next > now)
                     wait = _time.GetElapsedTime(now, next);
                 if (ping)
@@ -244,17 +249,18 @@ public sealed partial class TunnelConnection : IAsyncDisposable
             Burst.End();
         }
 
-        if (ping && DialsToResume)
-            WatchForSilence();
+        if (DialsToResume && _silence.ProbeIfIdle() is var untilProbe && untilProbe < wait)
+            wait = untilProbe;
         // A peer that is heard but acknowledges nothing would keep memory that all of a node's tunnels share.
-        timedOut |= !_isClient && _resumable?.PollStall() >= _options.PingInterval + _options.PingTimeout;
-        if (timedOut && !TryDropSilentConnection())
-            BeginEnd(TimedOut, sayWhy: false);
+        var stall = _isClient ? null : _resumable?.PollStall();
+        var dead = timedOut ? $"the peer was silent for more than {_options.PingTimeout.TotalSeconds:0.#} s"
+            : stall >= _options.PingInterval + _options.PingTimeout ? $"the peer has acknowledged nothing for {stall.Value.TotalSeconds:0} s"
+            : null;
+        if (dead is not null && new TunnelEnd(TunnelError.PingTimeout, dead) is var end && !TryDropSilentConnection(end))
+            BeginEnd(end, sayWhy: false);
         else
             _timer?.Change(SharedTicks.After(wait + TimeSpan.FromMilliseconds(1), _time), Timeout.InfiniteTimeSpan);
     }
-
-    private TunnelEnd TimedOut => new(TunnelError.PingTimeout, $"the peer was silent for more than {_options.PingTimeout.TotalSeconds:0.#} s");
 
     private async Task SendAsync()
     {
@@ -289,6 +295,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         else
             TunnelLog.TunnelBroken(_logger, Remote.Name, RemoteAddress, end.Error, end.Message);
 
+        Credit.Budget.Leave(Credit);
         TellUndelivered();
         var streams = Streams.BreakAll(end);
         lock (Sender.Gate)

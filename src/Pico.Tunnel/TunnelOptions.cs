@@ -45,6 +45,9 @@ public sealed record TunnelOptions
     /// <summary>The least window of a stream, also when the budget is used up. Default 16 KiB.</summary>
     public int MinWindow { get; init; } = 16 * 1024;
 
+    /// <summary>A window grows as if a round trip took at least so many ticks of the tunnel's clock. For a stream that carries a whole tunnel.</summary>
+    internal long MinRoundTrip { get; init; }
+
     /// <summary>What the windows of all streams of the tunnel may add up to, beyond <see cref="MinWindow"/> for each. Default 64 MiB.</summary>
     public long ReceiveBudget { get; init; } = 64 * 1024 * 1024;
 

@@ -315,7 +315,7 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     /// <summary>With the gate held: the peer will not use <paramref name="credit"/>, which is at most <see cref="UnusedCredit"/>.</summary>
     internal void ReleaseCredit(int credit, ReceiveBudget budget)
     {
-        _receiveWindow.Release(credit, budget);
+        _receiveWindow.Release(credit, _windows, budget);
         Volatile.Write(ref _granted, _granted - credit);
     }
 

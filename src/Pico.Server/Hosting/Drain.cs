@@ -12,7 +12,7 @@ namespace Pico.Server.Hosting;
 ///   1 not ready, and the other nodes are told; agents are not admitted; HTTP/1.1 responses end their connections
 ///   2 for the drain delay, and up to three times that as long as clients still connect or ask on what they kept, new connections are accepted: load balancers need a moment to notice
 ///   3 the ports of clients close, after what the kernel has queued is accepted; connections end after what they do (HTTP/2: GOAWAY), idle ones in a moment
-///   4 agents are told to go elsewhere (GO_AWAY, Draining)
+///   4 agents are told to go elsewhere (GO_AWAY, Draining), and the tunnels of other nodes that were resumed through this one are cut
 ///   5 what runs finishes: the connections of clients, and with them the streams of tunnels; meanwhile agents register elsewhere, and leave; idle TCP connections are closed one by one
 ///   6 the other nodes are told that nothing is left here; each tunnel closes when its last stream has ended, those relayed for other nodes included
 ///   7 the other nodes are told that this one is gone, and the links to them close
@@ -41,6 +41,7 @@ internal sealed partial class Drain(
                 await clientPorts.Lone.ServeOnAsync(options.GracePeriod - DrainTimes.LongStreamGrace - time.GetElapsedTime(began), patience);
             await clientPorts.CloseAsync(patience); // 3
             agents.GoAway(); // 4
+            lifecycle.SendAgentsAway();
             var finishing = FinishAsync(isAlone, patience); // 5, 6
             if (!isAlone)
                 await clientPorts.CloseRawAsync(options.GracePeriod - time.GetElapsedTime(began), finishing);

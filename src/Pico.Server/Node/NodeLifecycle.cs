@@ -24,6 +24,9 @@ internal sealed class NodeLifecycle : IDisposable
     /// <summary>The node begins to drain.</summary>
     public event Action? DrainBegan;
 
+    /// <summary>The draining node tells its agents to go elsewhere. Load balancers have noticed the drain by now.</summary>
+    public event Action? AgentsSentAway;
+
     /// <summary>False while every token would be refused on some port, for the keys that verify them have not been read yet.</summary>
     public Func<bool> HasKeys { get; set; } = static () => true;
 
@@ -101,6 +104,9 @@ internal sealed class NodeLifecycle : IDisposable
         TakeClients();
         DrainBegan?.Invoke();
     }
+
+    /// <summary>Raises <see cref="AgentsSentAway"/>.</summary>
+    public void SendAgentsAway() => AgentsSentAway?.Invoke();
 
     /// <summary>A client has connected; or, while the node drains, has asked for something by HTTP/1.1 on a connection that it had kept.</summary>
     public void NoteClient() => Volatile.Write(ref _clientAt, _time.GetTimestamp());

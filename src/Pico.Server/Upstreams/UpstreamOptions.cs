@@ -18,6 +18,9 @@ public sealed class UpstreamOptions
     /// <summary><c>upstream.resume-timeout</c>.</summary>
     public TimeSpan ResumeTimeout { get; set; } = TimeSpan.FromMinutes(2);
 
+    /// <summary><c>upstream.min-resume-timeout</c>.</summary>
+    public TimeSpan MinResumeTimeout { get; set; } = Pico.Tunnel.Resuming.ResumeTable.AfterClose;
+
     /// <summary><c>upstream.congestion-control</c>.</summary>
     public string CongestionControl { get; set; } = Pico.Tunnel.Lines.CongestionControl.Default;
 

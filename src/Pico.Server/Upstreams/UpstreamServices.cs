@@ -36,7 +36,7 @@ internal static class UpstreamServices
         .AddSingleton<AgentAuthenticator>()
         .AddSingleton<RegistrationKeeper>()
         .AddSingleton<RawConnections>()
-        .AddSingleton(new ResumeTable(options.ResumeTimeout, MaxResuming))
+        .AddSingleton(new ResumeTable(options.ResumeTimeout, MaxResuming) { MinTimeout = options.MinResumeTimeout })
         .AddSingleton<ResumeRouter>()
         .AddSingleton<AgentSockets>()
         .AddSingleton<TunnelAcceptor>();

@@ -67,7 +67,8 @@ public sealed class Handshake(TunnelTransport transport, TunnelOptions options, 
     internal static async Task SendHelloAsync(TunnelTransport transport, TunnelHello hello)
     {
         var block = BlockPool.Medium.Rent();
-        var length = MessageCodec.WriteHello(block.Bytes.AsSpan(Payload, FrameHeader.MaxControlPayload), hello with { ReturnsCredit = true });
+        hello = hello with { ReturnsCredit = true, KnowsReclaim = true };
+        var length = MessageCodec.WriteHello(block.Bytes.AsSpan(Payload, FrameHeader.MaxControlPayload), hello);
         await SendAsync(transport, FrameType.Hello, block.Memory, length);
         // Not in a finally: a transport that failed may still look at the block.
         block.Dispose();

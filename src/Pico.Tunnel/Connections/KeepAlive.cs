@@ -65,6 +65,9 @@ internal sealed class KeepAlive(long interval, long timeout, long sampleEvery, l
     /// <summary>While data flows, the round trip is measured anew now and then.</summary>
     public bool IsSampleDue(long now) => _pingOutstanding == 0 && now - _pingSent >= (RoundTrip == 0 ? 0 : sampleEvery);
 
+    /// <summary>Probes leave no silence for a ping, and measure nothing. So an idle tunnel measures its round trip after six intervals anyway.</summary>
+    public bool IsSampleOld(long now) => _pingOutstanding == 0 && now - _pingSent >= 6 * interval;
+
     /// <summary>A ping goes out with the stamp that this gives, which is never 0.</summary>
     public ulong BeginPing(long now)
     {

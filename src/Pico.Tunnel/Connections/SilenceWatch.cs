@@ -4,8 +4,8 @@ namespace Pico.Tunnel.Connections;
 
 /// <summary>
 /// Notices within seconds that the peer is frozen or cut off, long before the tunnel ends for it. A request on a kept stream has no other protection.
-/// A node probes only while such streams can exist. An agent that can resume probes as long as it has streams: its node waits only a few seconds
-/// after a reset, which the agent must notice. The watch also keeps this side from looking silent while it only receives.
+/// A node probes only while such streams can exist. An agent that can resume always probes, and more often while it has streams: only it can dial,
+/// and its node waits only a few seconds after a reset. The watch also keeps this side from looking silent while it only receives.
 /// </summary>
 /// <param name="tunnel">The tunnel that is watched.</param>
 /// <param name="resumable">Its transport, if it can be resumed.</param>
@@ -17,6 +17,9 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
 
     /// <summary>An agent with streams probes after this much silence.</summary>
     public static readonly TimeSpan AgentProbeInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>An agent without streams does after this much. A client that comes just after a NAT has forgotten the tunnel then waits at most 6 s.</summary>
+    public static readonly TimeSpan IdleProbeInterval = TimeSpan.FromSeconds(4);
 
     /// <summary>A process sends no more probes. Where more tunnels are in use, each is asked less often.</summary>
     private const double MaxProbesPerSecond = 2000;
@@ -56,6 +59,18 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
         if ((tunnel.DialsToResume ? ResumeAfter : tunnel.Options.SilentAfter) is not { } timeout || Interlocked.Exchange(ref _isWatched, true))
             return;
         ThreadPool.UnsafeQueueUserWorkItem(static s => _ = s.Watch.WatchAsync(s.Timeout), (Watch: this, Timeout: timeout), preferLocal: false);
+    }
+
+    /// <summary>On an agent's keep-alive timer: probes if the node has been silent for long. Gives the time until the next call is due.</summary>
+    public TimeSpan ProbeIfIdle()
+    {
+        var left = IdleProbeInterval - Time.GetElapsedTime(LastReceived);
+        // The last probe's answer came a round trip after it. Waiting for that rest would wake the agent once more.
+        if (left > AnswerInterval)
+            return left;
+        if (!tunnel.IsResuming)
+            Watch();
+        return IdleProbeInterval;
     }
 
     /// <summary>Completes when the tunnel is not silent any more, or ends.</summary>

@@ -8,6 +8,7 @@ internal enum FrameType : byte
     Ping = 0x03,
     Pong = 0x04,
     Line = 0x05,
+    Reclaim = 0x06,
 
     Register = 0x10,
     Registered = 0x11,

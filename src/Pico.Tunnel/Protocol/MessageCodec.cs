@@ -32,6 +32,7 @@ internal static class MessageCodec
     {
         public const byte Id = 1, Name = 2, Software = 3, Zone = 4, HeldNode = 5, AcceptsDuplicate = 6, IsMoving = 7, KnowsPolicies = 8;
         public const byte KnowsPrivacy = 9, IsDry = 10, KnowsDry = 11, ReturnsCredit = 12, CanResume = 13, Resumption = 14;
+        public const byte ProbeInterval = 15, KnowsReclaim = 16;
     }
 
     private static class ResumptionField
@@ -79,6 +80,9 @@ internal static class MessageCodec
         fields.Flag(HelloField.KnowsDry, hello.KnowsDry);
         fields.Flag(HelloField.ReturnsCredit, hello.ReturnsCredit);
         fields.Flag(HelloField.CanResume, hello.CanResume);
+        if (hello.ProbeInterval > TimeSpan.Zero)
+            fields.UInt32(HelloField.ProbeInterval, (uint)hello.ProbeInterval.TotalMilliseconds);
+        fields.Flag(HelloField.KnowsReclaim, hello.KnowsReclaim);
         if (hello.Resumption is { } resumption)
         {
             Span<byte> inner = stackalloc byte[MaxResumption];
@@ -115,6 +119,8 @@ internal static class MessageCodec
                 HelloField.KnowsDry => hello with { KnowsDry = fields.Flag() },
                 HelloField.ReturnsCredit => hello with { ReturnsCredit = fields.Flag() },
                 HelloField.CanResume => hello with { CanResume = fields.Flag() },
+                HelloField.ProbeInterval => hello with { ProbeInterval = TimeSpan.FromMilliseconds(fields.UInt32()) },
+                HelloField.KnowsReclaim => hello with { KnowsReclaim = fields.Flag() },
                 HelloField.Resumption => hello with { Resumption = ReadResumption(fields.Bytes(MaxResumption)) },
                 _ => hello,
             };

@@ -42,6 +42,15 @@ public sealed record TunnelHello
     /// <summary>The sender understands RETURN, and returns the credit of its own idle streams. The handshake sets this.</summary>
     public bool ReturnsCredit { get; init; }
 
+    /// <summary>The sender understands RECLAIM. The handshake sets this.</summary>
+    public bool KnowsReclaim { get; init; }
+
+    /// <summary>
+    /// From an agent that can resume: after how much silence it probes at the latest. Such an agent also tries to resume for the node's whole time.
+    /// Zero from older agents. The handshake sets this.
+    /// </summary>
+    public TimeSpan ProbeInterval { get; init; }
+
     /// <summary>From an agent: it can resume the tunnel on another connection.</summary>
     public bool CanResume { get; init; }
 
@@ -92,6 +101,6 @@ public sealed record StreamOpen
     /// <summary>On peer links: the key of the one agent that the stream is to go to; 0 for any.</summary>
     public ulong AgentKey { get; init; }
 
-    /// <summary>The opener's window stays at the least size, so that the queue forms at the sender. For a stream that carries a whole tunnel.</summary>
-    public bool HasLeastWindow { get; init; }
+    /// <summary>The stream carries a whole tunnel. The opener's window starts at the least size, so that a thin line's queue forms at the sender.</summary>
+    public bool CarriesTunnel { get; init; }
 }

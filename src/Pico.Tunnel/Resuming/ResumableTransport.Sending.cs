@@ -166,9 +166,9 @@ internal sealed partial class ResumableTransport
         {
             await connection.SendAsync(block.Memory[(HeaderStart - Headroom)..end]);
         }
-        catch (Exception)
+        catch (Exception failure)
         {
-            Drop(connection);
+            Drop(connection, failure);
         }
 
         bool isUnused;

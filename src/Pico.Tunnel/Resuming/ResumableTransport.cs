@@ -16,7 +16,7 @@ namespace Pico.Tunnel.Resuming;
 internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBudget budget, TimeProvider time) : TunnelTransport
 {
     /// <summary>After so many connections that delivered nothing, something on the way does not let these bytes pass.</summary>
-    private const int MaxFruitless = 20;
+    public const int MaxFruitless = 20;
 
     // Guarded by _lock, which is never held while a connection is called.
     private readonly Lock _lock = new();
@@ -35,6 +35,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
 
     private int _unwrapped; // the reader's: bytes that the connection has unwrapped, and that were not looked at
     private bool _hasSignOfLife; // the reader's
+    private volatile Exception? _sendFailure;
 
     /// <inheritdoc/>
     public override string RemoteAddress => _address;
@@ -44,6 +45,18 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
 
     /// <summary>True while there is no connection.</summary>
     public bool IsDetached => _current is null;
+
+    /// <summary>On the reader: true once the peer has ended the tunnel.</summary>
+    public bool HasPeerEnded => _records.HasEnded;
+
+    /// <summary>On the reader: true if <see cref="MaxFruitless"/> connections in a row have delivered nothing.</summary>
+    public bool IsFruitless => _fruitless >= MaxFruitless;
+
+    /// <summary>On the reader: true if anything has come on the connection that it took last. If not, the peer may never have used it.</summary>
+    public bool WasHeard { get; private set; }
+
+    /// <summary>Why a write failed, if that has ended the last connection. The reader then sees only this side's own abort.</summary>
+    public Exception? SendFailure => _sendFailure;
 
     /// <summary>How many connections there were after the first.</summary>
     public int Resumes => Volatile.Read(ref _resumes);
@@ -81,7 +94,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
             isUnused = IsUnused(older);
             _resumes++;
             _written = _acknowledged = Math.Max(_acknowledged, peerReceived);
-            (_askedAt, _askTime, _isAnswerDue) = (0, null, true);
+            (_askedAt, _askTime, _isAnswerDue, _sendFailure) = (0, null, true, null);
             _log.ForgetRoundTrip();
             Proceed();
         }
@@ -123,7 +136,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
             _records.Restart();
             _fruitless = _acknowledged == _acknowledgedAtBreak && _acknowledged < _log.End ? _fruitless + 1 : 0;
             _acknowledgedAtBreak = _acknowledged;
-            mayResume = (!_isLast || _current is not null) && _fruitless < MaxFruitless;
+            mayResume = (!_isLast || _current is not null) && !IsFruitless;
         }
 
         if (isUnused)
@@ -141,7 +154,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
         lock (_lock)
         {
             var isNew = _resumes != _resumesTaken;
-            (_reading, _resumesTaken) = (_current, _resumes);
+            (_reading, _resumesTaken, WasHeard) = (_current, _resumes, false);
             return isNew;
         }
     }
@@ -184,6 +197,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
             _records.Read(received.Slice(skip, _unwrapped), out var framing, out payload);
             _unwrapped -= framing + payload;
             _hasSignOfLife |= payload == 0;
+            WasHeard = true;
             skip += framing;
             _isLast |= _records.HasEnded;
             var acknowledged = RecordHeader.Widen(_records.Acknowledged, _acknowledged);
@@ -238,14 +252,14 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
             await connection.DisposeAsync().AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private void Drop(TunnelTransport? connection)
+    private void Drop(TunnelTransport? connection, Exception? sendFailure = null)
     {
         bool isUnused;
         lock (_lock)
         {
             if (connection != _current)
                 return;
-            _current = null;
+            (_current, _sendFailure) = (null, sendFailure ?? _sendFailure);
             isUnused = IsUnused(connection);
             Proceed();
         }

@@ -11,14 +11,14 @@ public static class ResumeRelay
     /// <param name="agent">The agent's connection, after its HELLO.</param>
     /// <param name="hello">That HELLO.</param>
     /// <param name="stream">The stream to the tunnel's node.</param>
-    /// <param name="cancellationToken">Cuts both. The agent then resumes elsewhere.</param>
+    /// <param name="cancellationToken">Cuts both, since this node stops. The agent resumes elsewhere, and the tunnel's node waits for that.</param>
     public static async Task RunAsync(Handshake agent, TunnelHello hello, TunnelStream stream, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(agent);
         ArgumentNullException.ThrowIfNull(stream);
         await using var near = agent.Transport;
         await using var far = new StreamCarrier(stream, near.RemoteAddress);
-        await using var cut = cancellationToken.UnsafeRegister(Abort, near);
+        await using var cut = cancellationToken.UnsafeRegister(static state => ((TunnelStream)state!).Abort(StreamError.Draining), stream);
         stream.OnBroken(Abort, near); // a write to an agent that is gone would wait for minutes
         await Handshake.SendHelloAsync(far, hello).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var passing = new[] { PassAsync(near, far, agent.Options.CloseTimeout), PassAsync(far, near, agent.Options.CloseTimeout) };

@@ -7,18 +7,29 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Tunnel.Resuming;
 
 /// <summary>The tunnels of a node that can be resumed, by their numbers. Any thread.</summary>
-/// <param name="timeout">How long a tunnel is kept without a connection after silence. Zero: no tunnel can be resumed.</param>
+/// <param name="timeout">How long a tunnel is kept without a connection, at most. Zero: no tunnel can be resumed.</param>
 /// <param name="maxWaiting">How many tunnels may be without a connection. Further ones end with theirs.</param>
 public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
 {
-    /// <summary>How long a tunnel is kept after a close or a reset. An agent that has crashed looks the same, and its clients wait this long.</summary>
+    /// <summary>The default of <see cref="MinTimeout"/>.</summary>
     public static readonly TimeSpan AfterClose = TimeSpan.FromSeconds(5);
+
+    // Guarded by _lock.
+    private readonly Lock _lock = new();
+    private readonly LossHistory _history = new();
+    private readonly Dictionary<string, int> _agents = new(StringComparer.Ordinal); // the number of each one's tunnels
 
     private readonly ConcurrentDictionary<ulong, TunnelConnection> _tunnels = new();
     private ulong _lastNumber;
     private int _waiting;
     private long _breaks;
     private long _resumes;
+
+    /// <summary>Raised when so many agents have lost their connections at once that their tunnels wait for the long time.</summary>
+    public event Action? OutageBegan;
+
+    /// <summary>How long a tunnel is kept at least after a close or a reset. An agent that has crashed looks the same, and its clients wait this long.</summary>
+    public TimeSpan MinTimeout { get; init; } = AfterClose;
 
     /// <summary>How many tunnels have no connection now.</summary>
     public int Waiting => Volatile.Read(ref _waiting);
@@ -56,9 +67,45 @@ public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
         return new Resumption { Tunnel = Interlocked.Increment(ref _lastNumber), Secret = MemoryMarshal.Read<UInt128>(secret), Timeout = timeout };
     }
 
-    internal void Add(ulong number, TunnelConnection tunnel) => _tunnels[number] = tunnel;
+    internal void Add(ulong number, TunnelConnection tunnel)
+    {
+        lock (_lock)
+            LossHistory.Count(_agents, tunnel.Remote.Id, +1);
+        _tunnels[number] = tunnel;
+    }
 
-    internal void Remove(ulong number) => _tunnels.TryRemove(number, out _);
+    internal void Remove(ulong number)
+    {
+        if (!_tunnels.TryRemove(number, out var tunnel))
+            return;
+        lock (_lock)
+            LossHistory.Count(_agents, tunnel.Remote.Id, -1);
+    }
+
+    /// <summary>Compares <paramref name="loss"/> with the other recent ones, and gives it back.</summary>
+    internal ConnectionLoss RecordLoss(ConnectionLoss loss)
+    {
+        bool hasOutageBegun;
+        lock (_lock)
+            hasOutageBegun = _history.RecordLoss(loss, _agents.Count);
+        if (hasOutageBegun)
+            OutageBegan?.Invoke();
+        return loss;
+    }
+
+    /// <inheritdoc cref="LossHistory.RecordResume"/>
+    internal void RecordResume(ConnectionLoss loss, TimeSpan now)
+    {
+        lock (_lock)
+            _history.RecordResume(loss, now);
+    }
+
+    /// <summary>The length of <paramref name="wait"/>, by what the other tunnels have done so far.</summary>
+    internal TimeSpan LengthOf(ResumeWait wait)
+    {
+        lock (_lock)
+            return wait.Length(_history.FindExtension(wait.Loss));
+    }
 
     /// <summary>Counts a tunnel as waiting until <see cref="EndWait"/>. False if too many are.</summary>
     internal bool TryBeginWait()

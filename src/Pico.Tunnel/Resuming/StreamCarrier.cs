@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using Pico.Tunnel.Connections;
 using Pico.Tunnel.Lines;
 using Pico.Tunnel.Protocol;
 
@@ -8,6 +10,10 @@ namespace Pico.Tunnel.Resuming;
 /// <param name="remoteAddress">The agent's address, for people.</param>
 public sealed class StreamCarrier(TunnelStream stream, string remoteAddress) : TunnelTransport
 {
+    /// <summary>Windows settle at about two such round trips of what the line carries, which is one batch.</summary>
+    private static readonly TimeSpan MinRoundTrip = TimeSpan.FromMilliseconds(10);
+
+    private readonly RelayedLine _line = new(stream);
     private readonly Stream _bytes = stream.AsStream();
     private readonly TaskCompletionSource _peerEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -15,7 +21,7 @@ public sealed class StreamCarrier(TunnelStream stream, string remoteAddress) : T
     public override string RemoteAddress { get; } = remoteAddress;
 
     /// <inheritdoc/>
-    public override ILine? Line { get; init; } = new UnknownLine();
+    public override ILine? Line => _line;
 
     /// <inheritdoc/>
     public override ValueTask<int> ReceiveAsync(Memory<byte> buffer) => _bytes.ReadAsync(buffer);
@@ -24,7 +30,7 @@ public sealed class StreamCarrier(TunnelStream stream, string remoteAddress) : T
     public override void EndReceiving() => _peerEnded.TrySetResult();
 
     /// <inheritdoc/>
-    public override ValueTask SendAsync(Memory<byte> batch) => stream.WriteAsync(batch[Headroom..]);
+    public override ValueTask SendAsync(Memory<byte> batch) => _line.WriteAsync(batch[Headroom..]);
 
     /// <inheritdoc/>
     public override async ValueTask CloseAsync(TimeSpan deadline)
@@ -44,13 +50,40 @@ public sealed class StreamCarrier(TunnelStream stream, string remoteAddress) : T
     /// <inheritdoc/>
     public override ValueTask DisposeAsync() => _bytes.DisposeAsync();
 
-    /// <summary>The other node has the socket, so the line is taken for thin. The tunnel lives only until its last stream has ended.</summary>
-    private sealed class UnknownLine : ILine
+    /// <summary>
+    /// The relaying node's windows for such a stream on <paramref name="link"/>. They start at the least size, and grow only while the agent's line
+    /// keeps up. What has passed the window waits in one queue, where no small message can overtake it.
+    /// </summary>
+    internal static TunnelOptions WindowsOf(TunnelConnection link) => link.Options with
     {
-        public int Allowance => 2 * Pacing.Min;
+        InitialWindow = link.Options.MinWindow,
+        ModestWindow = link.Options.MinWindow,
+        MinRoundTrip = link.Time.TicksOf(MinRoundTrip),
+    };
 
-        public bool IsFull => true;
+    /// <summary>The other node has the socket. A full line shows here as writes that wait for the stream's window.</summary>
+    private sealed class RelayedLine(TunnelStream stream) : ILine
+    {
+        private readonly TimeProvider _time = stream.Tunnel.Time;
+        private Pacing _pacing = new(stream.Tunnel.Time.TimestampFrequency);
+        private volatile bool _isFull;
+
+        public int Allowance => _pacing.Allowance;
+
+        public bool IsFull => _isFull;
 
         public LineFigures? Measure() => null;
+
+        [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+        public async ValueTask WriteAsync(ReadOnlyMemory<byte> bytes)
+        {
+            var began = _time.GetTimestamp();
+            var writing = stream.WriteAsync(bytes);
+            var waits = _isFull = !writing.IsCompleted;
+            await writing;
+            _isFull = false;
+            var now = _time.GetTimestamp();
+            _pacing.Record(bytes.Length, now, waits ? now - began : 0);
+        }
     }
 }

@@ -1,21 +1,31 @@
 namespace Pico.Tunnel.Streams;
 
 /// <summary>
-/// What the receive windows of all streams of one tunnel, or of several, may add up to. Knows no clock; safe from any thread.
-/// The hard bound of the data that they buffer is <c>total + minimum × streams</c>.
+/// What the receive windows of all streams of one tunnel, or of several, may add up to. Each stream's least window lies outside of it, so the hard
+/// bound of the data that they buffer is <c>total + least × streams</c>. Knows no clock; safe from any thread.
 /// </summary>
 /// <param name="total">In bytes.</param>
 public sealed class ReceiveBudget(long total)
 {
+    private const long Never = long.MinValue;
+
     private readonly Lock _lock = new(); // taken with a tunnel's gate held
-    private readonly long _pressed = total / 16;
+    private volatile TunnelCredit[] _tunnels = []; // those whose peers understand RECLAIM
+    private readonly long _total = total;
     private long _remaining = total;
+    private long _reclaimedAt = Never;
 
     /// <summary>The bytes that no window holds.</summary>
-    public long Free => Math.Max(0, Volatile.Read(ref _remaining));
+    public long Free => Volatile.Read(ref _remaining);
+
+    /// <summary>True when more than half is used. Idle streams are then asked for their credit.</summary>
+    internal bool IsShort => Free < _total / 2;
 
     /// <summary>True when so little is left that windows shrink as they are used.</summary>
-    internal bool IsPressed => Volatile.Read(ref _remaining) < _pressed;
+    internal bool IsPressed => Free < _total / 16;
+
+    /// <summary>What a window of <paramref name="size"/> holds of a budget.</summary>
+    internal static int ShareOf(int size, TunnelOptions options) => Math.Max(0, size - options.MinWindow);
 
     /// <summary>
     /// The first window of a new stream: a sixteenth of what is left, so that many streams leave room for the busy ones to grow,
@@ -26,7 +36,7 @@ public sealed class ReceiveBudget(long total)
         lock (_lock)
         {
             var window = (int)Math.Clamp(_remaining / 16, options.MinWindow, options.InitialWindow);
-            _remaining -= window;
+            _remaining -= ShareOf(window, options);
             return window;
         }
     }
@@ -42,10 +52,38 @@ public sealed class ReceiveBudget(long total)
         }
     }
 
-    /// <summary>Gives back what a window shrank by, or a whole window when its stream is over.</summary>
+    /// <summary>Gives back what a window's share shrank by, or all of it when its stream is over.</summary>
     internal void Return(int size)
     {
         lock (_lock)
             _remaining += size;
+    }
+
+    /// <summary>The peer of <paramref name="tunnel"/> is asked for credit from now on.</summary>
+    internal void Join(TunnelCredit tunnel)
+    {
+        lock (_lock)
+            _tunnels = [.. _tunnels, tunnel];
+    }
+
+    /// <summary>The tunnel has ended.</summary>
+    internal void Leave(TunnelCredit tunnel)
+    {
+        lock (_lock)
+            _tunnels = Array.FindAll(_tunnels, other => other != tunnel);
+    }
+
+    /// <summary>Sends RECLAIM on all its tunnels, unless it has within <paramref name="interval"/> ticks. A quiet tunnel may hold what a busy one needs.</summary>
+    internal void Reclaim(long now, long interval)
+    {
+        lock (_lock)
+        {
+            if (_reclaimedAt != Never && Math.Abs(now - _reclaimedAt) < interval)
+                return;
+            _reclaimedAt = now;
+        }
+
+        // Not on this thread: it holds one tunnel's gate, and must not wait for another's.
+        ThreadPool.UnsafeQueueUserWorkItem(static tunnels => Array.ForEach(tunnels, static tunnel => tunnel.SendReclaim()), _tunnels, preferLocal: false);
     }
 }

@@ -9,13 +9,16 @@ internal readonly record struct WindowUse(long Now, long RoundTrip, long PathRou
 
 /// <summary>
 /// How much the peer may send on one stream before the reader takes it. Pure: no clock, no lock.
-/// It grows when the reader takes a quarter of it within half a round trip, i.e. when the sender is held back by the window, so that it settles above the bandwidth-delay product:
-/// to four times its size at first, to twice beyond <see cref="TunnelOptions.ModestWindow"/>. There the round trip that counts is the path's own (that of full queues would make them longer still, and everybody wait in them), and it grows only if the
-/// reader has little left; it shrinks again while most of it lies unread: the reader is slower than the sender, and a larger window would only be memory. It shrinks below that when the
-/// budget is used up.
+/// It grows when the reader takes a quarter of it within half a round trip, since the window then holds the sender back. So it settles above the
+/// bandwidth-delay product. It grows fourfold at first, and twofold beyond <see cref="TunnelOptions.ModestWindow"/>.
+/// Large windows use the minimum round trip, because queueing delay would make them grow further, and grow only if the reader has little left.
+/// They shrink while most of them lies unread: a slow reader's window would only be memory. All windows shrink when the budget is used up.
 /// </summary>
 internal struct ReceiveWindow(int size)
 {
+    /// <summary>A smaller window can arrive, and be read, in one piece.</summary>
+    private const int Small = 256 * 1024;
+
     private int _taken;
     private long _lastUpdate;
 
@@ -36,32 +39,45 @@ internal struct ReceiveWindow(int size)
         _lastUpdate = use.Now;
 
         if (budget.IsPressed)
-            return credit - Shrink(Math.Min(credit, Size / 2), options.MinWindow, budget);
+            return credit - Shrink(Math.Min(credit, Size / 2), options.MinWindow, options, budget);
         // By half of the credit: a reader that stood still once, and has a full window before it, loses little of it.
         if (Size > options.ModestWindow && use.Unread > Size / 2)
-            return credit - Shrink(credit / 2, options.ModestWindow, budget);
+            return credit - Shrink(credit / 2, options.ModestWindow, options, budget);
+        // A stream that has returned its credit, or began when there was little, is in use again.
+        if (Size < options.InitialWindow && !budget.IsShort)
+            return credit + Grow(options.InitialWindow - Size, options, budget);
+        // A window that is read whole, once in each round trip, holds the sender back too. So the time counts for each quarter.
+        if (Size < Small && credit > Size / 4)
+            elapsed = (long)((double)elapsed * (Size / 4) / credit);
         var isHeldBack = Size < options.ModestWindow
             ? elapsed <= use.RoundTrip / 2
-            : elapsed <= use.PathRoundTrip / 2 && use.Unread <= Size / 4;
+            : elapsed <= Math.Max(use.PathRoundTrip, options.MinRoundTrip) / 2 && use.Unread <= Size / 4;
         if (!isHeldBack || Size >= options.MaxWindow)
             return credit;
         var wanted = Size < options.ModestWindow ? Math.Min(3 * Size, options.ModestWindow - Size) : Math.Min(Size, options.MaxWindow - Size);
-        var growth = budget.TakeGrowth(wanted);
-        Size += growth;
-        return credit + growth;
+        return credit + Grow(wanted, options, budget);
     }
 
     /// <summary>
     /// The peer will not use <paramref name="credit"/>. The window shrinks by that, and by what was read but not granted again.
     /// Called with the tunnel's gate held.
     /// </summary>
-    public void Release(int credit, ReceiveBudget budget) => Shrink(credit + Interlocked.Exchange(ref _taken, 0), least: 0, budget);
+    public void Release(int credit, TunnelOptions options, ReceiveBudget budget) =>
+        Shrink(credit + Interlocked.Exchange(ref _taken, 0), least: 0, options, budget);
 
-    private int Shrink(int by, int least, ReceiveBudget budget)
+    private int Grow(int wanted, TunnelOptions options, ReceiveBudget budget)
+    {
+        var free = Math.Clamp(options.MinWindow - Size, 0, wanted); // a peer may have returned some of the least window
+        var growth = free + budget.TakeGrowth(wanted - free);
+        Size += growth;
+        return growth;
+    }
+
+    private int Shrink(int by, int least, TunnelOptions options, ReceiveBudget budget)
     {
         by = Math.Clamp(Size - least, 0, by);
+        budget.Return(Math.Min(by, ReceiveBudget.ShareOf(Size, options)));
         Size -= by;
-        budget.Return(by);
         return by;
     }
 }

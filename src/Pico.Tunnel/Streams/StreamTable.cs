@@ -74,8 +74,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
         {
             if (!tunnel.IsOpen || _streamsBroken || _nextId > int.MaxValue)
                 throw new StreamException(_receivedGoAway ? StreamError.Draining : StreamError.TunnelLost, "the tunnel takes no new streams");
-            var (options, least) = (tunnel.Options, tunnel.Options.MinWindow);
-            var windows = open.HasLeastWindow ? options with { InitialWindow = least, ModestWindow = least, MaxWindow = least } : options;
+            var windows = open.CarriesTunnel ? Resuming.StreamCarrier.WindowsOf(tunnel) : tunnel.Options;
             var stream = new TunnelStream(tunnel, _nextId, StreamPhase.Opening, windows, Budget)
             {
                 Opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously),
@@ -230,7 +229,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
         {
             stream.Phase = StreamPhase.Open;
             stream.SendWindow = window;
-            stream.IdleCredit = new IdleCredit((int)window);
+            stream.IdleCredit.First = (int)window;
         }
 
         stream.Opened.TrySetResult();
@@ -317,6 +316,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     {
         _streams[stream.Id] = stream;
         _streamCount++;
+        tunnel.Credit.ReclaimIfShort();
         if (IsFromPeer(stream.Id))
             _streamsFromPeer++;
     }
@@ -326,7 +326,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     {
         if (!_streams.TryRemove(stream.Id, out _))
             return;
-        Budget.Return(stream.ReceiveWindowSize);
+        Budget.Return(ReceiveBudget.ShareOf(stream.ReceiveWindowSize, tunnel.Options));
         if (IsFromPeer(stream.Id) && stream.Phase != StreamPhase.Offered)
             _streamsFromPeer--;
         if (--_streamCount == 0)

@@ -50,7 +50,8 @@ public sealed class IdleCreditTests
     public async Task Stream_ThatHasGoneIdle_HoldsItsFirstWindow_AndWorksAgain(bool isFromNode)
     {
         var clock = new TestClock();
-        await using var pair = await TunnelPair.CreateAsync(Options, clock);
+        var ample = Options with { ReceiveBudget = 64 * MiB }; // one window cannot make it short
+        await using var pair = await TunnelPair.CreateAsync(ample, clock);
         var (server, client) = await pair.OpenAsync(Cancel);
         var (from, to) = isFromNode ? (server, client) : (client, server);
 
@@ -63,7 +64,7 @@ public sealed class IdleCreditTests
             clock.Advance(Poll);
             clock.Advance(Poll);
 
-            await Eventually.TrueAsync(() => to.Tunnel.FreeWindow == Options.ReceiveBudget - First);
+            await Eventually.TrueAsync(() => to.Tunnel.FreeWindow == ample.ReceiveBudget - (First - ample.MinWindow));
         }
     }
 
@@ -161,7 +162,7 @@ public sealed class IdleCreditTests
             if (flow.Idle.Poll(flow.Written, flow.Left > 0, flow.SendWindow) is not { } credit)
                 return false;
             flow.SendWindow -= credit;
-            _underWay.Enqueue(() => flow.Window.Release(credit, _budget), _now + OneWay);
+            _underWay.Enqueue(() => flow.Window.Release(credit, Options, _budget), _now + OneWay);
             return true;
         }
 

@@ -337,20 +337,16 @@ public sealed class ResumeTests
     }
 
     [Fact(Timeout = 180_000)]
-    public async Task Tunnel_AtRest_HoldsOnlyItsLastPongForAResume()
+    public async Task Tunnel_AtRest_HoldsNothingForAResume()
     {
         await using var pair = await ResumablePair.CreateAsync(new Wire());
         await Task.WhenAll(Enumerable.Range(1, 100).Select(id =>
             pair.Client.RegisterAsync(new Registration { Id = (uint)id, EndpointId = $"web-{id}", Protocol = EndpointProtocol.Http }, Cancel)));
         await Eventually.TrueAsync(() => pair.Server.RoundTripTime > TimeSpan.Zero && pair.Client.RoundTripTime > TimeSpan.Zero);
-        // The agent hears last, so only the node pings.
-        pair.Clock.Advance(pair.Options.PingInterval / 2);
-        pair.Server.GoAway(TunnelError.Rebalance, "");
-        await Eventually.TrueAsync(() => !pair.Client.IsOpen);
 
-        pair.Clock.Advance(pair.Options.PingInterval / 2);
+        pair.Clock.Advance(SilenceWatch.IdleProbeInterval); // the agent's probe and its answer acknowledge everything
 
-        await Eventually.TrueAsync(() => pair.Options.ReplayBudget.Held == 128);
+        await Eventually.TrueAsync(() => pair.Options.ReplayBudget.Held == 0);
     }
 
     [Fact(Timeout = 180_000)]

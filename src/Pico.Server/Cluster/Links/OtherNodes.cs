@@ -12,7 +12,7 @@ internal sealed class OtherNodes(ICluster cluster) : IOtherNodes
     public async ValueTask<TunnelStream?> OpenResumeAsync(string nodeId, IPEndPoint? agent, CancellationToken cancellationToken)
     {
         var peer = cluster.Others.Select(static node => node.Peer).Where(peer => peer?.Life.NodeId == nodeId).MaxBy(static peer => peer!.Life.Start);
-        var open = new StreamOpen { EndpointId = LinkHandler.ResumeEndpointId, Protocol = EndpointProtocol.Tcp, ClientAddress = agent, HasLeastWindow = true };
+        var open = new StreamOpen { EndpointId = LinkHandler.ResumeEndpointId, Protocol = EndpointProtocol.Tcp, ClientAddress = agent, CarriesTunnel = true };
         return peer is null ? null : await peer.Link.OpenAsync(open, cancellationToken);
     }
 }

@@ -11,7 +11,7 @@ internal sealed partial class AgentTunnelHandler
     {
         admission.BeginWait(_tunnel!);
         PublishSilence();
-        LogConnectionLost(tunnel.Remote.Name, tunnel.Remote.Id, reason, patience.TotalSeconds);
+        LogConnectionLost(tunnel.Remote.Name, tunnel.Remote.Id, reason, Math.Round(patience.TotalSeconds, 1));
     }
 
     /// <inheritdoc/>
@@ -28,7 +28,8 @@ internal sealed partial class AgentTunnelHandler
             routes.NoteSilenceChanged(upstream);
     }
 
-    [LoggerMessage(2382, LogLevel.Information, "The tunnel of agent {Agent} ({AgentId}) lost its connection: {Reason}. Its streams wait up to {Seconds} s.")]
+    [LoggerMessage(2382, LogLevel.Information,
+        "The tunnel of agent {Agent} ({AgentId}) lost its connection: {Reason}. Its streams wait for {Seconds} s, or longer if others were cut with it.")]
     private partial void LogConnectionLost(string agent, string agentId, string reason, double seconds);
 
     [LoggerMessage(2383, LogLevel.Information, "The tunnel of agent {Agent} ({AgentId}) resumed from {Address}.")]

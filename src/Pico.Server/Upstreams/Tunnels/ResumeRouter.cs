@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
+using Microsoft.Extensions.Logging;
 using Pico.Server.Node;
 using Pico.Tunnel;
 using Pico.Tunnel.Connections;
@@ -13,7 +14,7 @@ namespace Pico.Server.Upstreams.Tunnels;
 /// The agent has shown a valid credential. The tunnel keeps the rights of its first one, and no limit counts it a second time.
 /// </summary>
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "It has no timer and is linked to nothing.")]
-internal sealed class ResumeRouter
+internal sealed partial class ResumeRouter
 {
     /// <summary>The tunnel's node may wait for only 5 s, and the agent shall have time for another try.</summary>
     private static readonly TimeSpan LinkTimeout = TimeSpan.FromSeconds(2);
@@ -26,11 +27,15 @@ internal sealed class ResumeRouter
     private readonly CancellationTokenSource _draining = new();
 
     /// <summary>Follows the node's life from now on.</summary>
-    public ResumeRouter(ResumeTable table, IOtherNodes others, AgentTunnels tunnels, NodeIdentity node, NodeLifecycle lifecycle, TimeProvider time)
+    public ResumeRouter(
+        ResumeTable table, IOtherNodes others, AgentTunnels tunnels, NodeIdentity node, NodeLifecycle lifecycle, TimeProvider time,
+        ILogger<ResumeRouter> logger)
     {
         (_table, _others, _node, _lifecycle, _time) = (table, others, node, lifecycle, time);
-        // What passes through this node does not need it: those agents resume elsewhere.
-        lifecycle.DrainBegan += () => _ = _draining.CancelAsync();
+        // What passes through this node does not need it: those agents resume elsewhere, once the balancer sends them there.
+        lifecycle.AgentsSentAway += _draining.Cancel;
+        lifecycle.Stopped.Register(_draining.Cancel);
+        table.OutageBegan += () => LogOutage(logger);
         // Tunnels that can resume would outlive the node's connections.
         lifecycle.Stopped.Register(() =>
         {
@@ -58,7 +63,7 @@ internal sealed class ResumeRouter
 
     private async Task<(TunnelStream? Stream, TunnelEnd? Refusal)> OpenAsync(string nodeId, IPEndPoint? agent)
     {
-        if (_lifecycle.IsDraining)
+        if (_draining.IsCancellationRequested)
             return Unreachable("it is draining");
         using var timeout = new CancellationTokenSource(LinkTimeout, _time);
         try
@@ -75,4 +80,8 @@ internal sealed class ResumeRouter
         (TunnelStream?, TunnelEnd) Unreachable(string why) =>
             (null, new TunnelEnd(TunnelError.NodeUnreachable, $"The node {_node.Id} does not lead to the node {nodeId}: {why}."));
     }
+
+    [LoggerMessage(2385, LogLevel.Warning,
+        "Many agents lost their connections at once, so their tunnels wait for upstream.resume-timeout. Check the load balancer and the network.")]
+    private static partial void LogOutage(ILogger logger);
 }

@@ -63,6 +63,7 @@ internal sealed partial class TunnelAcceptor(
         try
         {
             LogConnected(connection.Remote.Name, connection.Remote.Id, connection.Remote.Software, connection.RemoteAddress);
+            connection.Credential = token.Identity;
             handler.Attach(tunnel);
             if (!connection.Remote.IsDry) // a check is no agent
                 tunnels.Add(tunnel);

@@ -1,0 +1,71 @@
+using System.Runtime.InteropServices;
+
+namespace Pico.Tunnel.Resuming;
+
+/// <summary>
+/// The recent losses and resumes of a node's tunnels. They tell a crashed agent from a balancer that has cut many.
+/// Pure: told the time. The caller locks.
+/// </summary>
+internal sealed class LossHistory
+{
+    /// <summary>Losses within this time may have one cause.</summary>
+    public static readonly TimeSpan Together = TimeSpan.FromSeconds(2);
+
+    /// <summary>After a resume, the tunnels that were cut together with it wait this much longer. Their agents may stand in the same queue.</summary>
+    public static readonly TimeSpan Extension = TimeSpan.FromSeconds(5);
+
+    /// <summary>Fewer credentials may be one customer's, whose machines fail together.</summary>
+    private const int MinCredentials = 3;
+
+    /// <summary>An outage hits at least one in so many agents.</summary>
+    private const int OneAgentIn = 10;
+
+    private readonly Queue<ConnectionLoss> _losses = new();
+    private readonly Dictionary<string, int> _agents = new(StringComparer.Ordinal); // the number of each one's losses
+    private readonly Dictionary<string, int> _credentials = new(StringComparer.Ordinal);
+    private readonly List<(TimeSpan LostAt, TimeSpan ResumedAt)> _resumes = [];
+    private bool _isOutage; // all of _losses are marked
+
+    /// <summary>Adds a loss at a node with <paramref name="agents"/> agents. True if it shows that an outage has begun.</summary>
+    public bool RecordLoss(ConnectionLoss loss, int agents)
+    {
+        while (_losses.TryPeek(out var oldest) && loss.At - oldest.At > Together)
+            Count(_losses.Dequeue(), -1);
+        var wasOutage = _isOutage && _losses.Count > 0;
+        _losses.Enqueue(loss);
+        Count(loss, +1);
+        loss.IsPartOfOutage = _isOutage = _credentials.Count >= MinCredentials && _agents.Count * OneAgentIn >= agents;
+        if (!_isOutage || wasOutage)
+            return false;
+        foreach (var earlier in _losses)
+            earlier.IsPartOfOutage = true;
+        return true;
+    }
+
+    /// <summary>The tunnel of <paramref name="loss"/> has a connection again.</summary>
+    public void RecordResume(ConnectionLoss loss, TimeSpan now)
+    {
+        _resumes.Add((loss.At, now));
+        _resumes.RemoveRange(0, _resumes.FindIndex(resume => now - resume.ResumedAt <= Extension));
+    }
+
+    /// <summary>Until when other tunnels' resumes extend the wait after <paramref name="loss"/>; null if none does.</summary>
+    public TimeSpan? FindExtension(ConnectionLoss loss)
+    {
+        var index = _resumes.FindLastIndex(resume => (resume.LostAt - loss.At).Duration() <= Together);
+        return index < 0 ? null : _resumes[index].ResumedAt + Extension;
+    }
+
+    /// <summary>Changes the number that <paramref name="counts"/> has for <paramref name="key"/>. It holds no zeros.</summary>
+    public static void Count(Dictionary<string, int> counts, string key, int change)
+    {
+        if ((CollectionsMarshal.GetValueRefOrAddDefault(counts, key, out _) += change) == 0)
+            counts.Remove(key);
+    }
+
+    private void Count(ConnectionLoss loss, int change)
+    {
+        Count(_agents, loss.Agent, change);
+        Count(_credentials, loss.Credential, change);
+    }
+}

@@ -1,0 +1,270 @@
+using Pico.Tunnel;
+using Pico.Tunnel.Connections;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Resuming;
+
+namespace Pico.Tests.Tunnel;
+
+/// <summary>A node waits briefly for an agent that may have crashed, and long where something else is to blame. Each end names its reason.</summary>
+public sealed class ResumeWaitTests
+{
+    private static readonly TimeSpan Long = ResumablePair.Timeout;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData(4, 0, false, 5, 7)] // its next probe is due in 4 s
+    [InlineData(4, 1.5, false, 5, 5.5)]
+    [InlineData(4, 5.9, false, 5, 5)]
+    [InlineData(4, 6, false, 5, 120)] // its probe has not come, so the line was silent
+    [InlineData(4, 0, true, 5, 5)]
+    [InlineData(4, 0, true, 1, 4)]
+    [InlineData(4, 0, true, 30, 30)]
+    [InlineData(4, 0, true, 600, 120)]
+    [InlineData(3600, 0, false, 5, 120)]
+    [InlineData(0, 0, false, 5, 5)] // an older agent
+    [InlineData(0, 9, false, 5, 5)]
+    public void LoneClose_IsAwaitedUntilTheNextProbeIsOverdue(int probeInterval, double silence, bool hasStream, int least, double expected)
+    {
+        var wait = new ResumeWait(Loss(0, 0, 0), Long, Seconds(least))
+        {
+            Began = TimeSpan.Zero,
+            ProbeInterval = Seconds(probeInterval),
+            Silence = Seconds(silence),
+            HasStream = hasStream,
+        };
+
+        Assert.Equal(Seconds(expected), wait.Length(extendedTo: null));
+    }
+
+    [Fact]
+    public void OlderAgent_WhichStopsTryingEarly_IsAwaitedLongerOnlyWhileOthersResume()
+    {
+        var loss = Loss(0, 0, 0);
+        loss.IsPartOfOutage = true;
+        var wait = new ResumeWait(loss, Long, Seconds(5)) { Began = Seconds(1), IsRelayGone = true };
+
+        Assert.Equal((Seconds(5), Seconds(8), Long), (wait.Length(null), wait.Length(Seconds(9)), wait.Length(Seconds(999))));
+    }
+
+    [Theory]
+    [InlineData(3, 3, 30, 0.5, true)]
+    [InlineData(3, 3, 31, 0.5, false)] // less than a tenth
+    [InlineData(50, 2, 50, 0.01, false)] // one customer's machines
+    [InlineData(3, 3, 3, 1.1, false)] // not at once
+    [InlineData(500, 500, 500, 0.01, true)]
+    public void Losses_AreAnOutage_OnlyIfManyAgentsAndCredentialsAreCutAtOnce(int lost, int credentials, int agents, double apart, bool isOutage)
+    {
+        var history = new LossHistory();
+        var before = Loss(-1, -1, -3);
+        history.RecordLoss(before, agents);
+        var losses = Enumerable.Range(0, lost).Select(n => Loss(n, n % credentials, n * apart)).ToList();
+
+        var announced = losses.Count(loss => history.RecordLoss(loss, agents));
+
+        var after = Loss(-1, -1, (lost * apart) + 3);
+        history.RecordLoss(after, agents);
+        Assert.All(losses, loss => Assert.Equal(isOutage, loss.IsPartOfOutage));
+        Assert.Equal((isOutage ? 1 : 0, false, false), (announced, before.IsPartOfOutage, after.IsPartOfOutage));
+    }
+
+    [Fact]
+    public void Resumes_OfTunnelsThatWereCutAtOtherTimes_ExtendNoWait()
+    {
+        var (history, crashed) = (new LossHistory(), Loss(0, 0, 100));
+
+        history.RecordResume(Loss(1, 1, 90), Seconds(104));
+        history.RecordResume(Loss(2, 2, 103), Seconds(104));
+
+        Assert.Null(history.FindExtension(crashed));
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Tunnels_OfThreeCustomersThatAreCutAtOnce_AllWaitForTheLongTime()
+    {
+        var table = new ResumeTable(Long, maxWaiting: 10);
+        await using var first = await CutAsync(table, "first", Seconds(5));
+        await using var second = await CutAsync(table, "second", Seconds(5));
+        await using var third = await CutAsync(table, "third", Long);
+
+        first.Clock.Advance(Seconds(20));
+        second.Clock.Advance(Seconds(5));
+        second.Clock.Advance(Long - Seconds(5));
+
+        await first.ResumeAsync(new Wire(), Cancel);
+        await first.OpenAsync(Cancel);
+        Assert.Contains("not resumed within 120 s", (await second.Server.Completion.WaitAsync(Cancel)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Tunnel_WaitsOnWhileThoseCutWithItResume_AndEndsFiveSecondsAfterTheLast()
+    {
+        var table = new ResumeTable(Long, maxWaiting: 10);
+        await using var waiting = await CutAsync(table, "shared", Seconds(5));
+        await using var early = await CutAsync(table, "shared", Seconds(5));
+        await using var late = await CutAsync(table, "shared", Seconds(5));
+
+        await ResumeAtAsync(early, 4, resumes: 1);
+        waiting.Clock.Advance(Seconds(8));
+        await ResumeAtAsync(late, 8, resumes: 2);
+        waiting.Clock.Advance(Seconds(4.9));
+        Assert.True(waiting.Server.IsResuming);
+        waiting.Clock.Advance(Seconds(0.1));
+
+        Assert.Contains("not resumed within 13 s", (await waiting.Server.Completion.WaitAsync(Cancel)).Message, StringComparison.Ordinal);
+
+        async Task ResumeAtAsync(ResumablePair pair, int seconds, int resumes)
+        {
+            pair.Clock.Advance(Seconds(seconds));
+            await pair.ResumeAsync(new Wire(), Cancel);
+            await Eventually.TrueAsync(() => table.Resumes == resumes);
+        }
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Tunnel_WhoseAgentGivesUpOnAResumingHello_KeepsItsLongWait()
+    {
+        var table = new ResumeTable(Long, maxWaiting: 10);
+        await using var first = await CutAsync(table, "first", Seconds(5));
+        await using var second = await CutAsync(table, "second", Seconds(5));
+        await using var third = await CutAsync(table, "third", Long);
+        third.Clock.Advance(Seconds(30));
+        var abandoned = new Wire();
+
+        await table.ResumeAsync(new Handshake(abandoned.Server, third.Options, third.Clock), third.Client.Remote.Resumption!, isRelayed: false, Cancel);
+        abandoned.Cut();
+
+        Assert.Equal(Long, await third.ServerOwner.Lost.Reader.ReadAsync(Cancel));
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData("drains", 120, "the node that relayed the connection stops")]
+    [InlineData("crashes", 120, "the link to the node that relayed the connection is lost")]
+    [InlineData("loses the agent", 5, "the connection to the node that relayed it was cut")]
+    public async Task RelayedTunnel_WaitsForTheLongTime_OnlyIfTheRelayIsToBlame(string relay, int seconds, string reason)
+    {
+        await using var pair = await CutAsync(new ResumeTable(Long, maxWaiting: 10), "one", Seconds(5));
+        var linkWire = new Wire();
+        await using var link = await TunnelPair.CreateAsync(time: new TestClock(), transports: (linkWire.Client, linkWire.Server));
+        var (near, far) = await link.OpenAsync(Cancel);
+        using var drain = new CancellationTokenSource();
+        var wire = new Wire();
+        var resuming = pair.Client.ResumeAsync(wire.Client, new TunnelHello { Id = "agent-1" }, Cancel);
+        var (atRelay, atNode) = (new Handshake(wire.Server, pair.Options, pair.Clock), new Handshake(new StreamCarrier(far, "agent"), pair.Options, pair.Clock));
+        var relaying = ResumeRelay.RunAsync(atRelay, await atRelay.ReceiveAsync(Cancel), near, drain.Token);
+        await pair.Table.ResumeAsync(atNode, (await atNode.ReceiveAsync(Cancel)).Resumption!, isRelayed: true, Cancel);
+        Assert.True(await resuming);
+        await pair.OpenAsync(Cancel);
+        pair.Client.GoAway(TunnelError.None, "replaced by another tunnel");
+        await Eventually.TrueAsync(() => !pair.Server.IsOpen);
+
+        if (relay == "drains")
+            await drain.CancelAsync();
+        else if (relay == "crashes")
+            linkWire.Cut();
+        else
+            near.Abort(StreamError.Cancelled);
+
+        Assert.Equal(Seconds(seconds), await pair.ServerOwner.Lost.Reader.ReadAsync(Cancel));
+        await relaying.WaitAsync(Cancel);
+        pair.Clock.Advance(Seconds(seconds));
+        var end = new TunnelEnd(TunnelError.TransportLost, $"{reason}, and the tunnel was not resumed within {seconds} s");
+        Assert.Equal(end, await pair.Server.Completion.WaitAsync(Cancel));
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task IdleAgent_WhoseNatForgetsSilently_NoticesAfterSixSeconds()
+    {
+        var wire = new Wire();
+        await using var pair = await CreateIdleAsync(wire);
+        wire.Silence();
+
+        await pair.Clock.ElapseAsync(Seconds(4));
+        await pair.Clock.ElapseAsync(Seconds(1));
+        await pair.Clock.ElapseAsync(Seconds(1));
+
+        await pair.ClientOwner.Silent.Task.WaitAsync(Cancel);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Client_ThatComesJustAfterANatForgot_AndGetsTheNodeAReset_IsServedAfterTheAgentsNextProbe()
+    {
+        var wire = new Wire();
+        await using var pair = await CreateIdleAsync(wire);
+        wire.Silence();
+        var opening = pair.OpenAsync(Cancel);
+
+        wire.Server.Abort();
+
+        Assert.Equal(Seconds(7), await pair.ServerOwner.Lost.Reader.ReadAsync(Cancel));
+        pair.Clock.Advance(Seconds(6.9));
+        await pair.ResumeAsync(new Wire(), Cancel);
+        await opening;
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Peer_ThatIsCutOffLongAfterItsGoAway_IsNotSaidToHaveLeft()
+    {
+        var (wire, clock) = (new Wire(), new TestClock());
+        await using var pair = await TunnelPair.CreateAsync(time: clock, transports: (wire.Client, wire.Server));
+        var (server, client) = await pair.OpenAsync(Cancel);
+        pair.Client.GoAway(TunnelError.None, "replaced by another tunnel");
+        await pair.ServerHandler.GoneAway.Task.WaitAsync(Cancel);
+        clock.Advance(Seconds(1));
+        await client.WriteAsync(new byte[1], Cancel);
+        await server.Input.ReadAsync(Cancel);
+
+        wire.Cut();
+
+        Assert.Equal(TunnelError.TransportLost, (await pair.Server.Completion.WaitAsync(Cancel)).Error);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Registration_WhoseAnswerWaitsBehindData_IsAwaitedWhileThePeerIsHeard()
+    {
+        var (peer, near) = MemoryTransport.CreateStreams();
+        await using var far = peer;
+        var (clock, handler) = (new TestClock(), new TestHandler());
+        await peer.WriteAsync((byte[])[.. Frames.Hello("node"), .. Frames.Open(2)], Cancel);
+        await using var agent = await TunnelConnection.ConnectAsync(
+            new Pico.Tunnel.Transports.StreamTransport(near, "node"), new TunnelHello { Id = "agent" }, handler, TunnelOptions.Default, clock,
+            Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, Cancel);
+        agent.Start();
+        var withdrawing = agent.DeregisterAsync(1, Cancel);
+
+        for (var sent = 1; sent <= 12; sent++)
+        {
+            await peer.WriteAsync(Frames.Data(2, 1), Cancel);
+            await Eventually.TrueAsync(() => agent.Bytes.Received == sent);
+            clock.Advance(Seconds(5));
+        }
+
+        await peer.WriteAsync(Frames.Empty(FrameType.Deregistered, 1), Cancel);
+        await withdrawing;
+        Assert.True(agent.IsOpen);
+    }
+
+    private static TimeSpan Seconds(double seconds) => TimeSpan.FromMilliseconds(Math.Round(seconds * 1000));
+
+    private static ConnectionLoss Loss(int agent, int credential, double at) => new($"agent {agent}", $"token {credential}", Seconds(at));
+
+    private static async Task<ResumablePair> CreateIdleAsync(Wire wire)
+    {
+        var pair = await ResumablePair.CreateAsync(wire);
+        await Eventually.TrueAsync(() => pair.Server.RoundTripTime > TimeSpan.Zero && pair.Client.RoundTripTime > TimeSpan.Zero);
+        return pair;
+    }
+
+    /// <summary>A tunnel with a stream, whose connection was just cut. The node has announced a wait of <paramref name="wait"/>.</summary>
+    private static async Task<ResumablePair> CutAsync(ResumeTable table, string credential, TimeSpan wait)
+    {
+        var wire = new Wire();
+        var pair = await ResumablePair.CreateAsync(wire, table);
+        pair.Server.Credential = credential;
+        await pair.OpenAsync(Cancel);
+        wire.Cut();
+        Assert.Equal(wait, await pair.ServerOwner.Lost.Reader.ReadAsync(Cancel));
+        await pair.ClientOwner.Lost.Reader.ReadAsync(Cancel);
+        return pair;
+    }
+}
