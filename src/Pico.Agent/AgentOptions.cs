@@ -42,7 +42,8 @@ public sealed class AgentOptions
     public int Connections { get; set; } = 2;
 
     /// <summary>
-    /// How long streams in flight may take to finish when the agent stops or a tunnel is replaced; a node that drains decides that itself. Streams of an endpoint that is removed are left to finish by themselves. Default 1 minute.
+    /// How long streams in flight may take to finish when the agent stops or a tunnel is replaced; a node that drains decides that itself.
+    /// The streams of an endpoint that is removed, or changes its address, get as long. Default 1 minute.
     /// </summary>
     public TimeSpan GracePeriod { get; set; } = TimeSpan.FromMinutes(1);
 
@@ -83,6 +84,9 @@ public sealed class AgentOptions
 
     /// <summary>Where a line is written for each connection to a service: <c>stdout</c>, or a file's path. Default: nowhere.</summary>
     public string ConnectionLog { get; set; } = "";
+
+    /// <summary>The file that these options were read from; null if there is none.</summary>
+    internal Local.LoadedConfig? Config { get; set; }
 
     /// <summary>Whether <c>/ready</c> says no while nothing is registered, however long that lasts. Default false.</summary>
     public bool StrictReadiness { get; set; }

@@ -7,6 +7,7 @@ using Pico.Agent.Health;
 using Pico.Agent.Local;
 using Pico.Agent.Proxying;
 using Pico.Agent.Tunnels;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent;
 
@@ -26,6 +27,9 @@ public sealed partial class PicoAgent : IAsyncDisposable
 
     /// <summary>TCP streams that carry nothing for this long are idle.</summary>
     private static readonly TimeSpan IdleAfter = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long an agent that is stopped at once waits for its nodes to hear of that.</summary>
+    private static readonly TimeSpan HaltTime = TimeSpan.FromSeconds(1);
 
     private readonly ForwardingStatistics _traffic = new();
     private readonly AgentOptions _options;
@@ -61,7 +65,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
         _options = options;
         _time = time;
         _logger = loggers.CreateLogger("Pico.Agent");
-        _table = new EndpointTable(time, _logger);
+        _table = new EndpointTable(time, _logger) { GracePeriod = options.GracePeriod };
         UpdateEndpoints();
 
         var pump = new BytePump(new ReceiveBuffers(ReceiveBudgetBytes), time, _traffic);
@@ -77,11 +81,11 @@ public sealed partial class PicoAgent : IAsyncDisposable
         _forwarder = new StreamForwarder(pump, _traffic, _destinations, _connections, options, time, _logger);
         _tunnels = new TunnelSet(options, dialer, _table, _forwarder, _readiness, time, _logger);
         _health = new HealthMonitor(_table, time, _logger);
-        var pages = new Lazy<AgentPages>(() => new AgentPages(options, _table, _tunnels, _traffic, _readiness, time, DrainAsync));
+        var pages = new Lazy<AgentPages>(() => new AgentPages(options, _table, _tunnels, _traffic, _readiness, time, DrainAsync) { Log = _connections });
         if (ListenPoint.Parse(options.BindAddress) is { } address)
             _local = new LocalServer(address, pages.Value.AnswerAsync, time, _logger);
         if (options.StatusSocket.Length > 0)
-            _status = new LocalServer([StatusSocket.Listen(options.StatusSocket)], pages.Value.AnswerAsync, time, _logger);
+            _status = new LocalServer([StatusSocket.Listen(options.StatusSocket)], pages.Value.AnswerOwnerAsync, time, _logger);
         if (_table.Endpoints.Count == 0)
             _readiness.SetReady();
     }
@@ -147,6 +151,24 @@ public sealed partial class PicoAgent : IAsyncDisposable
     /// <param name="isWithheld">True while the application behind the endpoints must get no new requests.</param>
     public void Withhold(bool isWithheld) => _table.Withhold(isWithheld);
 
+    /// <summary>True if each connection that has ended has its line in the connection log, or there is no such log.</summary>
+    internal bool IsLogWhole => _connections is not { Unwritten: > 0 };
+
+    /// <summary>
+    /// Ends all access now, before the process exits: gives the open connections their lines in the log, resets them, and closes the tunnels.
+    /// It waits for the lines while they flow, but not beyond <paramref name="giveUp"/>.
+    /// </summary>
+    internal async Task HaltAsync(CancellationToken giveUp)
+    {
+        _connections?.Close();
+        _table.Close();
+        LogHalting();
+        var closing = Task.WhenAll(_tunnels.Sessions.Select(session => session.Tunnel.CloseAsync(TunnelError.None, "the agent was stopped").AsTask()));
+        await closing.WaitAsync(HaltTime, _time, giveUp).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_connections is not null)
+            await _connections.FlushAsync(giveUp);
+    }
+
     /// <summary>Frees the own port, and writes the rest of the connection log. Cancel <see cref="RunAsync"/> and await it first.</summary>
     public ValueTask DisposeAsync()
     {
@@ -190,4 +212,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
 
     [LoggerMessage(3003, LogLevel.Information, "The agent has stopped")]
     private partial void LogStopped();
+
+    [LoggerMessage(3005, LogLevel.Information, "Stopping at once: all connections end now")]
+    private partial void LogHalting();
 }

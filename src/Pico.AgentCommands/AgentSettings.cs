@@ -2,6 +2,7 @@ using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Logs;
 using Pico.Options.Definitions;
+using Pico.Options.Files;
 using Pico.Options.Types;
 
 namespace Pico.AgentCommands;
@@ -9,6 +10,9 @@ namespace Pico.AgentCommands;
 /// <summary>Everything that can be set on <c>pico agent</c>.</summary>
 public sealed class AgentSettings
 {
+    /// <summary>The option that holds the servers' authorities as text.</summary>
+    public const string ServerCa = "server-tls.ca";
+
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(10);
 
     /// <summary>The options of the verb.</summary>
@@ -52,6 +56,21 @@ public sealed class AgentSettings
     /// <summary>True if a token or its file is given.</summary>
     internal bool HasCredential => Agent.Token.Length > 0 || Agent.TokenFile.Length > 0;
 
+    // On one line, for the log and for --print-config.
+    private static string? ReadCertificates(string text)
+    {
+        try
+        {
+            var blocks = PemBlock.ReadAll(text);
+            var isRight = blocks.Count > 0 && blocks.All(block => block.Label == "CERTIFICATE");
+            return isRight ? string.Join(' ', blocks.Select(block => block.ToPem().ReplaceLineEndings(" "))) : null;
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+
     private static OptionSet<AgentOptions> OfAgent() => new OptionSet<AgentOptions>()
         .Add(
             "server", OptionTypes.List(SharedOptions.Server), o => o.Servers, (o, v) => o.Servers = v,
@@ -59,6 +78,10 @@ public sealed class AgentSettings
         .Rule("server", o => o.Servers.Count == 0 ? "empty; give the upstream port of a server, such as ws://localhost:8001" : null)
         // In a pod it may come after the agent.
         .AddServerTls(o => o.ServerTls, (o, v) => o.ServerTls = v, o => o.Servers, caFile: SharedOptions.File)
+        .Add(
+            ServerCa, OptionTypes.Parsed("pem", "certificates in PEM form, and no key", ReadCertificates, pem => pem),
+            o => o.ServerTls.CaPem, (o, v) => o.ServerTls = o.ServerTls with { CaPem = v },
+            "CA certificates for wss:// servers as PEM text, replacing the system's. Those of server-tls.ca-file are trusted too. pico invite sets it.")
         .AddHttpProxy(o => o.HttpProxy, (o, v) => o.HttpProxy = v)
         .AddToken(
             o => o.Token, (o, v) => o.Token = v, o => o.TokenFile, (o, v) => o.TokenFile = v, SharedOptions.File,
@@ -71,7 +94,7 @@ public sealed class AgentSettings
             "Number of tunnels, to distinct nodes if possible.")
         .Add(
             "grace-period", OptionTypes.Duration(TimeSpan.Zero), o => o.GracePeriod, (o, v) => o.GracePeriod = v,
-            "Time for requests and streams to finish when the agent stops or an endpoint is removed.")
+            "Time for requests and streams to finish when the agent stops, or an endpoint leaves the endpoints file or changes its address.")
         .Add(
             "reconnect.min-delay", OptionTypes.Duration(Moment), o => o.ReconnectMinDelay, (o, v) => o.ReconnectMinDelay = v,
             "Initial limit of the random reconnect delay. It doubles after each failure.")

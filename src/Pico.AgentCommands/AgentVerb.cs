@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Pico.Agent;
+using Pico.Agent.Local;
 using Pico.AgentCommands.Endpoints;
 using Pico.AgentCommands.Logs;
 using Pico.Configuration.Commands;
@@ -9,6 +10,9 @@ namespace Pico.AgentCommands;
 /// <summary><c>agent</c>: serves endpoints through tunnels to a server.</summary>
 public static class AgentVerb
 {
+    /// <summary>How long a second signal waits for the last lines of the connection log.</summary>
+    internal static readonly TimeSpan HaltTimeout = TimeSpan.FromSeconds(10);
+
     /// <summary>Makes the verb for <paramref name="program"/>.</summary>
     public static Verb Create(string program) => new Verb<AgentSettings>(
         new VerbText
@@ -39,6 +43,8 @@ public static class AgentVerb
     {
         WarmUp.Agent();
         using var loggers = Logging.Start(settings.Log, context);
+        if (context.ConfigFile is { } file && settings.Agent.StatusSocket.Length > 0)
+            settings.Agent.Config = new(Path.GetFullPath(file), ConfigDigest.Of(context.ConfigContent.Span));
         PicoAgent agent;
         try
         {
@@ -55,6 +61,14 @@ public static class AgentVerb
             return context.Fail($"cannot listen on {settings.Agent.BindAddress} (--bind-addr): {e.Message}");
         }
 
+        var isHalted = false;
+        context.OnSecondSignal(() =>
+        {
+            using var timeout = new CancellationTokenSource(HaltTimeout, TimeProvider.System);
+            Volatile.Write(ref isHalted, true);
+            agent.HaltAsync(timeout.Token).Wait();
+            loggers.Dispose(); // which writes its last lines
+        });
         using var gate = PodGate.Watch(settings.PodLabelsFile, agent.Withhold, TimeProvider.System, loggers.CreateLogger("Pico.Agent"));
         using var over = new CancellationTokenSource();
         var memory = IdleMemory.WatchAsync(TimeProvider.System, over.Token);
@@ -62,6 +76,6 @@ public static class AgentVerb
             await agent.RunAsync(context.Stopping);
         await over.CancelAsync();
         await memory;
-        return ExitCode.Clean;
+        return agent.IsLogWhole && !Volatile.Read(ref isHalted) ? ExitCode.Clean : ExitCode.Failure;
     }
 }

@@ -32,7 +32,8 @@ public static class AgentVerbs
     /// <summary>Its verbs, in the order in which help lists them. <paramref name="program"/> is the executable's name.</summary>
     public static IReadOnlyList<Verb> Create(string program) =>
     [
-        AgentVerb.Create(program), CheckAgentVerb.Create(program), InstallVerb.Create(program), AgentStatusVerb.Create(program), UninstallVerb.Create(program),
-        DrainVerb.Create(program), ProbeVerb.Create(program), ForwardVerb.Create(program), CompletionVerb.Create(program), VersionVerb.Create(program),
+        AgentVerb.Create(program), CheckAgentVerb.Create(program), InstallVerb.Create(program), AgentStatusVerb.Create(program), StopVerb.Create(program),
+        UninstallVerb.Create(program), DrainVerb.Create(program), ProbeVerb.Create(program), ForwardVerb.Create(program),
+        CompletionVerb.Create(program), VersionVerb.Create(program),
     ];
 }

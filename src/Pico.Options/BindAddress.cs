@@ -24,11 +24,13 @@ public sealed record BindAddress(IPEndPoint EndPoint, bool IsAny, bool IsLocalho
             return false;
 
         var host = text[..Math.Max(colon, 0)];
+        host = host.Equals("localhost", StringComparison.OrdinalIgnoreCase) ? "localhost" : host;
         var isBracketed = host.StartsWith('[') && host.EndsWith(']');
         var ip = host switch
         {
             "" or "*" => IPAddress.IPv6Any,
             "localhost" => IPAddress.Loopback,
+            _ when IpNetworks.FindOctal(host) is not null => null,
             _ => IPAddress.TryParse(isBracketed ? host[1..^1] : host, out var parsed) && isBracketed == host.Contains(':') ? parsed : null,
         };
         address = ip is null ? null : new BindAddress(new IPEndPoint(ip, port), host is "" or "*", host == "localhost");

@@ -14,6 +14,8 @@ public readonly record struct DialAddress(string Host, int? Port)
     {
         address = default;
         text = text?.Trim() ?? "";
+        if (IpNetworks.FindOctal(text.Split(':')[0].Trim('[', ']')) is not null)
+            return false;
         if (IPAddress.TryParse(text, out var ip) && !text.StartsWith('[') && (text.Contains("::", StringComparison.Ordinal) || text.Count(c => c == ':') != 1))
         {
             address = new DialAddress(ip.ToString(), null);

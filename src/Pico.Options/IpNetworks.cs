@@ -36,6 +36,19 @@ public static class IpNetworks
         return true;
     }
 
+    /// <summary>
+    /// Says why a host that is to be dialled or bound is not the address that it seems to be; null for any other host, and for a name.
+    /// A number with a leading zero is octal, so <c>10.0.0.010</c> would lead to 10.0.0.8. Forms such as <c>127.1</c> mislead nobody, and stay in use.
+    /// </summary>
+    public static string? FindOctal(string host)
+    {
+        ArgumentNullException.ThrowIfNull(host);
+        var hasOctal = Array.Exists(host.Split('.'), part => part.StartsWith('0') && part.All(char.IsAsciiDigit) && part.TrimStart('0').Length > 1);
+        return hasOctal && TryParse(host, out var network, out var doubt) && doubt is not null && !host.Contains(':', StringComparison.Ordinal)
+            ? $"{host} means {network.BaseAddress}: write four decimal numbers without leading zeros"
+            : null;
+    }
+
     /// <summary>True if <paramref name="address"/> lies in one of the networks. IPv4 mapped into IPv6 counts as IPv4. Null lies in none.</summary>
     public static bool Contains(IReadOnlyList<IPNetwork> networks, IPAddress? address)
     {

@@ -12,8 +12,8 @@ internal sealed class Endpoint(EndpointSpec spec, bool wasHealthy, TimeProvider 
 
     public ServiceConnector Connector { get; } = new(spec, time);
 
-    /// <summary>Cancelled when its streams must end (<see cref="Expiries"/>).</summary>
-    public CancellationToken Expired { get; init; }
+    /// <summary>What its streams run under.</summary>
+    public Lease Lease { get; init; } = new(spec);
 
     /// <summary>Bounds how often it is said that the service cannot be reached.</summary>
     public RepeatedMessage Unreachable { get; } = new(time);

@@ -11,18 +11,22 @@ namespace Pico.Agent.Endpoints;
 /// </summary>
 internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger = null) : IDisposable
 {
-    // A timer does not notice when the clock is set, or the machine sleeps.
-    private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(1);
+    // A timer does not notice when the clock is set, or the machine sleeps. So it looks this often while an endpoint has a time, and only then.
+    private static readonly TimeSpan ClockInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
     private readonly ChangeSignal _changed = new();
-    private readonly Expiries _expiries = new(); // under _lock, as the next three
+    private readonly Expiries _expiries = new(time); // under _lock, as the next four
     private EndpointSpec[] _specs = [];
     private ITimer? _timer;
     private bool _isDisposed;
+    private bool _isClosed;
     private volatile EndpointSpec[] _expired = [];
     private volatile Dictionary<string, Endpoint> _endpoints = [];
     private volatile bool _isWithheld;
+
+    /// <summary>How long the streams of an endpoint go on that has left, or changed its address. Default: not at all.</summary>
+    public TimeSpan GracePeriod { get; init; }
 
     /// <summary>By endpoint ID; never changed after it was given out.</summary>
     public IReadOnlyDictionary<string, Endpoint> Endpoints => _endpoints;
@@ -42,11 +46,19 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
     {
         lock (_lock)
         {
-            _specs = [.. specs];
+            _specs = _isClosed ? [] : [.. specs];
             Rebuild();
         }
 
         SignalChange();
+    }
+
+    /// <summary>Removes all endpoints for good, and ends their streams at once.</summary>
+    public void Close()
+    {
+        lock (_lock)
+            _isClosed = true;
+        Update([]);
     }
 
     /// <summary>Withholds all endpoints from the servers, or offers them again.</summary>
@@ -71,32 +83,51 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
 
     private void Rebuild()
     {
-        var now = time.GetUtcNow();
-        _expiries.Update(_specs, now);
+        _expiries.Update(_specs, _isClosed ? TimeSpan.Zero : GracePeriod);
         var next = new Dictionary<string, Endpoint>(StringComparer.Ordinal);
         foreach (var spec in _specs)
         {
             var old = _endpoints.GetValueOrDefault(spec.Id);
-            if (_expiries.TokenOf(spec.Id) is { } expired)
-                next.Add(spec.Id, old?.Spec == spec ? old : new Endpoint(spec, old is { IsHealthy: true }, time) { Expired = expired });
+            if (_expiries.LeaseOf(spec.Id) is { } lease)
+                next.Add(spec.Id, old?.Spec == spec ? old : new Endpoint(spec, old is { IsHealthy: true }, time) { Lease = lease });
             else if (!_expired.Contains(spec))
                 LogExpired(logger ?? NullLogger.Instance, spec.Id, spec.UntilText!);
         }
 
         _endpoints = next;
         _expired = Array.FindAll(_specs, spec => !next.ContainsKey(spec.Id));
-        _timer?.Dispose();
-        if (_isDisposed || _expiries.Next - now is not { } left)
+        SetTimer();
+    }
+
+    private TimeSpan? LeftOfUntil => _expiries.NextUntil - time.GetUtcNow();
+
+    private TimeSpan? LeftOfGrace => _expiries.FirstLeftAt is { } leftAt ? GracePeriod - time.GetElapsedTime(leftAt) : null;
+
+    private void SetTimer()
+    {
+        if (_isDisposed)
             return;
+        TimeSpan?[] waits = [LeftOfUntil is null ? null : ClockInterval, LeftOfUntil, LeftOfGrace];
         // A timer drops parts of a millisecond, and would fire too early.
-        var wait = left < LongestWait ? TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds)) : LongestWait;
-        _timer = time.CreateTimer(_ => Expire(), null, wait, Timeout.InfiniteTimeSpan);
+        var wait = waits.Min() is { } left ? TimeSpan.FromMilliseconds(Math.Ceiling(Math.Max(1, left.TotalMilliseconds))) : Timeout.InfiniteTimeSpan;
+        _timer ??= time.CreateTimer(_ => Expire(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer.Change(wait, Timeout.InfiniteTimeSpan);
     }
 
     private void Expire()
     {
         lock (_lock)
+        {
+            var isDue = LeftOfUntil <= TimeSpan.Zero || LeftOfGrace <= TimeSpan.Zero;
+            if (!isDue)
+            {
+                SetTimer();
+                return;
+            }
+
             Rebuild();
+        }
+
         SignalChange();
     }
 

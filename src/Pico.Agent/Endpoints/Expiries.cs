@@ -1,40 +1,64 @@
-using Pico.Agent.Proxying;
-
 namespace Pico.Agent.Endpoints;
 
 /// <summary>
-/// Ends the streams of an endpoint when its <see cref="EndpointSpec.Until"/> comes, and those of a proxy when its list loses a rule.
-/// It goes by the ID, so a changed time also holds for streams that are open. An endpoint that is removed keeps its time. One caller at a time.
+/// Decides when the open streams of endpoints end. One caller at a time.
+/// <list type="bullet">
+/// <item>At once: when <see cref="EndpointSpec.Until"/> comes, or a proxy leaves. When its list loses a destination, the streams to that one end.</item>
+/// <item>After the grace period: when another endpoint leaves, or changes its address. If it returns meanwhile, its streams stay.</item>
+/// </list>
+/// The time goes by the ID, so a changed one also holds for streams that are open. An endpoint that has left keeps its last time.
 /// </summary>
-internal sealed class Expiries
+internal sealed class Expiries(TimeProvider time)
 {
-    private readonly Dictionary<string, Expiry> _byId = new(StringComparer.Ordinal);
+    private ILookup<string, Lease> _byId = Array.Empty<Lease>().ToLookup(lease => lease.Id);
 
-    /// <summary>The earliest time that is set; null if none is.</summary>
-    public DateTimeOffset? Next { get; private set; }
+    /// <summary>The earliest <c>until</c> that is still to come; null if none is.</summary>
+    public DateTimeOffset? NextUntil { get; private set; }
+
+    /// <summary>The timestamp at which the endpoint left whose grace period ends first; null if none is in its grace period.</summary>
+    public long? FirstLeftAt { get; private set; }
+
+    private IEnumerable<Lease> Leases => _byId.SelectMany(leases => leases);
 
     /// <summary>Takes <paramref name="specs"/> for the old ones, and ends the streams that may not go on.</summary>
-    public void Update(IReadOnlyList<EndpointSpec> specs, DateTimeOffset now)
+    public void Update(IReadOnlyList<EndpointSpec> specs, TimeSpan gracePeriod)
     {
+        var (now, timestamp) = (time.GetUtcNow(), time.GetTimestamp());
         var current = specs.ToDictionary(spec => spec.Id, StringComparer.Ordinal);
-        foreach (var (id, expiry) in _byId)
+        var kept = new List<Lease>();
+        foreach (var lease in Leases)
         {
-            var spec = current.GetValueOrDefault(id);
-            var until = spec is null ? expiry.Until : spec.Until;
-            var isOver = until <= now || expiry.Allow?.IsNarrowedBy(spec?.Allow) == true;
-            if (isOver)
-                _ = expiry.Source.CancelAsync();
-            if (isOver || (spec is null && until is null))
-                _byId.Remove(id);
+            var spec = current.GetValueOrDefault(lease.Id);
+            var isServed = spec is not null && lease.IsFor(spec);
+            lease.Until = spec is null ? lease.Until : spec.Until;
+            lease.LeftAt = isServed ? null : lease.LeftAt ?? timestamp;
+            var isGraceOver = lease.LeftAt is { } leftAt && (lease.Allow is not null || time.GetElapsedTime(leftAt, timestamp) >= gracePeriod);
+            if (lease.Until <= now || isGraceOver)
+                lease.End();
+            else
+                kept.Add(isServed ? FollowList(lease, spec!) : lease);
         }
 
-        foreach (var spec in specs.Where(spec => spec.Until is null || spec.Until > now))
-            _byId[spec.Id] = new Expiry(_byId.GetValueOrDefault(spec.Id)?.Source ?? new CancellationTokenSource(), spec.Until, spec.Allow);
-        Next = _byId.Values.Select(expiry => expiry.Until).Min();
+        var served = kept.Where(lease => lease.LeftAt is null).Select(lease => lease.Id).ToHashSet(StringComparer.Ordinal);
+        kept.AddRange(specs.Where(spec => !served.Contains(spec.Id) && (spec.Until is null || spec.Until > now)).Select(spec => new Lease(spec)));
+        _byId = kept.ToLookup(lease => lease.Id, StringComparer.Ordinal);
+        NextUntil = kept.Select(lease => lease.Until).Min();
+        FirstLeftAt = kept.Select(lease => lease.LeftAt).Min();
     }
 
-    /// <summary>What tells the streams of an endpoint to end; null if its time has come.</summary>
-    public CancellationToken? TokenOf(string id) => _byId.TryGetValue(id, out var expiry) ? expiry.Source.Token : null;
+    /// <summary>The lease for new streams of an endpoint; null if its time has come.</summary>
+    public Lease? LeaseOf(string id) => _byId[id].FirstOrDefault(lease => lease.LeftAt is null);
 
-    private sealed record Expiry(CancellationTokenSource Source, DateTimeOffset? Until, AllowList? Allow);
+    private static Lease FollowList(Lease lease, EndpointSpec spec)
+    {
+        if (lease.Allow?.IsNarrowedBy(spec.Allow) != true)
+        {
+            lease.Allow = spec.Allow;
+            return lease;
+        }
+
+        var successor = new Lease(spec);
+        lease.End(successor);
+        return successor;
+    }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
+using Pico.Options;
 using Pico.Options.Net;
 using Pico.Tunnel.Protocol;
 
@@ -73,6 +74,11 @@ internal sealed record ServiceAddress(string? Scheme, string Host, int Port)
             return $"\"{rest}\" has no valid port: give 1 to 65535, such as localhost:4000";
         if (Uri.CheckHostName(host) == UriHostNameType.Unknown)
             return $"\"{host}\" is no host: give a name or an IP address (IPv6 in brackets)";
+        if (IpNetworks.FindOctal(rest.Split(':')[0].Trim('[', ']')) is { } octal)
+            return octal;
+        // Status, logs and invitations then show where 127.1 or 0x7f000001 leads.
+        if (!host.Contains(':', StringComparison.Ordinal) && IPAddress.TryParse(host, out var literal))
+            host = literal.ToString();
         address = new ServiceAddress(scheme, host, port);
         return null;
     }

@@ -9,6 +9,9 @@ public sealed record TlsSettings
     /// <summary>A PEM file with the authorities that are trusted instead of the system's; read at every connect. Empty: the system's.</summary>
     public string CaFile { get; init; } = "";
 
+    /// <summary>Authorities as PEM text, which are trusted instead of the system's, beside those of <see cref="CaFile"/>. Empty: none.</summary>
+    public string CaPem { get; init; } = "";
+
     /// <summary>A PEM file with the certificate that is shown to a server that asks for one, and the intermediate ones after it; read at every connect. Empty: none.</summary>
     public string CertificateFile { get; init; } = "";
 

@@ -10,31 +10,38 @@ namespace Pico.Agent.Forwarding;
 /// <summary>
 /// The agent's own record: one line for each connection to a service, written in the background when the connection ends.
 /// It drops no line, since a flood of connections could then hide one. While too many lines wait, the agent takes no connection.
+/// The log is whole, or it says that it is not: <see cref="Problem"/> while the agent runs, and <see cref="Unwritten"/> at its end.
 /// </summary>
 internal sealed partial class ConnectionLog : IAsyncDisposable
 {
     /// <summary>With so many lines waiting, no connection begins. Those that are open still add their lines.</summary>
     public const int MaxWaiting = 4096;
 
+    /// <summary>
+    /// A line that has waited for this long is a problem, and a stopping agent gives up an output that takes nothing for this long.
+    /// A pipe takes lines in bursts, however steadily they are read.
+    /// </summary>
+    public static readonly TimeSpan StallTime = TimeSpan.FromSeconds(5);
+
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
-    // What a stopping agent waits for an output that takes nothing. It is real time, whatever clock the agent has.
-    private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(2);
-
-    private readonly Channel<byte[]> _lines = Channel.CreateUnbounded<byte[]>();
+    private readonly Channel<(byte[] Text, long QueuedAt)> _lines = Channel.CreateUnbounded<(byte[], long)>();
     private readonly Lock _lock = new();
-    private readonly HashSet<ConnectionEntry> _open = []; // under _lock
+    private readonly HashSet<ConnectionEntry> _open = []; // under _lock, as the next two
+    private bool _isClosed;
+    private Task? _disposing;
     private readonly CancellationTokenSource _abandoned = new();
     private readonly LogOutput _output;
-    private readonly RepeatedMessage _failure;
+    private readonly RepeatedMessage _complaint;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly Task _writing;
+    private volatile string? _failure;
 
     /// <summary>Opens <paramref name="output"/>, which is <c>stdout</c> or a path. Throws <see cref="AgentConfigurationException"/> if that fails.</summary>
     public ConnectionLog(string output, TimeProvider time, ILogger logger)
     {
-        (_output, _failure, _time, _logger) = (new LogOutput(output, time), new RepeatedMessage(time), time, logger);
+        (_output, _complaint, _time, _logger) = (new LogOutput(output, time), new RepeatedMessage(time), time, logger);
         if (TryWrite([]) is { } failure)
         {
             _output.Dispose();
@@ -44,15 +51,32 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
         _writing = WriteAllAsync();
     }
 
-    /// <summary>Begins the line of a connection; null if too many lines wait.</summary>
+    /// <summary>How many connections have ended and have no line yet, with the line that is being written.</summary>
+    public int Unwritten => _lines.Reader.Count;
+
+    /// <summary>Why connections lack their lines; null if lines are written as they come.</summary>
+    public string? Problem
+    {
+        get
+        {
+            if (!_lines.Reader.TryPeek(out var oldest))
+                return null;
+            var (count, waited) = (Unwritten, _time.GetElapsedTime(oldest.QueuedAt));
+            var isFull = count > MaxWaiting;
+            var cause = _failure is { } failure ? $"cannot be written: {failure}" : isFull || waited >= StallTime ? "is read too slowly" : null;
+            var refusal = isFull ? "The agent refuses new connections" : $"Beyond {MaxWaiting}, the agent refuses new connections";
+            return cause is null ? null : $"the connection log {cause}. {count} lines wait, the oldest for {waited.TotalSeconds:0} s. {refusal}";
+        }
+    }
+
+    /// <summary>Begins the line of a connection; null if too many lines wait, or the log is closed.</summary>
     public ConnectionEntry? Begin(EndpointSpec endpoint, IPEndPoint? caller)
     {
-        if (_lines.Reader.Count >= MaxWaiting)
+        if (Unwritten > MaxWaiting)
             return null;
         var entry = new ConnectionEntry(endpoint.Id, caller, _time) { Destination = endpoint.Allow is null ? endpoint.Authority : null };
         lock (_lock)
-            _open.Add(entry);
-        return entry;
+            return !_isClosed && _open.Add(entry) ? entry : null;
     }
 
     /// <summary>Writes the line of <paramref name="entry"/>, once. Without an outcome nothing was attempted, and there is no line.</summary>
@@ -61,24 +85,50 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
         lock (_lock)
         {
             if (_open.Remove(entry) && outcome is { } known)
-                _lines.Writer.TryWrite(entry.ToLine(known));
+                _lines.Writer.TryWrite((entry.ToLine(known), _time.GetTimestamp()));
         }
     }
 
-    /// <summary>Writes the lines that wait, and those of the connections that are still open.</summary>
-    public async ValueTask DisposeAsync()
+    /// <summary>Gives the connections that are still open their lines, and takes no more.</summary>
+    public void Close()
     {
         lock (_lock)
         {
             foreach (var entry in _open.ToArray())
                 End(entry, new Outcome(ConnectionResult.Reset, "the agent has stopped"));
-            if (!_lines.Writer.TryComplete())
-                return;
+            _isClosed = true;
+            _lines.Writer.TryComplete();
+        }
+    }
+
+    /// <summary>Closes the log, waits for its lines while they flow or until <paramref name="giveUp"/>, and logs how many are lost.</summary>
+    public async Task FlushAsync(CancellationToken giveUp)
+    {
+        Close();
+        for (var (round, before) = (0, int.MaxValue); !_writing.IsCompleted && Unwritten < before && !giveUp.IsCancellationRequested; round++)
+        {
+            before = Unwritten;
+            // The supervisor may not wait as long, and then this is the last word.
+            if (round == 1)
+                LogWaiting(before);
+            // The output runs in real time, whatever clock the agent has.
+            await _writing.WaitAsync(StallTime, TimeProvider.System, giveUp).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        await _writing.WaitAsync(FlushTimeout, TimeProvider.System).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!_writing.IsCompleted)
-            LogLost(_lines.Reader.Count + 1);
+        if (Unwritten is > 0 and var lost)
+            LogLost(lost);
+    }
+
+    /// <summary>Flushes, and closes the output.</summary>
+    public ValueTask DisposeAsync()
+    {
+        lock (_lock)
+            return new(_disposing ??= FlushAndAbandonAsync());
+    }
+
+    private async Task FlushAndAbandonAsync()
+    {
+        await FlushAsync(CancellationToken.None);
         await _abandoned.CancelAsync();
         _abandoned.Dispose();
     }
@@ -87,14 +137,18 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
     {
         using var output = _output;
         var abandoned = _abandoned.Token;
-        await foreach (var line in _lines.Reader.ReadAllAsync(abandoned))
+        while (await _lines.Reader.WaitToReadAsync(abandoned))
         {
-            while (TryWrite(line) is { } failure)
+            // A line stays in the queue until it is out, so that it counts as unwritten.
+            _lines.Reader.TryPeek(out var line);
+            while ((_failure = TryWrite(output.HasCutLine ? [] : line.Text)) is { } failure)
             {
-                if (_failure.ShouldSay(""))
+                if (_complaint.ShouldSay(""))
                     LogUnwritable(failure, MaxWaiting);
                 await Task.Delay(RetryPause, _time, abandoned);
             }
+
+            _lines.Reader.TryRead(out _);
         }
     }
 
@@ -116,4 +170,7 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
 
     [LoggerMessage(3251, LogLevel.Error, "The agent stops, and {Count} lines of the connection log are not written")]
     private partial void LogLost(int count);
+
+    [LoggerMessage(3254, LogLevel.Warning, "The agent waits for a slow reader to take the last {Count} lines of the connection log")]
+    private partial void LogWaiting(int count);
 }

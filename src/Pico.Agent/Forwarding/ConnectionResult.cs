@@ -9,7 +9,7 @@ internal enum ConnectionResult
     /// <summary>The caller, the service or the tunnel broke it off.</summary>
     Reset,
 
-    /// <summary>The endpoint's <c>until</c> ended it, or a list that lost a rule.</summary>
+    /// <summary>Its permission has ended: by <c>until</c>, by a shorter list, or because the endpoint has left.</summary>
     Expired,
 
     /// <summary>The connect failed.</summary>

@@ -17,7 +17,7 @@ internal sealed partial class StreamForwarder
     /// A failure is told in the client's protocol. The server sees no refusal, so one dead destination never ejects the endpoint.
     /// Returns null for a client that has said nothing, as a probe does.
     /// </summary>
-    private async Task<Outcome?> ServeProxyAsync(TunnelStream stream, Endpoint endpoint, ConnectionEntry? entry)
+    private async Task<Outcome?> ServeProxyAsync(TunnelStream stream, Endpoint endpoint, StreamLease lease, ConnectionEntry? entry)
     {
         await using var owned = stream;
         stream.Accept(); // (1)
@@ -37,6 +37,7 @@ internal sealed partial class StreamForwarder
             : (null, new Outcome(ConnectionResult.Forbidden, "the host is neither a name nor an address in its usual form"));
         if (service is not null)
         {
+            lease.NoteConnected(request.Destination!, service.RemoteAddress);
             await AnswerAsync(stream, client.Answer(null)); // (4)
             return await PumpAsync(stream, endpoint, service, delivered: null, entry); // (5)
         }

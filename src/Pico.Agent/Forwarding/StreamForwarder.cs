@@ -41,29 +41,26 @@ internal sealed partial class StreamForwarder(
     {
         ConnectionEntry? entry = null;
         Outcome? outcome = null;
-        // A stream that comes later is refused with the reason.
-        var expiry = endpoint.Expired.IsCancellationRequested ? default
-            : endpoint.Expired.UnsafeRegister(static s => ((TunnelStream)s!).Abort(StreamError.ServiceReset), stream);
+        using var lease = new StreamLease(stream, endpoint.Lease);
         try
         {
             if (endpoint.Spec.InProcess is { } application)
                 await ServeInProcessAsync(stream, endpoint, application);
             else if (log is not null && (entry = log.Begin(endpoint.Spec, open.ClientAddress)) is null)
                 Refuse(stream, endpoint, new(ConnectionResult.Overloaded, "the agent cannot write its connection log"));
-            else if (endpoint.Expired.IsCancellationRequested)
+            else if (lease.HasEnded)
                 outcome = Refuse(stream, endpoint, new(ConnectionResult.Expired, "access has ended"));
             else if (_memory.IsReached())
                 outcome = Refuse(stream, endpoint, NearLimit($"{MemoryReserve.Limit >> 20} MiB of memory"));
             else if (endpoint.Spec.Allow is not null)
-                outcome = await ServeProxyAsync(stream, endpoint, entry);
+                outcome = await ServeProxyAsync(stream, endpoint, lease, entry);
             else
                 outcome = await ServeAsync(stream, open, endpoint, kind, entry);
         }
         finally
         {
-            expiry.Unregister();
             if (entry is not null)
-                log!.End(entry, outcome);
+                log!.End(entry, lease.HasEnded && outcome is { Result: ConnectionResult.Reset } ? new(ConnectionResult.Expired) : outcome);
             running.End(kind);
         }
     }
@@ -94,7 +91,6 @@ internal sealed partial class StreamForwarder(
             return stream.Error switch
             {
                 StreamError.None => new(ConnectionResult.Closed),
-                _ when endpoint.Expired.IsCancellationRequested => new(ConnectionResult.Expired),
                 StreamError.TunnelLost => new(ConnectionResult.Reset, "the tunnel has ended"),
                 StreamError.ServiceReset when failure is not (null or StreamException) => new(ConnectionResult.Reset, Cause.Of(failure)),
                 _ => new(ConnectionResult.Reset, "the caller or the server broke it off"),

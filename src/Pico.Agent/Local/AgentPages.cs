@@ -28,14 +28,25 @@ internal sealed class AgentPages(
     private readonly ServiceProbes _probes = new(traffic, options.ServiceConnectTimeout, time);
     private readonly AgentMetrics _metrics = new(options, table, tunnels, traffic, () => IsReady(options, table, tunnels, readiness), time);
 
+    /// <summary>The connection log; null if the agent has none.</summary>
+    public ConnectionLog? Log { get; init; }
+
     /// <summary>Null if there is no such page.</summary>
-    public async Task<LocalResponse?> AnswerAsync(LocalRequest request, CancellationToken cancellationToken)
+    public Task<LocalResponse?> AnswerAsync(LocalRequest request, CancellationToken cancellationToken) => AnswerAsync(request, null, cancellationToken);
+
+    /// <summary>The same on the status socket. Only it gets the digest of the configuration, with which anybody could try guesses at a proxy's password.</summary>
+    public Task<LocalResponse?> AnswerOwnerAsync(LocalRequest request, CancellationToken cancellationToken) =>
+        AnswerAsync(request, options.Config, cancellationToken);
+
+    private async Task<LocalResponse?> AnswerAsync(LocalRequest request, LoadedConfig? config, CancellationToken cancellationToken)
     {
+        if (request.Path == "/status")
+            return Json(Status(table.Endpoints.Values, null) with { Config = config });
         if (request.Path == CheckPath || request.Path.StartsWith(CheckPath + "/", StringComparison.Ordinal))
         {
             var endpoints = table.Endpoints.Values;
             await _probes.RunAsync(endpoints, request.Path, cancellationToken);
-            return Json(Status(endpoints, _probes));
+            return Json(Status(endpoints, _probes) with { Config = config });
         }
 
         if (request is { Path: "/ready", Query: "for=kubelet" })
@@ -72,7 +83,6 @@ internal sealed class AgentPages(
         "/health" => LocalServer.Text(200, "ok"),
         "/ready" => Ready ? LocalServer.Text(200, "ready") : LocalServer.Text(503, readiness.IsDraining ? "draining" : "not registered"),
         "/metrics" => new LocalResponse(200, "text/plain; version=0.0.4; charset=utf-8", _metrics.Write()),
-        "/status" => Json(Status(table.Endpoints.Values, null)),
         _ => null,
     };
 
@@ -81,7 +91,7 @@ internal sealed class AgentPages(
     private bool Ready => IsReady(options, table, tunnels, readiness);
 
     private static bool IsReady(AgentOptions options, EndpointTable table, TunnelSet tunnels, Readiness readiness) =>
-        readiness.IsReady && (!options.StrictReadiness || table.Endpoints.Count == 0 || Array.Exists(tunnels.Sessions, s => s.Registrar.Count > 0));
+        readiness.IsReady && (!options.StrictReadiness || table.Endpoints.Count == 0 || Array.Exists(tunnels.Connected, s => s.Registrar.Count > 0));
 
     private bool MayDrain(LocalRequest request) => request.Path.Length == DrainPath.Length
         ? request.IsOrder
@@ -97,8 +107,9 @@ internal sealed class AgentPages(
         Array.ConvertAll(tunnels.Sessions, Status),
         new TrafficStatus(traffic.Active, traffic.Accepted, traffic.Refused, traffic.ToService, traffic.FromService))
     {
-        Failure = tunnels.Sessions.Length == 0 ? tunnels.LastFailure?.Message : null,
+        Failure = tunnels.Outage,
         Expired = [.. table.Expired.Select(spec => spec.Id)],
+        Problems = [.. Log?.Problem is { } problem ? [problem] : (string[])[], .. options.Source?.Problems ?? []],
     };
 
     private static AgentTunnelStatus Status(TunnelSession session)
@@ -119,7 +130,7 @@ internal sealed class AgentPages(
     private AgentEndpointStatus Status(Endpoint endpoint, ServiceProbes? probes) =>
         new(endpoint.Spec.Id, endpoint.Spec.Protocol.ToString(), endpoint.Spec.Target, endpoint.IsHealthy, probes?.FailureOf(endpoint))
         {
-            Registered = tunnels.Sessions.Count(s => s.Registrar.Accepted.Contains(endpoint.Spec.Id)),
+            Registered = tunnels.Connected.Count(s => s.Registrar.Accepted.Contains(endpoint.Spec.Id)),
             Allow = endpoint.Spec.Allow?.Rules,
             Until = endpoint.Spec.UntilText,
         };

@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Pico.Agent.Endpoints;
 using Pico.Options;
 using Pico.Options.Files;
@@ -55,8 +56,8 @@ internal static class TlsClient
 #pragma warning disable CA5359 // What the option is for; off by default.
             options.RemoteCertificateValidationCallback = static (_, _, _, _) => true;
 #pragma warning restore CA5359
-        else if (settings.CaFile.Length > 0)
-            TrustAnchors.TrustOnly(options, Authorities(settings.CaFile));
+        else if (settings.CaFile.Length > 0 || settings.CaPem.Length > 0)
+            TrustAnchors.TrustOnly(options, [.. Embedded(settings.CaPem), .. settings.CaFile.Length > 0 ? Authorities(settings.CaFile) : []]);
         return options;
     }
 
@@ -70,6 +71,18 @@ internal static class TlsClient
         catch (Exception e) when (e is FormatException or CryptographicException or ArgumentException or IOException or UnauthorizedAccessException)
         {
             throw new AuthenticationException($"the client certificate {settings.CertificateFile} cannot be used with the key {settings.KeyFile}: {Cause.Of(e)}");
+        }
+    }
+
+    private static X509Certificate2Collection Embedded(string pem)
+    {
+        try
+        {
+            return pem.Length == 0 ? [] : PemCertificates.Read(Encoding.UTF8.GetBytes(pem));
+        }
+        catch (FormatException e)
+        {
+            throw new AuthenticationException($"the certificates of server-tls.ca cannot be used: {Cause.Of(e)}");
         }
     }
 

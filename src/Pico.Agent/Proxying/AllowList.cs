@@ -55,8 +55,11 @@ internal sealed class AllowList : IEquatable<AllowList>
         return false;
     }
 
-    /// <summary>True if <paramref name="other"/> lacks one of these rules.</summary>
-    public bool IsNarrowedBy(AllowList? other) => other is null || Array.Exists(_rules, rule => Array.IndexOf(other._rules, rule) < 0);
+    /// <summary>True if <paramref name="other"/> lacks one of these rules, and has no wider one in its place.</summary>
+    public bool IsNarrowedBy(AllowList? other) => other is null || RulesBeyond(other).Any();
+
+    /// <summary>The rules that no rule of <paramref name="other"/> covers.</summary>
+    public IEnumerable<AllowRule> RulesBeyond(AllowList other) => _rules.Where(rule => !Array.Exists(other._rules, wider => wider.Covers(rule)));
 
     /// <inheritdoc/>
     public bool Equals(AllowList? other) => other is not null && _rules.AsSpan().SequenceEqual(other._rules);

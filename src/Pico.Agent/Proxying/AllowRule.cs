@@ -47,6 +47,17 @@ internal sealed record AllowRule(string? Name, IPNetwork? Network, PortRange Por
     /// <summary>True if it is a rule of addresses, and <paramref name="address"/> is one of them.</summary>
     public bool HasAddress(IPAddress address) => Network?.Contains(address) == true;
 
+    /// <summary>True if it allows all that <paramref name="other"/> allows.</summary>
+    public bool Covers(AllowRule other)
+    {
+        if (!Ports.Contains(other.Ports.First) || !Ports.Contains(other.Ports.Last))
+            return false;
+        if (other.Network is not { } network)
+            return Name == other.Name || HasName(other.Name);
+        var needsOwnRule = other.IsOneAddress && GuardedAddresses.Contains(network.BaseAddress);
+        return HasAddress(network.BaseAddress) && (needsOwnRule ? IsOneAddress : Network!.Value.PrefixLength <= network.PrefixLength);
+    }
+
     /// <summary>As <see cref="Parse"/> reads it.</summary>
     public override string ToString()
     {

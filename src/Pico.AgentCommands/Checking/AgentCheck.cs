@@ -33,7 +33,7 @@ internal static class AgentCheck
 
         await CheckServicesAsync(endpoints, options, report, time, cancellationToken);
         foreach (var spec in table.Expired)
-            report.Note(CheckStep.Service, $"{spec.Id} is not served: access has ended at {spec.UntilText}");
+            report.Note(CheckStep.Service, $"{spec.Id} is not served with this file: access has ended at {spec.UntilText}");
         if (options.CongestionControl == CongestionControl.Default && await LacksBbrAsync(cancellationToken))
             report.Note(CheckStep.Kernel, "BBR is not available, so a line that loses packets is slower. install loads it, as does: modprobe tcp_bbr");
         return report;

@@ -1,5 +1,7 @@
 using Pico.Agent;
+using Pico.Agent.Local;
 using Pico.AgentCommands.Installing;
+using Pico.AgentCommands.Status;
 using Pico.Configuration.Commands;
 
 namespace Pico.AgentCommands.Checking;
@@ -15,7 +17,8 @@ internal static class CheckAgentVerb
             Summary = "Try the way to the server and to each service, and name the step that fails.",
             Details =
                 "Takes the options of agent, and checks the server's name, TCP, the proxy, TLS, WebSocket, the credential, each endpoint's permission "
-                + "and each service. It changes nothing and takes no traffic, so it is safe beside a running agent. It exits with 1 if a step fails.",
+                + "and each service. It changes nothing and takes no traffic, so it is safe beside a running agent. It exits with 1 if a step fails, "
+                + "or if a running agent's own file has changed since its start.",
             Examples =
             [
                 ("Before you install a file", $"{program} check --config acme.yaml"),
@@ -39,6 +42,8 @@ internal static class CheckAgentVerb
         try
         {
             var report = await AgentCheck.RunAsync(settings, context.Out, TimeProvider.System, context.Stopping);
+            if (context.ConfigFile is { } checkedFile)
+                await CompareWithRunningAsync(Path.GetFullPath(checkedFile), settings, report, context);
             return report.Failed.Count == 0 ? ExitCode.Clean : ExitCode.Failure;
         }
         catch (AgentConfigurationException e)
@@ -49,5 +54,27 @@ internal static class CheckAgentVerb
         {
             return context.Fail("stopped before all steps were checked");
         }
+    }
+
+    /// <summary>Says whether the agent that runs has read this file. A copy that is yet to be installed may well differ; the agent's own file must not.</summary>
+    private static async Task CompareWithRunningAsync(string file, AgentSettings settings, CheckReport report, VerbContext context)
+    {
+        var installed = InstalledAgent.OfFile(file) is { } named && File.Exists(named.Unit) ? named : null;
+        var state = await AgentState.TryAskAsync(installed?.StatusSocket ?? settings.Agent.StatusSocket, context.Stopping);
+        if (state is null || (installed is null ? state.Config?.Digest : FileInForce.DigestOf(installed, state)) is not { } digest)
+        {
+            if (installed is not null)
+                report.Note(CheckStep.InForce, $"not known: {installed.Service} does not run, or only root may ask it");
+            return;
+        }
+
+        var who = installed?.Service ?? "the agent";
+        var remedy = installed is null ? "Restart the agent with this file" : FileInForce.HowToApply(file);
+        if (digest == ConfigDigest.Of(context.ConfigContent.Span))
+            report.Pass(CheckStep.InForce, $"{who} runs with this file");
+        else if (file == (installed?.Config ?? state.Config?.File))
+            report.Fail(CheckStep.InForce, $"{who} still runs with this file as it was at its start, so the lines above may not describe it", remedy);
+        else
+            report.Note(CheckStep.InForce, $"{who} runs with another file. {remedy}");
     }
 }

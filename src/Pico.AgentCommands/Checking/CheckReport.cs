@@ -14,6 +14,7 @@ internal static class CheckStep
     public const string Permission = "permission";
     public const string Service = "service";
     public const string Kernel = "kernel";
+    public const string InForce = "in force";
 }
 
 /// <summary>Prints what <c>check</c> finds as it goes: a line for each step, and the remedy below a step that fails.</summary>

@@ -27,18 +27,23 @@ internal static class EndpointFileParser
     private const string Example = $"endpoints: [{EndpointSpecParser.Example}]";
 
     /// <summary>Adds a message with file and line to <paramref name="errors"/> for each thing that is wrong.</summary>
-    public static IReadOnlyList<EndpointSpec> Parse(TextReader yaml, string file, ICollection<string> errors) => Read(yaml, file, null, errors) ?? [];
+    public static IReadOnlyList<EndpointSpec> Parse(TextReader yaml, string file, ICollection<string> errors) =>
+        Read(yaml.ReadToEnd(), file, null, errors)?.Specs ?? [];
 
     /// <summary>
     /// Reads a file that several pods share: takes the endpoints whose selector, if they have one, is met by <paramref name="labels"/>. Each stands for itself: one
     /// that is wrong adds a message and the others hold. Null if the file as a whole cannot be read.
     /// </summary>
     public static IReadOnlyList<EndpointSpec>? ParseShared(
-        TextReader yaml, string file, IReadOnlyDictionary<string, string> labels, ICollection<string> errors) => Read(yaml, file, labels, errors);
+        TextReader yaml, string file, IReadOnlyDictionary<string, string> labels, ICollection<string> errors) =>
+        Read(yaml.ReadToEnd(), file, labels, errors)?.Specs;
 
-    private static List<EndpointSpec>? Read(TextReader yaml, string file, IReadOnlyDictionary<string, string>? labels, ICollection<string> errors)
+    /// <summary>The entries of a file that has mistakes: those that are right, and all as they were written. Null if it is no YAML, or has no list.</summary>
+    public static (List<EndpointSpec> Right, List<WrittenEndpoint> Written)? ParseEntries(string text) =>
+        Read(text, "", null, []) is { Written: { } written } reader ? (reader.Specs, written) : null;
+
+    private static Reader? Read(string text, string file, IReadOnlyDictionary<string, string>? labels, ICollection<string> errors)
     {
-        var text = yaml.ReadToEnd();
         if (YamlText.FindMistake(text, isTyped: labels is null) is var (line, message))
         {
             errors.Add($"{file}:{line}: {message}.");
@@ -49,7 +54,7 @@ internal static class EndpointFileParser
         try
         {
             reader.ReadDocument();
-            return reader.Specs;
+            return reader;
         }
         catch (YamlException e)
         {
@@ -66,6 +71,9 @@ internal static class EndpointFileParser
         private ICollection<string> _errors = errors;
 
         public List<EndpointSpec> Specs { get; } = [];
+
+        /// <summary>Every entry, right or wrong; null until a list begins.</summary>
+        public List<WrittenEndpoint>? Written { get; private set; }
 
         public void ReadDocument()
         {
@@ -119,6 +127,7 @@ internal static class EndpointFileParser
             }
             else if (parser.TryConsume<SequenceStart>(out _))
             {
+                Written = [];
                 while (!parser.TryConsume<SequenceEnd>(out _))
                     ReadEndpoint();
             }
@@ -135,6 +144,7 @@ internal static class EndpointFileParser
         private void ReadText(Scalar text)
         {
             var found = new List<string>();
+            (Written ??= []).AddRange(text.Value.Split(',', StringSplitOptions.TrimEntries).Select(WrittenEndpoint.OfText));
             foreach (var spec in EndpointSpecParser.Parse([text.Value], found).DistinctBy(s => s.Id))
                 Add(spec, text);
             foreach (var error in found)
@@ -170,14 +180,17 @@ internal static class EndpointFileParser
             var found = new List<string>();
             _errors = found;
             var values = new Dictionary<string, Scalar>(StringComparer.Ordinal);
+            var written = new List<(string Key, string Value)>();
             PodSelector? selector = null;
             while (!parser.TryConsume<MappingEnd>(out _))
             {
                 var key = parser.Current!;
                 var name = ReadKey();
+                var value = name == "selector" ? null : YamlText.ReadValue(parser, mayBeList: name is "access" or "allow");
+                written.Add((name, value?.Value ?? ""));
                 if (name == "selector")
                     selector = ReadSelector(key);
-                else if (YamlText.ReadValue(parser, mayBeList: name is "access" or "allow") is not { } value)
+                else if (value is null)
                     Report(key, $"{name} must be a single value{(name is "access" or "allow" ? ", or a list of them" : "")}");
                 else if (!values.TryAdd(name, value))
                     Report(key, $"{name} is given twice");
@@ -185,6 +198,7 @@ internal static class EndpointFileParser
 
             var spec = EndpointMapping.Read(values.ToDictionary(v => v.Key, v => v.Value.Value), (name, error) => Report(values.TryGetValue(name, out var at) ? at : start, error));
             _errors = mine;
+            Written!.Add(new(written));
             if (labels is not null && selector?.Matches(labels) == false)
                 return;
             foreach (var error in found)

@@ -10,7 +10,8 @@ namespace Pico.AgentCommands.Endpoints;
 /// <summary>
 /// Reloads the endpoints file when its folder changes, and on SIGHUP.
 /// Also polls every few seconds, because a symbolic link can lead to an unwatched folder. If the
-/// file is invalid or missing, the error is logged and the previous endpoints stay. With a pod labels file, several pods share the endpoints file:
+/// file is missing, the previous endpoints stay. If it has a mistake, only what narrows access applies (<see cref="FaultyEndpointsFile"/>).
+/// Both are logged, and shown in the status. With a pod labels file, several pods share the endpoints file:
 /// selectors must match the labels, flags take precedence, and an invalid endpoint does not affect the others.
 /// </summary>
 /// <param name="path">The endpoints file.</param>
@@ -21,6 +22,7 @@ namespace Pico.AgentCommands.Endpoints;
 internal sealed partial class EndpointsFile(string path, string labelsPath, IReadOnlyList<EndpointSpec> fromFlags, TimeProvider time, ILogger logger) : IEndpointSource
 {
     private const string SettingsFile = "endpoints-with-settings.yaml";
+    private const int MaxProblems = 10;
     private const string Referral = $"# pico: read {SettingsFile}\n";
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
@@ -33,9 +35,14 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
     private string? _unreadable;
     private bool _wasEmpty;
     private volatile IReadOnlyList<EndpointSpec> _endpoints = [];
+    private volatile string[] _mistakes = [];
+    private volatile string? _gone;
 
     /// <inheritdoc/>
     public IReadOnlyList<EndpointSpec> Endpoints => _endpoints;
+
+    /// <inheritdoc/>
+    public IReadOnlyList<string> Problems => _gone is { } gone ? [gone] : _mistakes;
 
     /// <summary>
     /// Opens and reads the file. Throws <see cref="AgentConfigurationException"/> if it is invalid. Errors in a file that pods share are only logged.
@@ -102,11 +109,12 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
             return;
         }
 
-        _unreadable = null;
+        (_unreadable, _gone) = (null, null);
         if (IsBeingSaved(content.File) || content == _content)
             return;
         _content = content;
         Apply(content.File, content.Labels, errors);
+        _mistakes = [.. errors.Take(MaxProblems).Select(error => $"the endpoints file is not wholly in force: {error}")];
     }
 
     /// <summary>
@@ -126,10 +134,14 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
         if (_unreadable == Cause.Of(e))
             return;
         _unreadable = Cause.Of(e);
-        if (_content is not null)
-            LogGone(path, _unreadable);
-        else
+        if (_content is null)
+        {
             LogMissing(path, _unreadable);
+            return;
+        }
+
+        _gone = $"the endpoints file {path} cannot be read, so its last endpoints are still served: {_unreadable}";
+        LogGone(path, _unreadable);
     }
 
     // The kubelet replaces a shared file at once.
@@ -166,7 +178,10 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
             specs = EndpointFileParser.Parse(reader, path, errors);
             EndpointSpecParser.RefuseDuplicates([.. fromFlags, .. specs], errors);
             if (errors.Count > before)
-                specs = null;
+            {
+                _endpoints = FaultyEndpointsFile.Apply(content, _endpoints);
+                return;
+            }
         }
 
         if (specs is null)
@@ -197,7 +212,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
     [LoggerMessage(3101, LogLevel.Information, "Read {Count} endpoints from {File}")]
     private partial void LogRead(string file, int count);
 
-    [LoggerMessage(3102, LogLevel.Error, "The endpoints file has an error; the affected endpoints keep their previous settings: {Error}")]
+    [LoggerMessage(3102, LogLevel.Error, "The endpoints file has an error; until it is mended, only what narrows access applies: {Error}")]
     private partial void LogBroken(string error);
 
     [LoggerMessage(3103, LogLevel.Warning, "The endpoints file {File} cannot be read yet; waiting for it: {Reason}")]

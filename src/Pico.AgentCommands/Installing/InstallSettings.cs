@@ -3,6 +3,19 @@ using Pico.Options.Types;
 
 namespace Pico.AgentCommands.Installing;
 
+/// <summary>What <c>install</c> does if access would widen.</summary>
+internal enum IfWider
+{
+    /// <summary>Asks at a terminal. Without one it warns, and installs.</summary>
+    Ask,
+
+    /// <summary>Installs.</summary>
+    Install,
+
+    /// <summary>Changes nothing, and fails.</summary>
+    Refuse,
+}
+
 /// <summary>Everything that can be set on <c>pico-agent install</c>.</summary>
 internal sealed class InstallSettings
 {
@@ -13,7 +26,11 @@ internal sealed class InstallSettings
             "Install although a step of the check fails, as for a service that starts later. The agent keeps trying.")
         .Add(
             "replace", OptionTypes.Switch, s => s.Replaces, (s, v) => s.Replaces = v,
-            "Replace an installed agent of that name although the file leads to another server.");
+            "Replace an installed agent of that name although the file leads to another server.")
+        .Add(
+            "if-wider", OptionTypes.Choice(("ask", IfWider.Ask), ("install", IfWider.Install), ("refuse", IfWider.Refuse)),
+            s => s.IfWider, (s, v) => s.IfWider = v,
+            "What to do if the file allows more than the installed one, or the service is stopped. Without a terminal, ask warns and installs.");
 
     /// <summary>The agent's configuration.</summary>
     public string File { get; set; } = "";
@@ -23,4 +40,7 @@ internal sealed class InstallSettings
 
     /// <summary>True replaces an agent that has other servers.</summary>
     public bool Replaces { get; set; }
+
+    /// <summary>What to do if access would widen.</summary>
+    public IfWider IfWider { get; set; }
 }

@@ -15,8 +15,8 @@ using Pico.Tunnel.Protocol;
 namespace Pico.AgentCommands.Installing;
 
 /// <summary>
-/// <c>install</c>: (1) reads the file as the service will, (2) makes a secret if the file has none, (3) checks,
-/// and (4) sets up the service. Only the last step touches an agent that runs.
+/// <c>install</c>: (1) reads the file as the service will, (2) shows what changes, and asks if access widens, (3) makes a secret if the file has none,
+/// (4) checks, and (5) sets up the service. Only the last step touches an agent that runs.
 /// </summary>
 internal static class InstallVerb
 {
@@ -29,13 +29,19 @@ internal static class InstallVerb
             Details =
                 "Checks NAME.yaml, copies it and this program, starts the hardened service pico-agent@NAME without root, and waits until its endpoints "
                 + "are registered. If the file has no secret, it makes one and prints its hash. Run it again with a new file or program: HTTP requests "
-                + "wait for the restart, and TCP connections end. If anything fails, the earlier agent stays. It needs root.",
-            Examples = [("Install, or update", $"{program} install acme.yaml")],
+                + "wait for the restart, and TCP connections end. It shows what changes, asks if access widens, and keeps the previous file. If anything "
+                + "fails, the earlier agent stays. A file with only a secret replaces the installed token, and keeps all other settings. It needs root.",
+            Examples =
+            [
+                ("Install, or update", $"{program} install acme.yaml"),
+                ("In a script that must not undo your limits", $"{program} install acme.yaml --if-wider refuse"),
+                ("Take the vendor's new secret", $"{program} install acme.token"),
+            ],
             Docs = "docs/customers.md",
         },
         () => InstallSettings.Definitions,
         (settings, context) => OperatingSystem.IsLinux() ? RunAsync(settings, context) : Task.FromResult(context.Fail(Machine.NoSystemd)))
-        .Argument("file", OptionTypes.ExistingFile, s => s.File, (s, v) => s.File = v, "The agent's configuration. Its name becomes the service's.");
+        .Argument("file", OptionTypes.ExistingFile, s => s.File, (s, v) => s.File = v, "The agent's configuration, or a new secret. Its name becomes the service's.");
 
     [SupportedOSPlatform("linux")]
     private static async Task<int> RunAsync(InstallSettings install, VerbContext context)
@@ -48,15 +54,37 @@ internal static class InstallVerb
             return context.Fail("this program needs .NET and other files; install the one of the archive pico-agent-VERSION-linux-ARCH.tar.gz");
 
         var config = InputFile.ReadBytes(install.File, YamlText.MaxSize); // (1)
-        var settings = OptionsFile.Read(AgentSettings.Definitions, install.File, out var mistakes);
+        var secret = NewSecret.Find(config);
+        if (secret is not null && !File.Exists(agent.Unit))
+            return context.Fail($"{install.File} is only a secret, for the agent of that name, and {InstalledAgent.Missing(agent.Name)}", ExitCode.Usage);
+        var settings = OptionsFile.Read(AgentSettings.Definitions, secret is null ? install.File : agent.Config, out var mistakes);
         var problems = mistakes.Count > 0 ? [.. mistakes.Select(mistake => mistake.ToString())] : ServiceFiles.FindProblems(settings);
         if (problems.Count > 0)
             return context.Fail($"{install.File} is not installed:\n  {string.Join("\n  ", problems)}", ExitCode.Usage);
+        if (secret is not null)
+        {
+            var installed = InputFile.ReadBytes(agent.Config, YamlText.MaxSize);
+            if (NewSecret.FindProblem(secret, settings, installed) is { } obstacle)
+                return context.Fail($"{install.File} is not installed: {obstacle}", ExitCode.Usage);
+            (config, settings.Agent.Token) = (NewSecret.Replace(installed, settings.Agent.Token, secret), secret);
+        }
+
         if (!install.Replaces && FindOtherServer(agent, settings) is { } other)
             return context.Fail($"{agent.Service} leads to {other}. For another vendor, rename {install.File}. If the server has moved, give --replace.");
         try
         {
-            return await InstallAsync(agent, settings, config, install.IsForced, context);
+            var plan = await InstallPlan.CreateAsync(agent, settings, config, TimeProvider.System); // (2)
+            // A stop is one of the customer's limits, which a new secret leaves alone.
+            if (secret is not null && !await Machine.TrySystemctlAsync($"is-active {agent.Service}"))
+            {
+                new ServiceSetup(agent, TimeProvider.System).WriteConfig(new FileChanges(), config, plan?.Previous);
+                await context.Out.WriteLineAsync($"{agent.Config} has the new secret. {agent.Service} stays stopped.");
+                return ExitCode.Clean;
+            }
+
+            if (plan is not null && !await plan.ConfirmAsync(agent, install.IfWider, context))
+                return context.Fail("access would widen, so nothing was changed. Put your limits into the new file, or give --if-wider install.");
+            return await InstallAsync(agent, settings, config, plan, install.IsForced, context);
         }
         catch (AgentConfigurationException e)
         {
@@ -69,18 +97,20 @@ internal static class InstallVerb
     }
 
     [SupportedOSPlatform("linux")]
-    private static async Task<int> InstallAsync(InstalledAgent agent, AgentSettings settings, byte[] config, bool isForced, VerbContext context)
+    private static async Task<int> InstallAsync(
+        InstalledAgent agent, AgentSettings settings, byte[] config, InstallPlan? plan, bool isForced, VerbContext context)
     {
         var options = settings.Agent;
         var secretFile = agent.SecretFor(options.Servers);
-        var secret = settings.HasCredential ? null : File.Exists(secretFile) ? new TokenSource(secretFile).Read() : CustomerSecret.Create(); // (2)
+        var secret = settings.HasCredential ? null : File.Exists(secretFile) ? new TokenSource(secretFile).Read() : CustomerSecret.Create(); // (3)
         options.Token = secret ?? options.Token;
 
         // The service will not have this shell's variables.
         var ignoresProxy = options.HttpProxy.Url.Length == 0 && options.Servers.Any(HasProxyInEnvironment);
         if (options.HttpProxy.Url.Length == 0)
             options.HttpProxy = options.HttpProxy with { Url = HttpProxySettings.None };
-        var report = await AgentCheck.RunAsync(settings, context.Out, TimeProvider.System, context.Stopping); // (3)
+        var report = await AgentCheck.RunAsync(settings, context.Out, TimeProvider.System, context.Stopping); // (4)
+        isForced |= plan?.Outweighs(report) == true;
         var awaitsOperator = secret is not null && report.IsCredentialUnknown && report.Failed.All(step => step == CheckStep.Credential);
         if (report.Failed.Count > 0 && !awaitsOperator && !isForced)
         {
@@ -103,8 +133,10 @@ internal static class InstallVerb
         var mustRegister = report.Failed.Count == 0;
         var unit = ServiceUnit.Write(agent, settings);
         var wantsBbr = options.CongestionControl == CongestionControl.Default;
-        var state = await setup.InstallAsync(config, unit, wantsBbr, state => state.IsRegistered || !mustRegister); // (4)
+        var state = await setup.InstallAsync(config, plan?.Previous, unit, wantsBbr, state => state.IsRegistered || !mustRegister); // (5)
         await context.Out.WriteLineAsync($"\n{agent.Service} runs, and starts at each boot. Its configuration is {agent.Config}.");
+        if (plan?.Previous is not null)
+            await context.Out.WriteLineAsync($"The previous one is {agent.PreviousConfig}.");
         if ((secret is null && options.TokenFile.Length > 0) || options.ServerTls.KeyFile.Length > 0)
             await context.Out.WriteLineAsync($"After you renew its token, certificate or key, run: systemctl restart {agent.Service}");
         if (mustRegister)

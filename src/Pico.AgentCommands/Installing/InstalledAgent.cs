@@ -11,6 +11,9 @@ internal sealed record InstalledAgent(string Name)
     /// <summary>The folder of configurations and secrets.</summary>
     public const string Folder = "/etc/pico-agent";
 
+    /// <summary>The folder of the configurations that were replaced.</summary>
+    public const string PreviousFolder = $"{Folder}/previous";
+
     /// <summary>The command that people type. It is a link to some agent's program, unless they have put a file there.</summary>
     public const string Command = "/usr/local/bin/pico-agent";
 
@@ -32,6 +35,12 @@ internal sealed record InstalledAgent(string Name)
     /// <summary>Its configuration.</summary>
     public string Config => $"{Folder}/{Name}.yaml";
 
+    /// <summary>The configuration that the last change has replaced. It has the same name, so that it can be installed again.</summary>
+    public string PreviousConfig => $"{PreviousFolder}/{Name}.yaml";
+
+    /// <summary>systemd's copy of <see cref="Config"/>, which the agent has read. It is there while the service runs.</summary>
+    public string ConfigInForce => $"/run/credentials/{Service}.service/config";
+
     /// <summary>What has the kernel load BBR at each boot.</summary>
     public string Modules => $"/etc/modules-load.d/{Service}.conf";
 
@@ -39,7 +48,8 @@ internal sealed record InstalledAgent(string Name)
     public string StatusSocket => $"/run/{Service}/status";
 
     /// <summary>All files that <c>install</c> writes for it.</summary>
-    public string[] Files => [Program, Config, .. Directory.Exists(Folder) ? Directory.GetFiles(Folder, $"{Name}.*.secret") : [], Modules, Unit];
+    public string[] Files =>
+        [Program, Config, PreviousConfig, .. Directory.Exists(Folder) ? Directory.GetFiles(Folder, $"{Name}.*.secret") : [], Modules, Unit];
 
     /// <summary>
     /// The secret that this machine makes for <paramref name="servers"/>. Each vendor names its file after the customer,

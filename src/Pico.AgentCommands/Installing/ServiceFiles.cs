@@ -17,7 +17,7 @@ internal static class ServiceFiles
     {
         var options = settings.Agent;
         var problems = new List<string>();
-        if (options.ConnectionLog is not ("" or LogOutput.StandardOutput))
+        if (options.ConnectionLog.Length > 0 && !LogOutput.IsStandardOutput(options.ConnectionLog))
             problems.Add("connection-log: the service can write no file; give stdout, which the journal keeps");
 
         Add("token-file", options.TokenFile, FindInUnit);

@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using System.Runtime.Versioning;
 using System.Text;
 using Pico.AgentCommands.Status;
@@ -12,27 +11,20 @@ internal sealed class ServiceSetup(InstalledAgent agent, TimeProvider time)
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
+    // An agent that has not ended by then hangs.
+    private static readonly TimeSpan HaltTimeout = AgentVerb.HaltTimeout + TimeSpan.FromSeconds(3);
+
     // The unit that is installed bounds its stop. Its grace period is not known here.
     private static readonly TimeSpan LongestStop = TimeSpan.FromHours(1);
 
     /// <summary>What the agent says now; null if it does not run.</summary>
-    public async Task<AgentState?> AskAsync()
-    {
-        try
-        {
-            return await AgentState.AskAsync(new UnixDomainSocketEndPoint(agent.StatusSocket), "/status", CancellationToken.None);
-        }
-        catch (IOException)
-        {
-            return null;
-        }
-    }
+    public Task<AgentState?> AskAsync() => AgentState.TryAskAsync(agent.StatusSocket, CancellationToken.None);
 
     /// <summary>
     /// Writes the files and a copy of this program, starts the agent anew, and waits until <paramref name="isStarted"/> holds.
-    /// If that fails, it puts back what was there before, and throws <see cref="IOException"/>.
+    /// It keeps the <paramref name="previous"/> configuration, if there is one. If anything fails, it puts back what was there before, and throws <see cref="IOException"/>.
     /// </summary>
-    public async Task<AgentState> InstallAsync(byte[] config, string unit, bool wantsBbr, Predicate<AgentState> isStarted)
+    public async Task<AgentState> InstallAsync(byte[] config, byte[]? previous, string unit, bool wantsBbr, Predicate<AgentState> isStarted)
     {
         var wasInstalled = File.Exists(agent.Unit);
         var wasEnabled = await Machine.TrySystemctlAsync($"is-enabled {agent.Service}");
@@ -42,7 +34,7 @@ internal sealed class ServiceSetup(InstalledAgent agent, TimeProvider time)
         try
         {
             changes.Write(agent.Program, await File.ReadAllBytesAsync(Environment.ProcessPath!), FileChanges.Executable);
-            changes.Write(agent.Config, config, FileChanges.Private);
+            WriteConfig(changes, config, previous);
             changes.Write(agent.Unit, Encoding.UTF8.GetBytes(unit), FileChanges.Public);
             if (wantsBbr && await Machine.TryLoadBbrAsync())
                 changes.Write(agent.Modules, Encoding.UTF8.GetBytes(Machine.BbrModule + "\n"), FileChanges.Public);
@@ -68,14 +60,34 @@ internal sealed class ServiceSetup(InstalledAgent agent, TimeProvider time)
         }
     }
 
-    /// <summary>Stops the agent, and removes its files. It also removes what an interrupted run has left.</summary>
+    /// <summary>Writes only the configuration, and keeps the <paramref name="previous"/> one, if there is one.</summary>
+    public void WriteConfig(FileChanges changes, byte[] config, byte[]? previous)
+    {
+        if (previous is not null)
+            changes.Write(agent.PreviousConfig, previous, FileChanges.Private);
+        changes.Write(agent.Config, config, FileChanges.Private);
+    }
+
+    /// <summary>Ends all connections at once, stops the agent, and keeps it from starting at boot. Throws <see cref="IOException"/> if that fails.</summary>
+    public async Task EndAccessAsync()
+    {
+        // The stop sends SIGTERM, and keeps systemd from starting the agent again. Agents of every release end at a second signal.
+        // That one is another, since the kernel makes one of two equal signals that wait.
+        await Machine.SystemctlAsync($"stop --no-block {agent.Service}");
+        await Machine.TrySystemctlAsync($"kill --signal=SIGINT {agent.Service}");
+        var stopping = StopAsync();
+        await stopping.WaitAsync(HaltTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!stopping.IsCompleted)
+            await Machine.TrySystemctlAsync($"kill --signal=SIGKILL {agent.Service}");
+        await stopping;
+        await Machine.SystemctlAsync($"disable {agent.Service}");
+    }
+
+    /// <summary>Ends all access, and removes the agent's files. It also removes what an interrupted run has left.</summary>
     public async Task RemoveAsync()
     {
         if (File.Exists(agent.Unit))
-        {
-            await Machine.SystemctlAsync($"disable {agent.Service}");
-            await StopAsync();
-        }
+            await EndAccessAsync();
 
         foreach (var file in agent.Files.Where(File.Exists))
             File.Delete(file);
@@ -93,8 +105,12 @@ internal sealed class ServiceSetup(InstalledAgent agent, TimeProvider time)
 
     private static Task TidyAsync()
     {
-        if (Directory.Exists(InstalledAgent.Folder) && Directory.GetFileSystemEntries(InstalledAgent.Folder).Length == 0)
-            Directory.Delete(InstalledAgent.Folder);
+        foreach (var folder in (string[])[InstalledAgent.PreviousFolder, InstalledAgent.Folder])
+        {
+            if (Directory.Exists(folder) && Directory.GetFileSystemEntries(folder).Length == 0)
+                Directory.Delete(folder);
+        }
+
         return Machine.SystemctlAsync("daemon-reload");
     }
 

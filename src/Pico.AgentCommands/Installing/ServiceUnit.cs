@@ -52,8 +52,8 @@ internal static class ServiceUnit
             RestartPreventExitStatus=2
             TimeoutStopSec={(long)(settings.Agent.GracePeriod + StopMargin).TotalSeconds}
             SyslogIdentifier={agent.Service}
-            # The journal must drop no line of the connection log.
-            LogRateLimitIntervalSec=0
+            # The journal must drop no line of the connection log. An interval of 0 would mean the journal's own limit.
+            LogRateLimitIntervalSec=1us
 
             DynamicUser=yes
             User={user}

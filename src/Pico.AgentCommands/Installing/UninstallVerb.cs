@@ -13,7 +13,9 @@ internal static class UninstallVerb
         {
             Name = "uninstall",
             Summary = "Stop an installed agent, and remove it with its configuration and secret.",
-            Details = "Removes the service pico-agent@NAME, its program, its configuration and its secret. Its lines in the journal stay. It needs root.",
+            Details =
+                "Ends all access at once, as stop does. Then removes the service pico-agent@NAME, its program, its configuration and its secret. "
+                + "Its lines in the journal stay. It needs root.",
             Examples = [("Remove what install acme.yaml has set up", $"{program} uninstall acme")],
             Docs = "docs/customers.md",
         },

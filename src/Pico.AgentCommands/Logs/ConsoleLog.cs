@@ -36,6 +36,9 @@ internal sealed class ConsoleLog : ILoggerFactory
         _writing = WriteAllAsync();
     }
 
+    /// <summary>True if each line begins with its level for the journal.</summary>
+    public bool IsForJournal { get; init; }
+
     /// <summary>Something that writes to this log and is disposed with it.</summary>
     public IDisposable? Companion { get; set; }
 
@@ -61,6 +64,8 @@ internal sealed class ConsoleLog : ILoggerFactory
     private void Write(in LogEvent message)
     {
         var line = new ArrayBufferWriter<byte>(256);
+        if (IsForJournal)
+            line.Write(Journal.PrefixOf(message.Level));
         if (_format == LogFormat.Json)
             LogLine.WriteJson(line, message);
         else

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
+using Pico.Agent.Local;
 using Pico.Options;
 
 namespace Pico.AgentCommands.Status;
@@ -10,6 +12,7 @@ internal sealed class AgentState
 {
     private readonly List<string> _lines = [];
     private readonly bool _isDraining;
+    private readonly List<string> _problems = [];
     private bool _hasUnregistered;
     private bool _hasUnreachable;
 
@@ -17,7 +20,7 @@ internal sealed class AgentState
     {
         Json = json;
         var tunnels = Items(status, "tunnels");
-        IsConnected = tunnels.Length > 0;
+        IsConnected = tunnels.Length > 0 && Text(status, "failure") is null;
         _isDraining = IsTrue(status, "draining");
         var state = _isDraining ? "stopping" : IsConnected ? "connected" : $"NOT CONNECTED: {Text(status, "failure") ?? "the first try is not over yet"}";
         Add("agent", $"{Text(status, "name")} ({Text(status, "version")}), {state}");
@@ -31,7 +34,14 @@ internal sealed class AgentState
         var (open, made, refused) = (Number(traffic, "activeStreams"), Number(traffic, "acceptedStreams"), Number(traffic, "refusedStreams"));
         Add("traffic", $"connections: {open} open, {made} made since the start, {refused} refused");
         Add("", $"bytes: {Number(traffic, "bytesToServices")} to services, {Number(traffic, "bytesFromServices")} from them");
+        foreach (var problem in Items(status, "problems"))
+            AddProblem(problem.GetString()!);
+        if (status.TryGetProperty("config", out var config) && (Text(config, "file"), Text(config, "digest")) is ({ } file, { } digest))
+            Config = new(file, digest);
     }
+
+    /// <summary>The file that it has read; null if it has none, or does not tell.</summary>
+    public LoadedConfig? Config { get; }
 
     /// <summary>The agent's answer as it came.</summary>
     public string Json { get; }
@@ -42,8 +52,8 @@ internal sealed class AgentState
     /// <summary>True if it is connected, does not stop, and a node has accepted each endpoint.</summary>
     public bool IsRegistered => IsConnected && !_isDraining && !_hasUnregistered;
 
-    /// <summary>True if it is registered, and each service answers.</summary>
-    public bool IsWell => IsRegistered && !_hasUnreachable;
+    /// <summary>True if it is registered, each service answers, and it has no other problem.</summary>
+    public bool IsWell => IsRegistered && !_hasUnreachable && _problems.Count == 0;
 
     /// <summary>Asks for the page at <paramref name="path"/>. Throws <see cref="IOException"/> with the reason if no agent gives it.</summary>
     public static async Task<AgentState> AskAsync(EndPoint address, string path, CancellationToken cancellationToken)
@@ -58,6 +68,26 @@ internal sealed class AgentState
         {
             throw new IOException($"what answers at {address} is no agent", e);
         }
+    }
+
+    /// <summary>What the agent at the status socket <paramref name="path"/> says now; null if none answers there.</summary>
+    public static async Task<AgentState?> TryAskAsync(string path, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return File.Exists(path) ? await AskAsync(new UnixDomainSocketEndPoint(path), "/status", cancellationToken) : null;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Notes something that is wrong with the agent.</summary>
+    public void AddProblem(string problem)
+    {
+        _problems.Add(problem);
+        Add("PROBLEM", problem);
     }
 
     /// <summary>Prints a line for the agent, each tunnel and each endpoint.</summary>

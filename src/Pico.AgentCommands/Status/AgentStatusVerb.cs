@@ -19,7 +19,8 @@ internal static class AgentStatusVerb
             Summary = "Show the tunnels, endpoints and traffic of the agents on this machine.",
             Details =
                 "Asks each agent that install has set up, which needs root, or another agent at its own port. "
-                + "It exits with 0 if each is connected, its endpoints are registered, and their services answer.",
+                + "It exits with 0 if each is connected, its endpoints are registered, their services answer, its files are in force, "
+                + "and its connection log is written.",
             Examples =
             [
                 ("All installed agents", $"{program} status"),
@@ -35,9 +36,9 @@ internal static class AgentStatusVerb
     private static async Task<int> RunAsync(AgentStatusSettings settings, VerbContext context)
     {
         if (settings is { Name: "", StatusSocket: [_, ..] path })
-            return await ShowAsync(new UnixDomainSocketEndPoint(path), "", settings, context);
+            return await ShowAsync(new UnixDomainSocketEndPoint(path), null, settings, context);
         if (settings.Name.Length == 0 && OwnPort.AddressOf(settings.BindAddress) is { } address)
-            return await ShowAsync(address, "", settings, context);
+            return await ShowAsync(address, null, settings, context);
 
         var agents = Array.FindAll(InstalledAgent.All(), agent => settings.Name is "" || agent.Name == settings.Name);
         if (agents.Length == 0)
@@ -49,18 +50,25 @@ internal static class AgentStatusVerb
         {
             if (!settings.PrintsJson)
                 await context.Out.WriteLineAsync($"{"service",-10}{agent.Service}");
-            var hint = $". It does not seem to run: see systemctl status {agent.Service}";
-            exitCode = Math.Max(exitCode, await ShowAsync(new UnixDomainSocketEndPoint(agent.StatusSocket), hint, settings, context));
+            exitCode = Math.Max(exitCode, await ShowAsync(new UnixDomainSocketEndPoint(agent.StatusSocket), agent, settings, context));
         }
 
         return exitCode;
     }
 
-    private static async Task<int> ShowAsync(EndPoint address, string hint, AgentStatusSettings settings, VerbContext context)
+    private static async Task<int> ShowAsync(EndPoint address, InstalledAgent? agent, AgentStatusSettings settings, VerbContext context)
     {
         try
         {
             var state = await AgentState.AskAsync(address, Page, context.Stopping);
+            if (FileInForce.FindDifference(agent, state) is { } difference)
+            {
+                state.AddProblem(difference);
+                // The JSON is the agent's own, and the agent does not know of this.
+                if (settings.PrintsJson)
+                    context.Warn(difference);
+            }
+
             if (settings.PrintsJson)
                 await context.Out.WriteAsync(state.Json);
             else
@@ -69,7 +77,7 @@ internal static class AgentStatusVerb
         }
         catch (IOException e)
         {
-            return context.Fail(e.Message + hint);
+            return context.Fail(agent is null ? e.Message : $"{e.Message}. It does not seem to run: see systemctl status {agent.Service}");
         }
     }
 }

@@ -17,6 +17,8 @@ internal static class ComposeInvitation
             // The container shares the host's ports, so the status is on a socket that only the container sees.
             ["PICO_STATUS_SOCKET"] = "/tmp/status.sock",
         };
+        if (invitation.Authorities is { } authorities)
+            environment["PICO_SERVER_TLS_CA"] = authorities;
         var service = new JsonObject
         {
             ["image"] = invitation.Image,

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Pico.Agent.Endpoints;
+using Pico.AgentCommands;
 using Pico.Options.Customers;
 using Pico.Tunnel.Protocol;
 
@@ -30,6 +31,9 @@ internal sealed record Invitation(
 {
     private const int MaxNameLength = 63;
     private const int VendorDigits = 6;
+
+    /// <summary>The authorities of the servers' certificates, as PEM text; null if the system's are trusted.</summary>
+    public string? Authorities { get; init; }
 
     /// <summary>The file's name in the commands of its first lines. It is safe in a shell, and <c>pico-agent install</c> takes it.</summary>
     public string FileName =>
@@ -66,6 +70,9 @@ internal sealed record Invitation(
             configuration["token"] = Secret;
         configuration["connection-log"] = "stdout";
         configuration["endpoints"] = new JsonArray([.. Endpoints.Select(MappingOf)]);
+        // As one key, so that the customer can still add a group server-tls.
+        if (Authorities is not null)
+            configuration[AgentSettings.ServerCa] = Authorities;
         return configuration;
     }
 
@@ -83,6 +90,7 @@ internal sealed record Invitation(
             "",
             $"The agent needs no inbound port. It connects out to {string.Join(" or ", Servers.Select(server => $"{server.Host}:{server.Port}"))}"
                 + $" (WebSocket {(isEncrypted ? "over TLS" : "WITHOUT encryption")}).",
+            .. Authorities is null ? [] : (string[])["For that alone, it trusts the certificate authority in this file. This needs pico-agent 0.3.0 or later."],
             Secret is null ? "You make the secret, and send them only its hash." : "Keep this file private: its token is a secret.",
             "",
             .. FileName == Path.GetFileName(OutPath) ? [] : (string[])[$"Save this file as {FileName}."],
@@ -130,6 +138,7 @@ internal sealed record Invitation(
         .. Secret is null ? [] : (string[])[$"Check:    sudo ./pico-agent check --config {FileName}"],
         $"Install:  sudo ./pico-agent install {FileName}{(Secret is null ? "   (makes the secret, and prints the hash to send)" : "")}",
         "Status:   sudo pico-agent status",
+        $"Stop:     sudo pico-agent stop {Path.GetFileNameWithoutExtension(FileName)}",
         $"Remove:   sudo pico-agent uninstall {Path.GetFileNameWithoutExtension(FileName)}",
     ];
 }

@@ -1,8 +1,8 @@
-using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Pico.Agent.Endpoints;
 using Pico.Configuration.Loading;
+using Pico.Options;
 using Pico.Options.Customers;
 using Pico.Tunnel.Protocol;
 
@@ -47,8 +47,22 @@ internal sealed class RecordDraft
     {
         var credential = new JsonObject { ["sha256"] = hash };
         if (expires is { } time)
-            credential["expires"] = time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+            credential["expires"] = Timestamp.Format(time);
         ListOf("credentials").Add((JsonNode)credential);
+    }
+
+    /// <summary>Lets each credential end after <paramref name="overlap"/> at the latest, and removes those that have no time left.</summary>
+    public void RetireCredentials(DateTimeOffset now, TimeSpan overlap)
+    {
+        var credentials = ListOf("credentials");
+        foreach (var credential in credentials.OfType<JsonObject>().ToArray())
+        {
+            var end = Timestamp.TryParse($"{credential["expires"]}", out var expires) && expires < now + overlap ? expires : now + overlap;
+            if (end <= now)
+                credentials.Remove(credential);
+            else
+                credential["expires"] = Timestamp.Format(end);
+        }
     }
 
     /// <summary>Adds the entry for <paramref name="endpoint"/>, whose ID is the entry's name. An existing entry can only become public.</summary>

@@ -12,6 +12,7 @@ namespace Pico.Cli.Settings;
 internal sealed class InviteSettings
 {
     private static readonly TimeSpan Longest = TimeSpan.FromDays(3650);
+    private static readonly TimeSpan DefaultOverlap = TimeSpan.FromDays(14);
 
     /// <summary>The customer's name.</summary>
     public static OptionType<string> Name { get; } = OptionTypes.Matching("name", CustomerRules.NameRule, text => CustomerRules.IsName(text));
@@ -41,6 +42,16 @@ internal sealed class InviteSettings
         .Add(
             "record", TokenTypes.NewFile, s => s.Record, (s, v) => s.Record = v,
             "Add to the customer's existing record, read from this file or from - for standard input.")
+        .Add(
+            "new-secret", OptionTypes.Switch, s => s.ReplacesSecret, (s, v) => s.ReplacesSecret = v,
+            "Replace the secrets of --record: the earlier ones expire after --overlap. Without endpoints, the file holds only the secret, "
+            + "so the customer's limits stay.")
+        .Add(
+            "overlap", OptionTypes.Duration(TimeSpan.Zero, Longest), s => s.Overlap, (s, v) => s.Overlap = v,
+            "How long the earlier secrets still work after --new-secret. 0 removes them, as for one that has leaked.")
+        .Add(
+            "ca-file", OptionTypes.ExistingFile, s => s.CaFile, (s, v) => s.CaFile = v,
+            "CA certificates (PEM) of a server with a private certificate. The customer's file then holds them.")
         .Add(
             "public", OptionTypes.List(OptionTypes.AnyText), s => s.Public, (s, v) => s.Public = v,
             "The NAMEs that the proxy port and the passthrough port lead to as well.", defaultText: "none")
@@ -76,6 +87,15 @@ internal sealed class InviteSettings
     /// <summary><c>record</c>.</summary>
     public string Record { get; set; } = "";
 
+    /// <summary><c>new-secret</c>.</summary>
+    public bool ReplacesSecret { get; set; }
+
+    /// <summary><c>overlap</c>.</summary>
+    public TimeSpan Overlap { get; set; } = DefaultOverlap;
+
+    /// <summary><c>ca-file</c>.</summary>
+    public string CaFile { get; set; } = "";
+
     /// <summary><c>public</c>.</summary>
     public IReadOnlyList<string> Public { get; set; } = [];
 
@@ -106,6 +126,14 @@ internal sealed class InviteSettings
             yield return ("sha256", "only changes the record; leave out --own-secret and --out");
         if (HasOwnSecret && Lifetime > TimeSpan.Zero)
             yield return ("expires", "belongs to a secret; give it later, together with --sha256");
+        if (ReplacesSecret && Record.Length == 0)
+            yield return ("new-secret", "replaces the secrets of an existing record; give --record");
+        if (ReplacesSecret && HasOwnSecret)
+            yield return ("new-secret", "needs the secret that takes over; give it later, together with --sha256");
+        if (!ReplacesSecret && Overlap != DefaultOverlap)
+            yield return ("overlap", "belongs to --new-secret");
+        if (CaFile.Length > 0 && !(WritesInvitation && Servers.Any(server => server.Scheme == "wss")))
+            yield return ("ca-file", "would not be used; give it with endpoints and a server that begins with wss://");
         if (Out == "-")
             yield return ("out", "standard output is for the record; give a file");
         if (Public.FirstOrDefault(name => !Endpoints.Any(endpoint => endpoint.Id == name)) is { } stray)

@@ -2,6 +2,7 @@ using Pico.Cli.Invitations;
 using Pico.Cli.Settings;
 using Pico.Cli.Tokens;
 using Pico.Configuration.Commands;
+using Pico.Options;
 using Pico.Options.Customers;
 using Pico.Options.Files;
 
@@ -26,7 +27,8 @@ internal static class InviteVerb
             [
                 ("In Kubernetes", $"{Acme} web/localhost:4000 --server wss://agents.example.com --out acme.yaml | kubectl apply -f -"),
                 ("Without Kubernetes", $"{Acme} --server wss://agents.example.com >> customers.yaml"),
-                ("A second secret, in acme.token", "kubectl -n pico get picocustomer acme -o yaml | pico invite acme --record - | kubectl apply -f -"),
+                ("A new secret, in acme.token", "kubectl -n pico get picocustomer acme -o yaml | pico invite acme --record - --new-secret | kubectl apply -f -"),
+                ("The server has a private certificate", $"{Acme} --server wss://agents.example.com --ca-file ca.pem"),
                 ("The customer makes the secret, and runs Docker Compose", $"{Acme} --server wss://agents.example.com --own-secret --for compose"),
                 ("Add the hash that the customer has sent", "pico invite acme --record acme-record.yaml --sha256 \"$HASH\""),
             ],
@@ -48,6 +50,8 @@ internal static class InviteVerb
             if (settings.Hash.Length == 0)
                 await WriteFileAsync(settings, secret, context);
             context.Out.Write(draft.ToYaml());
+            if (settings.ReplacesSecret)
+                TellOfEarlierSecrets(record, context);
             var lacking = record.Endpoints.Select(entry => entry.Name).Except(settings.Endpoints.Select(endpoint => endpoint.Id)).ToArray();
             if (settings.WritesInvitation && lacking.Length > 0)
                 context.Warn($"the new file lacks {string.Join(", ", lacking)} of the record; name all endpoints if it is to replace the customer's file");
@@ -70,11 +74,31 @@ internal static class InviteVerb
         var draft = settings.Record.Length == 0
             ? RecordDraft.Create(settings.Customer, settings.Namespace)
             : RecordDraft.Find(settings.Customer, Read(settings.Record));
+        if (settings.ReplacesSecret)
+            draft.RetireCredentials(TimeProvider.System.GetUtcNow(), settings.Overlap);
         if (hash.Length > 0)
             draft.AddCredential(hash, settings.Lifetime > TimeSpan.Zero ? TimeProvider.System.GetUtcNow() + settings.Lifetime : null);
         foreach (var endpoint in settings.Endpoints)
             draft.AddEndpoint(endpoint, settings.Public.Contains(endpoint.Id));
         return draft;
+    }
+
+    private static void TellOfEarlierSecrets(CustomerRecord record, VerbContext context) => context.Error.WriteLine(
+        record.Credentials.SkipLast(1).Max(credential => credential.Expires) is { } end
+            ? $"Once the record is applied, the earlier secrets work until {Timestamp.Format(end)}."
+            : "Once the record is applied, only the new secret works.");
+
+    // The certificates are written anew, so that a key that stands beside them never reaches the customer.
+    private static string ReadAuthorities(string path)
+    {
+        try
+        {
+            return string.Concat(PemCertificates.Read(InputFile.ReadBytes(path)).Select(certificate => certificate.ExportCertificatePem() + "\n"));
+        }
+        catch (FormatException e)
+        {
+            throw new FormatException($"--ca-file {path}: {e.Message}", e);
+        }
     }
 
     private static string Read(string path) => InputFile.Decode(path == "-" ? InputFile.ReadStandardInput() : InputFile.ReadBytes(path));
@@ -84,7 +108,10 @@ internal static class InviteVerb
         var path = settings.Out.Length > 0 ? settings.Out : $"{settings.Customer}.{(settings.WritesInvitation ? "yaml" : "token")}";
         var invitation = new Invitation(
             settings.Customer, settings.Servers, [.. settings.Endpoints.Select(endpoint => endpoint with { Id = $"{settings.Customer}-{endpoint.Id}" })],
-            secret, path, settings.Image.Length > 0 ? settings.Image : InviteSettings.DefaultImage);
+            secret, path, settings.Image.Length > 0 ? settings.Image : InviteSettings.DefaultImage)
+        {
+            Authorities = settings.CaFile.Length > 0 ? ReadAuthorities(settings.CaFile) : null,
+        };
         var text = settings.WritesInvitation ? invitation.Write(settings.Form) : $"{secret}\n";
         await SigningKeyFile.WriteAsync(path, text, isSecret: true, settings.Force, context.Warn, context.Stopping);
 
@@ -92,6 +119,8 @@ internal static class InviteVerb
         context.Error.WriteLine(fingerprint is null
             ? $"Send {path} to {settings.Customer}. Add the hash that comes back with --record and --sha256."
             : $"Send {path} to {settings.Customer} privately: it holds a secret, whose fingerprint is {fingerprint}.");
+        if (!settings.WritesInvitation)
+            context.Error.WriteLine($"The customer runs: sudo pico-agent install {settings.Customer}.token. Or it replaces the token in its own file by hand.");
         if (settings.Servers.FirstOrDefault(server => server is { Scheme: "ws" or "http", IsLoopback: false }) is { } plain)
             context.Warn($"{plain} has no TLS, so the secret and all traffic would travel in clear; give wss://");
         if (settings.Form != InvitationForm.Agent && settings.Image.Length == 0)

@@ -28,6 +28,9 @@ internal sealed class ShutdownSignals : IDisposable
     /// <summary>Raised just before <see cref="Stopping"/> is cancelled because the terminal has closed.</summary>
     public event Action? TerminalClosed;
 
+    /// <summary>Raised by the second signal, which ends the process when the handlers have returned. A third does not wait for them.</summary>
+    public event Action? Halting;
+
     /// <summary>Cancelled by the first signal.</summary>
     public CancellationToken Stopping => _stopping.Token;
 
@@ -42,7 +45,10 @@ internal sealed class ShutdownSignals : IDisposable
     private void OnSignal(PosixSignalContext context)
     {
         context.Cancel = true;
-        if (Interlocked.Increment(ref _received) > 1)
+        var received = Interlocked.Increment(ref _received);
+        if (received == 2)
+            Halting?.Invoke();
+        if (received > 1)
             Environment.Exit(ExitCode.Failure);
         Stop();
     }

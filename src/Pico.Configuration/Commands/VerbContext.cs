@@ -15,6 +15,9 @@ public sealed record VerbContext(
     /// <summary>The file that <c>--config</c> names; null if there is none.</summary>
     public string? ConfigFile { get; init; }
 
+    /// <summary>The bytes of <see cref="ConfigFile"/>, as they were read.</summary>
+    public ReadOnlyMemory<byte> ConfigContent { get; init; }
+
     internal ShutdownSignals? Signals { get; init; }
 
     /// <summary>Calls <paramref name="report"/> before the verb is stopped because its terminal has closed.</summary>
@@ -22,6 +25,13 @@ public sealed record VerbContext(
     {
         if (Signals is { } signals)
             signals.TerminalClosed += report;
+    }
+
+    /// <summary>Calls <paramref name="halt"/> at the second SIGINT or SIGTERM, on a thread that may wait. The process exits when it returns.</summary>
+    public void OnSecondSignal(Action halt)
+    {
+        if (Signals is { } signals)
+            signals.Halting += halt;
     }
 
     /// <summary>Completes at the first SIGINT or SIGTERM.</summary>

@@ -132,7 +132,7 @@ public sealed class Verb<T> : Verb
         try
         {
             var context = new VerbContext(verb, environment.Out, environment.Error, loaded.Effective, isLogged ? loaded.Warnings : [], signals.Stopping);
-            return await _run(loaded.Value, context with { Signals = signals, ConfigFile = loaded.File });
+            return await _run(loaded.Value, context with { Signals = signals, ConfigFile = loaded.File, ConfigContent = loaded.Content });
         }
         catch (OperationCanceledException) when (signals.Stopping.IsCancellationRequested)
         {

@@ -33,8 +33,7 @@ internal static class ConfigurationLoader
         // A file that the environment names is there for every verb, as variables are.
         var isSharedFile = !flags.ContainsKey(ConfigFile.Name);
         var path = FindFile(flags, variables, problems);
-        if (path is not null)
-            YamlSource.Read(path, options.Definitions, isSharedFile ? others : [], file, problems);
+        var content = path is null ? [] : YamlSource.Read(path, options.Definitions, isSharedFile ? others : [], file, problems);
 
         var isAllRead = problems.Count == 0 && !hasUnreadFlags;
         var effective = new List<EffectiveOption>();
@@ -62,7 +61,7 @@ internal static class ConfigurationLoader
         }
 
         AskRules(options, target, effective, isAllRead, problems);
-        return new(target, effective, problems, warnings) { File = path };
+        return new(target, effective, problems, warnings) { File = path, Content = content };
     }
 
     private static IEnumerable<ConfigurationProblem> Apply<T>(BoundOption<T> option, T target, RawValue raw)

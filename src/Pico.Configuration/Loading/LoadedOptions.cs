@@ -10,4 +10,7 @@ internal sealed record LoadedOptions<T>(
 {
     /// <summary>The file that was read; null if there is none.</summary>
     public string? File { get; init; }
+
+    /// <summary>The bytes of <see cref="File"/>.</summary>
+    public byte[] Content { get; init; } = [];
 }

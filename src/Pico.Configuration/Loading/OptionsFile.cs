@@ -14,4 +14,14 @@ public static class OptionsFile
         problems = loaded.Problems;
         return loaded.Value;
     }
+
+    /// <summary>The options whose values differ, each with both values as they may be shown. An option that is not set has an empty one.</summary>
+    public static IEnumerable<(string Name, string Before, string After)> Compare<T>(OptionSet<T> options, T before, T after)
+        where T : class, new()
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        return options.Options
+            .Where(option => option.Read(before) != option.Read(after))
+            .Select(option => (option.Definition.Name, option.Definition.Show(option.Read(before)), option.Definition.Show(option.Read(after))));
+    }
 }

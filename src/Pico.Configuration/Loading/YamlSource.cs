@@ -34,12 +34,17 @@ internal sealed class YamlSource
 
     /// <summary>
     /// Reads <paramref name="file"/>: values by option name, and everything that is wrong, each with line and column. <paramref name="others"/> may stand there too, and are passed over.
+    /// Returns the file's bytes.
     /// </summary>
-    public static void Read(string file, IEnumerable<OptionDefinition> options, IEnumerable<OptionDefinition> others, Dictionary<string, RawValue> values, List<ConfigurationProblem> problems)
+    public static byte[] Read(
+        string file, IEnumerable<OptionDefinition> options, IEnumerable<OptionDefinition> others, Dictionary<string, RawValue> values,
+        List<ConfigurationProblem> problems)
     {
+        byte[] content = [];
         try
         {
-            var text = InputFile.Decode(InputFile.ReadBytes(file, YamlText.MaxSize));
+            content = InputFile.ReadBytes(file, YamlText.MaxSize);
+            var text = InputFile.Decode(content);
             if (YamlText.FindMistake(text) is var (line, message))
                 problems.Add(new($"{file}:{line}", "", message));
             else
@@ -53,6 +58,8 @@ internal sealed class YamlSource
         {
             problems.Add(new(file, "--config", "cannot be read: " + Cause.Of(e)));
         }
+
+        return content;
     }
 
     private void ReadDocument(IParser parser)

@@ -1,3 +1,5 @@
+using Microsoft.Win32.SafeHandles;
+
 namespace Pico.Options.Files;
 
 /// <summary>
@@ -12,20 +14,46 @@ public sealed class LogOutput(string output, TimeProvider time) : IDisposable
 
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
 
-    private readonly bool _isFile = output != StandardOutput;
+    private readonly bool _isFile = !IsStandardOutput(output);
     private Stream? _stream;
+    private SafeFileHandle? _handle;
+    private long _length;
     private long _lookedAt;
     private FileWatcher? _hangUp;
     private volatile bool _mustReopen;
 
-    /// <summary>Writes and flushes. Throws what the file system says.</summary>
+    // The line that a failure has cut, and how much of it is out.
+    private byte[] _cutLine = [];
+    private int _cutAt;
+
+    /// <summary>True if a write has failed in the middle of a line. The next write finishes that line first, so the caller must not repeat it.</summary>
+    public bool HasCutLine => _cutLine.Length > 0;
+
+    /// <summary>True if <paramref name="output"/> is <see cref="StandardOutput"/>, in any case of letters. <c>./stdout</c> is a file.</summary>
+    public static bool IsStandardOutput(string output) => StandardOutput.Equals(output, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Writes whole lines, and flushes. Throws what the file system says, also if the reader of a pipe has gone.</summary>
     public void Write(ReadOnlySpan<byte> lines)
     {
         if (_isFile && _stream is { CanSeek: true } && (_mustReopen || (time.GetElapsedTime(_lookedAt) >= LookInterval && WasRotated())))
             Close();
         _stream ??= Open();
-        _stream.Write(lines);
-        _stream.Flush();
+        while (_cutAt < _cutLine.Length)
+            _cutAt += WriteSome(_cutLine.AsSpan(_cutAt));
+        (_cutLine, _cutAt) = ([], 0);
+
+        var done = 0;
+        try
+        {
+            while (done < lines.Length)
+                done += WriteSome(lines[done..]);
+        }
+        catch (IOException) when (done > 0 && lines[done - 1] != '\n')
+        {
+            var start = lines[..done].LastIndexOf((byte)'\n') + 1;
+            (_cutLine, _cutAt) = (lines[start..(done + lines[done..].IndexOf((byte)'\n') + 1)].ToArray(), done - start);
+            throw;
+        }
     }
 
     /// <inheritdoc/>
@@ -35,14 +63,42 @@ public sealed class LogOutput(string output, TimeProvider time) : IDisposable
         Close();
     }
 
+    private int WriteSome(ReadOnlySpan<byte> bytes)
+    {
+        var count = bytes.Length;
+        if (OperatingSystem.IsLinux())
+        {
+            count = Descriptor.WriteSome(_handle!, bytes);
+        }
+        else
+        {
+            _stream!.Write(bytes);
+            _stream.Flush();
+        }
+
+        _length += count;
+        return count;
+    }
+
     private Stream Open()
     {
         _hangUp ??= new FileWatcher(Timeout.InfiniteTimeSpan, time, () => _mustReopen = true);
         _mustReopen = false;
         _lookedAt = time.GetTimestamp();
-        return _isFile
-            ? new FileStream(output, new FileStreamOptions { Mode = FileMode.Append, Access = FileAccess.Write, Share = FileShare.ReadWrite | FileShare.Delete, BufferSize = 0 })
-            : Console.OpenStandardOutput();
+        if (!_isFile)
+        {
+            _handle = OperatingSystem.IsLinux() ? Descriptor.StandardOutput() : null;
+            return _handle is null ? Console.OpenStandardOutput() : Stream.Null;
+        }
+
+        var file = new FileStream(output, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+        var length = file.CanSeek ? file.Length : 0;
+        // A file of another length is a new one, which gets the whole of a line that was cut.
+        _cutAt = length == _length ? _cutAt : 0;
+        (_handle, _length) = (file.SafeFileHandle, length);
+        if (OperatingSystem.IsLinux())
+            Descriptor.AlwaysAppend(_handle);
+        return file;
     }
 
     // A new file at the path, and the same one cut off, are shorter than what was written.
@@ -50,7 +106,7 @@ public sealed class LogOutput(string output, TimeProvider time) : IDisposable
     {
         _lookedAt = time.GetTimestamp();
         var file = new FileInfo(output);
-        return !file.Exists || file.Length < _stream!.Position;
+        return !file.Exists || file.Length < _length;
     }
 
     private void Close()

@@ -25,7 +25,7 @@ public sealed class ProxyChoice(string url, Func<string, string?> environment)
     public HttpProxy? For(Uri target)
     {
         ArgumentNullException.ThrowIfNull(target);
-        if (url == None)
+        if (None.Equals(url, StringComparison.OrdinalIgnoreCase))
             return null;
         if (url.Length > 0)
             return Parse("the proxy that is set", url);

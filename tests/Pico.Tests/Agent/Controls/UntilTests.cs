@@ -50,15 +50,15 @@ public sealed class UntilTests
     [InlineData("a/proxy://?allow=db:1", "b/1", true)]
     public void Streams_OfAnEndpointThatChanges_FollowItsLastTimeAndList(string before, string after, bool end)
     {
-        using var table = new EndpointTable(_clock);
+        using var table = new EndpointTable(_clock) { GracePeriod = TimeSpan.FromHours(1) };
         table.Update([Spec(before)]);
-        var ofOpenStreams = table.Endpoints["a"].Expired;
+        var ofOpenStreams = table.Endpoints["a"].Lease.Ended;
 
         table.Update([Spec(after)]);
         _clock.Advance(TimeSpan.FromMinutes(1));
 
         Assert.Equal(end, ofOpenStreams.IsCancellationRequested);
-        Assert.All(table.Endpoints.Values, endpoint => Assert.False(endpoint.Expired.IsCancellationRequested));
+        Assert.All(table.Endpoints.Values, endpoint => Assert.False(endpoint.Lease.Ended.IsCancellationRequested));
     }
 
     [Fact]
@@ -69,17 +69,17 @@ public sealed class UntilTests
 
         table.Update([Spec("a/1?until=2999-01-01T00:00Z")]);
 
-        Assert.False(table.Offered["a"].Expired.IsCancellationRequested);
+        Assert.False(table.Offered["a"].Lease.Ended.IsCancellationRequested);
     }
 
     [Fact]
-    public void Clock_ThatIsSetPastTheTime_IsNoticedWithinAMinute()
+    public void Clock_ThatIsSetPastTheTime_IsNoticedWithinASecond()
     {
         using var table = new EndpointTable(_clock);
         table.Update([Spec("a/1?until=2001-01-01T00:00Z")]);
 
         _clock.AdjustTime(_clock.Start.AddYears(2));
-        _clock.Advance(TimeSpan.FromMinutes(1));
+        _clock.Advance(TimeSpan.FromSeconds(1));
 
         Assert.Empty(table.Offered);
     }

@@ -1,0 +1,78 @@
+using System.Net;
+using Pico.Agent.Endpoints;
+using Pico.Agent.Proxying;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Agent.Forwarding;
+
+/// <summary>Resets one stream when its <see cref="Lease"/> ends. A proxy's stream passes to the next lease instead, if that allows its destination.</summary>
+internal sealed class StreamLease : IDisposable
+{
+    private readonly TunnelStream _stream;
+    private readonly Lock _lock = new();
+    private Lease _lease; // under _lock, as the next three
+    private CancellationTokenRegistration _registration;
+    private (Destination Destination, IPAddress Address)? _connected;
+    private bool _isDisposed;
+    private volatile bool _hasEnded;
+
+    /// <summary>Begins to follow <paramref name="lease"/>. If that has ended already, the stream is left alone, so that it can be refused with the reason.</summary>
+    public StreamLease(TunnelStream stream, Lease lease)
+    {
+        (_stream, _lease) = (stream, lease);
+        _hasEnded = lease.Ended.IsCancellationRequested;
+        if (!_hasEnded)
+            Follow(lease);
+    }
+
+    /// <summary>True if the stream has lost its permission.</summary>
+    public bool HasEnded => _hasEnded;
+
+    /// <summary>Notes where a proxy has connected to. Until then, any shorter list ends the stream.</summary>
+    public void NoteConnected(Destination destination, EndPoint? address)
+    {
+        lock (_lock)
+            _connected = address is IPEndPoint remote ? (destination, remote.Address) : null;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            _isDisposed = true;
+            _registration.Unregister();
+        }
+    }
+
+    private void Follow(Lease lease)
+    {
+        lock (_lock)
+        {
+            _lease = lease;
+            var registration = lease.Ended.UnsafeRegister(static state => ((StreamLease)state!).OnEnded(), this);
+            // A lease that has just ended calls back at once, and the stream may be with a later one by now.
+            if (_lease == lease)
+                _registration = registration;
+        }
+    }
+
+    private void OnEnded()
+    {
+        lock (_lock)
+        {
+            if (_isDisposed)
+                return;
+            if (_lease.Successor is { Allow: { } list } successor && _connected is var (destination, address) && list.Allows(destination, address))
+            {
+                Follow(successor);
+                return;
+            }
+
+            _hasEnded = true;
+        }
+
+        _stream.Abort(StreamError.ServiceReset);
+    }
+}

@@ -1,0 +1,83 @@
+using System.Buffers;
+using Pico.Agent.Endpoints;
+using Pico.Agent.Proxying;
+using Pico.Configuration.Loading;
+using Pico.Options;
+using Pico.Options.Endpoints;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.AgentCommands.Endpoints;
+
+/// <summary>One entry of the endpoints file as it was written, right or wrong. A value that could not be read is empty.</summary>
+internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> values)
+{
+    private static readonly string[] Limits = ["until", "allow", "access"];
+    private static readonly char[] Marks = [' ', '\t', '"', '\'', '[', ']', '{', '}'];
+    private static readonly SearchValues<char> Separators = SearchValues.Create(" \t\"'[]{},:/=");
+
+    /// <summary>Its ID; null if it has none that is valid.</summary>
+    public string? Id { get; } = values.Where(v => v.Key == "id").Select(v => EndpointId.TryNormalize(v.Value, out var id) ? id : null).FirstOrDefault();
+
+    /// <summary>Reads <c>ID/ADDRESS?SETTINGS</c>, and refuses nothing.</summary>
+    public static WrittenEndpoint OfText(string text)
+    {
+        var parts = text.Split(['?', '&']);
+        var (id, address) = Cut(parts[0], '/');
+        var settings = parts[1..].Select(setting => Cut(setting, '=')).Select(setting => (setting.Key, Uri.UnescapeDataString(setting.Value)));
+        return new([("id", id), ("address", address), .. settings]);
+    }
+
+    /// <summary>Reads the lines of an item that is no YAML, and refuses nothing.</summary>
+    public static WrittenEndpoint OfLines(IEnumerable<string> lines)
+    {
+        string[] bare = [.. lines.Select(line => line.Split(" #")[0].TrimStart(' ', '\t', '-').Trim(Marks)).Where(line => line is not ("" or ['#', ..]))];
+        var isText = bare is [var only] && only.Split(':')[0].Contains('/', StringComparison.Ordinal);
+        return isText ? OfText(bare[0]) : new([.. bare.Select(line => Cut(line, ':')).Select(pair => (pair.Key.Trim(Marks), pair.Value.Trim(Marks)))]);
+    }
+
+    /// <summary>True if it is the entry of the endpoint <paramref name="id"/>. One without an ID may be meant for any that it mentions.</summary>
+    public bool IsFor(string id) => Id is null ? values.Any(pair => Mentions($"{pair.Key} {pair.Value}", id)) : Id == id;
+
+    /// <summary>
+    /// <paramref name="spec"/> within the limits that this entry sets. Null if it is not to be served:
+    /// a limit cannot be read, or the entry leads elsewhere. Any other mistake changes nothing.
+    /// </summary>
+    public EndpointSpec? Narrow(EndpointSpec spec) => values.Aggregate((EndpointSpec?)spec, (left, pair) => left is null ? null : Narrow(left, pair.Key, pair.Value));
+
+    /// <summary><paramref name="spec"/> with no later end and no wider access than these.</summary>
+    public static EndpointSpec Within(EndpointSpec spec, DateTimeOffset? until, AccessRule access) => spec with
+    {
+        Until = spec.Until is null || until < spec.Until ? until : spec.Until,
+        Policy = access.Restricts ? spec.Policy with { Access = spec.Policy.Access.Restricts ? spec.Policy.Access.And(access) : access } : spec.Policy,
+    };
+
+    private static EndpointSpec? Narrow(EndpointSpec spec, string key, string value) => key switch
+    {
+        "until" => Timestamp.TryParse(value, out var until) ? Within(spec, until, AccessRule.OfPort) : null,
+        "access" => AccessRule.TryParse(value, out var access) ? Within(spec, null, access) : null,
+        "allow" when spec.Allow is { } known => AllowList.Parse(value, out _) switch
+        {
+            { } list when !known.IsNarrowedBy(list) => spec,
+            { } list when !list.IsNarrowedBy(known) => spec with { Allow = list },
+            _ => null,
+        },
+        "address" => ServiceAddress.TryParse(value, out var address) is null && LeadsElsewhere(address!, spec) ? null : spec,
+        _ => !AgentSettings.EndpointKeys.Contains(key) && Limits.Contains(Spelling.Nearest(key, AgentSettings.EndpointKeys)) ? null : spec,
+    };
+
+    private static bool LeadsElsewhere(ServiceAddress address, EndpointSpec spec) =>
+        !address.Host.Equals(spec.Host, StringComparison.OrdinalIgnoreCase) || (address.Port > 0 && address.Port != spec.Port);
+
+    private static bool Mentions(string text, string id)
+    {
+        foreach (var word in text.AsSpan().SplitAny(Separators))
+        {
+            if (text.AsSpan(word).Equals(id, StringComparison.OrdinalIgnoreCase))
+                return true;
+        }
+
+        return false;
+    }
+
+    private static (string Key, string Value) Cut(string text, char mark) => text.Split(mark, 2) is [var key, var value] ? (key, value) : (text, "");
+}

@@ -1,0 +1,94 @@
+using System.Runtime.Versioning;
+using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Agent;
+using Pico.Agent.Endpoints;
+using Pico.AgentCommands.Checking;
+using Pico.AgentCommands.Endpoints;
+using Pico.Configuration.Commands;
+using Pico.Configuration.Loading;
+
+namespace Pico.AgentCommands.Installing;
+
+/// <summary>What <c>install</c> is about to change for an agent that is installed already. It shows that, and asks before access widens.</summary>
+/// <param name="Changes">The differences.</param>
+/// <param name="Previous">The file that is replaced; null if it stays the same.</param>
+[SupportedOSPlatform("linux")]
+internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previous)
+{
+    /// <summary>True if access gets narrower, and nothing else changes.</summary>
+    public bool OnlyNarrows => Changes.Count > 0 && Changes.All(change => change.Effect == Effect.Narrows);
+
+    /// <summary>Compares <paramref name="settings"/>, which <paramref name="config"/> holds, with what is installed. Null if nothing is.</summary>
+    public static async Task<InstallPlan?> CreateAsync(InstalledAgent agent, AgentSettings settings, byte[] config, TimeProvider time)
+    {
+        if (!File.Exists(agent.Unit))
+            return null;
+
+        // Whoever edits the installed file and installs that, changes the one that the service has read.
+        string[] files = Array.FindAll([agent.Config, agent.ConfigInForce], File.Exists);
+        var path = Array.Find(files, file => !File.ReadAllBytes(file).AsSpan().SequenceEqual(config));
+        var changes = new List<Change>();
+        if (path is not null && OptionsFile.Read(AgentSettings.Definitions, path, out var mistakes) is var installed && mistakes.Count == 0)
+            changes.AddRange(Compare(installed, settings, time));
+        else if (path is not null || files.Length == 0)
+            changes.Add(new(Effect.Widens, $"{agent.Config} is missing or has a mistake, so any of its limits may be lost"));
+
+        if (!await Machine.TrySystemctlAsync($"is-active {agent.Service}"))
+            changes.Add(new(Effect.Widens, $"{agent.Service} is stopped, and starts again"));
+        else if (!await Machine.TrySystemctlAsync($"is-enabled {agent.Service}"))
+            changes.Add(new(Effect.Widens, $"{agent.Service} starts at each boot again"));
+        return new(changes, path is null ? null : await File.ReadAllBytesAsync(path));
+    }
+
+    /// <summary>
+    /// True if the failures of the check are no reason to keep the earlier agent. A narrower file ends access, which must not wait for any
+    /// service or server. And a service that is down is no fault of a file that stays the same.
+    /// </summary>
+    public bool Outweighs(CheckReport report) => OnlyNarrows || (Changes.Count == 0 && report.Failed.All(step => step == CheckStep.Service));
+
+    /// <summary>Prints the changes. False if access would widen, and that is not wanted.</summary>
+    public async Task<bool> ConfirmAsync(InstalledAgent agent, IfWider ifWider, VerbContext context)
+    {
+        await context.Out.WriteLineAsync(Changes.Count == 0 ? $"The settings of {agent.Service} stay the same." : $"This changes for {agent.Service}:");
+        foreach (var change in Changes.OrderByDescending(change => change.Effect))
+            await context.Out.WriteLineAsync($"  {change}");
+        await context.Out.WriteLineAsync();
+        if (ifWider == IfWider.Install || Changes.All(change => change.Effect != Effect.Widens))
+            return true;
+        if (ifWider == IfWider.Refuse)
+            return false;
+        if (Console.IsInputRedirected || Console.IsErrorRedirected)
+        {
+            context.Warn("access widens, and there is no terminal to ask at, so it goes on. To stop here, give --if-wider refuse.");
+            return true;
+        }
+
+        await context.Error.WriteAsync("Access widens. Install all the same? [y/N] ");
+        var answer = await Task.Run(Console.ReadLine).WaitAsync(context.Stopping);
+        return answer?.Trim().ToUpperInvariant() is "Y" or "YES";
+    }
+
+    private static List<Change> Compare(AgentSettings installed, AgentSettings next, TimeProvider time)
+    {
+        var (own, fromFile) = (next.Agent.Endpoints, ReadEndpointsFile(next, time));
+        installed.Agent.Endpoints = [.. installed.Agent.Endpoints, .. ReadEndpointsFile(installed, time)];
+        next.Agent.Endpoints = [.. own, .. fromFile];
+        var changes = ConfigChanges.Compare(installed, next, time.GetUtcNow());
+        next.Agent.Endpoints = own;
+        return changes;
+    }
+
+    private static IReadOnlyList<EndpointSpec> ReadEndpointsFile(AgentSettings settings, TimeProvider time)
+    {
+        try
+        {
+            return settings.EndpointsFile.Length == 0
+                ? []
+                : EndpointsFile.Open(settings.EndpointsFile, settings.PodLabelsFile, settings.Agent.Endpoints, time, NullLoggerFactory.Instance).Endpoints;
+        }
+        catch (AgentConfigurationException)
+        {
+            return []; // the check names the mistake, if the file is still to be used
+        }
+    }
+}

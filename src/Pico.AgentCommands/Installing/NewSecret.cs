@@ -1,0 +1,26 @@
+using System.Text;
+using Pico.Options.Customers;
+using Pico.Options.Files;
+
+namespace Pico.AgentCommands.Installing;
+
+/// <summary>A file that holds only a secret, as <c>pico invite --new-secret</c> writes it. Installing it changes the <c>token</c>, and no other letter.</summary>
+internal static class NewSecret
+{
+    /// <summary>The secret in <paramref name="file"/>; null if the file is something else. It may be damaged.</summary>
+    public static string? Find(byte[] file) => TokenFile.Unwrap(InputFile.Decode(file)) is var text && CustomerSecret.HasPrefix(text) ? text : null;
+
+    /// <summary>Why <paramref name="secret"/> cannot take the place of the token of <paramref name="installed"/>; null if it can.</summary>
+    public static string? FindProblem(string secret, AgentSettings installed, byte[] config) => installed.Agent switch
+    {
+        _ when !CustomerSecret.IsWellFormed(secret) => CustomerSecret.Damaged,
+        { TokenFile: [_, ..] path } => $"the agent reads its secret from {path}: put the new one there, and restart the service",
+        { Token: "" } => "the agent has a secret that this machine has made, and needs none from the vendor",
+        { Token: var token } when !InputFile.Decode(config).Contains(token, StringComparison.Ordinal) => "its token is not written plainly: replace it by hand",
+        _ => null,
+    };
+
+    /// <summary>The installed <paramref name="config"/> with <paramref name="secret"/> for its <paramref name="token"/>.</summary>
+    public static byte[] Replace(byte[] config, string token, string secret) =>
+        Encoding.UTF8.GetBytes(InputFile.Decode(config).Replace(token, secret, StringComparison.Ordinal));
+}

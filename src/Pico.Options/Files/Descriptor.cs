@@ -1,0 +1,63 @@
+using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
+using Microsoft.Win32.SafeHandles;
+
+namespace Pico.Options.Files;
+
+/// <summary>
+/// Writes to a file descriptor, and hides nothing. .NET's console stream takes a closed pipe for success. Its file stream does not say how much
+/// of a failed write is out, and writes at a position of its own, over the lines of another process.
+/// </summary>
+[SupportedOSPlatform("linux")]
+internal static class Descriptor
+{
+    private const int Interrupted = 4; // EINTR
+    private const int WouldBlock = 11; // EAGAIN
+    private const int SetFlags = 4; // F_SETFL
+    private const int Append = 0x400; // O_APPEND
+    private const short Writable = 4; // POLLOUT
+
+    /// <summary>Standard output, which stays open when the handle is disposed.</summary>
+    public static SafeFileHandle StandardOutput() => new(1, ownsHandle: false);
+
+    /// <summary>Makes each write go to the file's end, whoever else writes to it or cuts it off.</summary>
+    public static void AlwaysAppend(SafeFileHandle file) => _ = Control(file, SetFlags, Append);
+
+    /// <summary>Writes the start of <paramref name="bytes"/>, and returns its length. It waits for a slow reader. Throws <see cref="IOException"/>.</summary>
+    public static int WriteSome(SafeFileHandle file, ReadOnlySpan<byte> bytes)
+    {
+        while (true)
+        {
+            var written = Write(file, ref MemoryMarshal.GetReference(bytes), bytes.Length);
+            if (written >= 0)
+                return (int)written;
+            var error = Marshal.GetLastPInvokeError();
+            if (error is not (Interrupted or WouldBlock))
+                throw new IOException(Marshal.GetPInvokeErrorMessage(error));
+
+            // A parent such as Node.js hands over a pipe that does not block.
+            var request = new PollRequest { Descriptor = (int)file.DangerousGetHandle(), Events = Writable };
+            _ = Poll(ref request, 1, Timeout.Infinite);
+        }
+    }
+
+    [DllImport("libc", EntryPoint = "write", SetLastError = true)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern nint Write(SafeFileHandle file, ref byte bytes, nint count);
+
+    [DllImport("libc", EntryPoint = "fcntl")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int Control(SafeFileHandle file, int command, int flags);
+
+    [DllImport("libc", EntryPoint = "poll")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int Poll(ref PollRequest request, nuint count, int milliseconds);
+
+    [StructLayout(LayoutKind.Sequential)]
+    private struct PollRequest
+    {
+        public int Descriptor;
+        public short Events;
+        public short ReturnedEvents;
+    }
+}
