@@ -53,6 +53,18 @@ public enum HealthCause
 
     /// <summary>A warning: an agent is older than the servers.</summary>
     OldAgent,
+
+    /// <summary>A node cannot put all of a list in force, such as the customers file. This cause and those below concern the cluster, and no customer.</summary>
+    ListBroken,
+
+    /// <summary>Nodes have had different versions of a list for over a minute.</summary>
+    ListDiffers,
+
+    /// <summary>A certificate ends within 14 days.</summary>
+    CertificateEnding,
+
+    /// <summary>A certificate has ended.</summary>
+    CertificateEnded,
 }
 
 /// <summary>Groups of <see cref="HealthCause"/>.</summary>

@@ -22,10 +22,37 @@ public sealed record NodeReport(
     /// <summary>What the customers' tunnels at this node have carried.</summary>
     public IReadOnlyList<CustomerTraffic>? Traffic { get; init; }
 
+    /// <summary>The lists that it obeys: customers, revoked tokens and ports.</summary>
+    public IReadOnlyList<ListState>? Lists { get; init; }
+
+    /// <summary>The certificates of its ports.</summary>
+    public IReadOnlyList<PortCertificate>? Certificates { get; init; }
+
+    /// <summary>The certificates that its agents saw at something in front of it, such as an ingress.</summary>
+    public IReadOnlyList<SeenCertificate>? SeenCertificates { get; init; }
+
     /// <summary>Its ports for remote endpoints. Only the controller asks for them, by <see cref="PortChanges"/>.</summary>
     [JsonIgnore]
     public IReadOnlyList<PortStatus>? Ports { get; init; }
 }
+
+/// <summary>One list at one node.</summary>
+/// <param name="Name">The option that names its file, or <c>customers</c> for records from Kubernetes.</param>
+/// <param name="Error">Why its content is not all in force; null if it is.</param>
+/// <param name="Digest">Equal at nodes that have the same in force; null if nodes need not agree on it.</param>
+/// <param name="EarlierDigest">The digest that it had <see cref="ClusterHealth.TimeToAgree"/> ago; null if the node had not read it by then.</param>
+public sealed record ListState(string Name, string? Error, string? Digest = null, string? EarlierDigest = null);
+
+/// <summary>The certificate that a port presents.</summary>
+/// <param name="Port"><c>proxy</c>, <c>upstream</c> or <c>admin</c>.</param>
+/// <param name="EndsAt">The end of its validity.</param>
+public sealed record PortCertificate(string Port, DateTimeOffset EndsAt);
+
+/// <summary>A certificate that agents saw when they connected.</summary>
+/// <param name="EndsAt">The end of its validity.</param>
+/// <param name="SeenAt">When an agent last saw it.</param>
+/// <param name="Witnesses">For how many customers or tokens it is the last one that they saw.</param>
+public sealed record SeenCertificate(DateTimeOffset EndsAt, DateTimeOffset SeenAt, int Witnesses);
 
 /// <summary>What the tunnels of one customer's agents have carried since their node started.</summary>
 /// <param name="Name">The customer.</param>

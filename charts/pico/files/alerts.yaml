@@ -65,6 +65,33 @@ groups:
           summary: 'The customer {{ $labels.customer }} is offline'
           description: 'No agent serves any endpoint of its record. `pico status customer {{ $labels.customer }}` says since when and why.'
           runbook_url: 'runbook.md#picocustomeroffline'
+      - alert: PicoAgentCloned
+        expr: >-
+          max by (job) (pico_customers_warned{cause="cloned_agent"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Two agents use one secret and one name at different addresses'
+          description: 'Both get requests. `pico status customers --cause cloned_agent` names the customer.'
+          runbook_url: 'runbook.md#picoagentcloned'
+      - alert: PicoCertificateEnding
+        expr: >-
+          min by (job, port) (pico_certificate_remaining_seconds) < 1209600 > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The certificate of the {{ $labels.port }} port ends within 14 days'
+          description: 'When it has ended, new connections fail.'
+          runbook_url: 'runbook.md#picocertificateending'
+      - alert: PicoCertificateEnded
+        expr: >-
+          min by (job, port) (pico_certificate_remaining_seconds) <= 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The certificate of the {{ $labels.port }} port has ended'
+          description: 'New connections fail. An agent that loses its connection stays out.'
+          runbook_url: 'runbook.md#picocertificateended'
       - alert: PicoEndpointDown
         expr: >-
           sum by (job, endpoint) (rate(pico_requests_total{endpoint!="", status=~"5.."}[5m])) / sum by (job, endpoint) (rate(pico_requests_total{endpoint!=""}[5m])) > 0.5

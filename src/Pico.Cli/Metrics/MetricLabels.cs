@@ -21,6 +21,7 @@ internal static class MetricLabels
         ["pico.customers.warned"] = ["cause"],
         ["pico.customer.bytes"] = ["customer", "direction"],
         ["pico.customer.connections"] = ["customer"],
+        ["pico.certificate.remaining"] = ["port"],
         ["pico.events"] = ["kind"],
         ["pico.tunnels.refused"] = ["reason"],
         ["pico.tunnels.ended"] = ["reason"],

@@ -27,7 +27,11 @@ internal static class FleetColumns
         new("ENDPOINTS", c => $"{CountReady(c)}/{c.Endpoints.Count}") { IsNumber = true, Rank = 1 },
         new("ADDRESS", c => Distinct(c, a => a.Address, c.LastSeen?.Address)) { Least = 15, Rank = 2 },
         new("SOFTWARE", c => Distinct(c, a => a.Software, c.LastSeen?.Software)) { Least = 16, Rank = sort == "version" ? 0 : 4 },
-        new("TRAFFIC", c => IfCounted(c, ConsoleText.Size(c.BytesReceived + c.BytesSent))) { IsNumber = true, Rank = sort == "traffic" ? 0 : 5 },
+        new("TRAFFIC", c => IfCounted(c, ConsoleText.Size(c.BytesReceived + c.BytesSent)))
+        {
+            IsNumber = true,
+            Rank = sort == "traffic" ? 0 : 5,
+        },
         new("CONNS", c => IfCounted(c, ConsoleText.Number(c.Connections))) { IsNumber = true, Rank = 6 },
         new("REQ/S", c => ConsoleText.Figure(c.RequestsPerSecond)) { IsNumber = true, IsWide = true },
         new("ERR/S", c => ConsoleText.Figure(c.ErrorsPerSecond)) { IsNumber = true, IsWide = true },

@@ -123,8 +123,8 @@ internal static class StatusColumns
     public static Color? ColourOf(string state) => state switch
     {
         "healthy" or "ready" or "open" or "alive" or "up" or "listening" or "connected" => Color.Green,
-        "degraded" or "draining" or "starting" or "suspect" or "leaving" or "closed" or "refusing" or "resuming" or "silent" => Color.Yellow,
-        "failing" or "unavailable" or "failed" or "dead" or "ejected" or "down" or "offline" => Color.Red,
+        "degraded" or "draining" or "starting" or "suspect" or "leaving" or "closed" or "refusing" or "resuming" or "silent" or "warning" => Color.Yellow,
+        "failing" or "unavailable" or "failed" or "dead" or "ejected" or "down" or "offline" or "differs" => Color.Red,
         _ => null,
     };
 

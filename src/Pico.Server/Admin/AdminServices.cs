@@ -35,7 +35,7 @@ internal static class AdminServices
     public static IServiceCollection AddAdmin(this IServiceCollection services)
     {
         services.AddMetrics();
-        services.AddSingleton<ServerMetrics>().AddSingleton<NodeMetrics>().AddSingleton<CustomerMetrics>();
+        services.AddSingleton<ServerMetrics>().AddSingleton<NodeMetrics>().AddSingleton<CustomerMetrics>().AddSingleton<HealthMetrics>();
         services.AddSingleton<EventLog>().AddSingleton<EventSources>();
         services
             .AddSingleton<NodeReporter>()
@@ -50,6 +50,7 @@ internal static class AdminServices
             .AddSingleton<Expectations>()
             .AddSingleton<AgentHistory>()
             .AddSingleton<OwnCustomers>()
+            .AddSingleton<OwnCertificates>()
             .AddSingleton<OwnReport>()
             .AddSingleton<PeerSurvey>()
             .AddSingleton<PeerReports>()

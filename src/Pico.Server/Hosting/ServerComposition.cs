@@ -8,6 +8,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Admin;
 using Pico.Server.Admin.Events;
+using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Metrics;
 using Pico.Server.Auth;
 using Pico.Server.Cluster;
@@ -106,7 +107,10 @@ internal static class ServerComposition
             return null;
         var plain = listening.ApplicationServices.GetRequiredService<PlainHttpAtTls>();
         listening.Use(next => connection => plain.OnConnectionAsync(connection, port, next));
-        return listening.UseTls(port, options);
+        var tls = listening.UseTls(port, options);
+        if (tls is not null)
+            listening.ApplicationServices.GetRequiredService<OwnCertificates>().Add(port.Name, tls);
+        return tls;
     }
 
     private static IServiceCollection AddHosting(this IServiceCollection services, ServerOptions options, Listeners listeners) => services
@@ -134,6 +138,7 @@ internal static class ServerComposition
     {
         services.GetRequiredService<NodeMetrics>();
         services.GetRequiredService<CustomerMetrics>();
+        services.GetRequiredService<HealthMetrics>();
         services.GetRequiredService<UpstreamMetrics>();
         services.GetRequiredService<AuthMetrics>();
         services.GetRequiredService<TokenExpiryMetrics>();

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Pico.IntegrationTests.Fixtures;
+using Pico.Options.Customers;
 using Pico.Tests.Kubernetes;
 
 namespace Pico.IntegrationTests.Metrics;
@@ -10,8 +11,8 @@ namespace Pico.IntegrationTests.Metrics;
 /// <summary>
 /// Everything that Pico runs, real processes all of them, watched by a real Prometheus from before their start, and troubled in every way that a dashboard or an alert is to show:
 /// <code>
-///   Prometheus ─▶ three nodes (the second drains, the third is killed), a fourth that finds nobody
-///              ─▶ an agent of whose endpoints some are broken, one whose tunnels are lost when it is killed, one that loses its only node
+///   Prometheus ─▶ three nodes (the second drains, the third is killed), a neglected fourth that finds nobody
+///              ─▶ an agent of whose endpoints some are broken, one whose tunnels are lost when it is killed, one that loses its only node, two clones
 ///              ─▶ a controller that leads at an API server in memory, one that reaches none
 /// </code>
 /// </summary>
@@ -57,8 +58,14 @@ public sealed class MonitoredDeployment : IAsyncLifetime
 
         using var issuer = new TokenIssuer("agents");
         var keys = _folder.Write("jwks.json", TokenIssuer.Jwks(issuer));
-        var customers = _folder.Write(
-            "customers.yaml", "{apiVersion: pico.dev/v1alpha1, kind: PicoCustomer, metadata: {name: quiet}, spec: {endpoints: [{name: db}]}}");
+        var secret = CustomerSecret.Create();
+        var customers = _folder.Write("customers.yaml", $$"""
+            {apiVersion: pico.dev/v1alpha1, kind: PicoCustomer, metadata: {name: quiet}, spec: {endpoints: [{name: db}] } }
+            ---
+            {apiVersion: pico.dev/v1alpha1, kind: PicoCustomer, metadata: {name: twin},
+              spec: {credentials: [{sha256: '{{CustomerSecret.Hash(secret)}}'}], endpoints: [{name: web}] } }
+            """);
+        string[] neglect = [.. EndingCertificate.Options(_folder, "proxy", days: -1), .. EndingCertificate.Options(_folder, "upstream", days: 5)];
         var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         var nodes = hosts.Select((host, i) => Keep(ServerProcess.Launch(
             ServerAddresses.Of(host, proxy, upstream, admin),
@@ -66,7 +73,7 @@ public sealed class MonitoredDeployment : IAsyncLifetime
             ["--node-id", $"node-{i + 1}", "--cluster.bind-addr", $"{host}:{gossip}", "--cluster.key", key, "--upstream.auth.jwks-file", keys, "--proxy.max-request-head-size", "8KiB",
             "--upstream.auth.customers-file", customers,
             "--grace-period", "10m", "--proxy.restart-wait", "0", "--cluster.zone", "here", "--proxy.tls-passthrough-bind-addr", $"{host}:{tls}",
-            .. i < 3 ? new[] { "--cluster.join", $"{hosts[0]}:{gossip}" } : ["--cluster.join", $"127.0.0.5:{gossip}", "--cluster.join-timeout", "1h"]]))).ToArray();
+            .. i < 3 ? new[] { "--cluster.join", $"{hosts[0]}:{gossip}" } : ["--cluster.join", $"127.0.0.5:{gossip}", "--cluster.join-timeout", "1h", .. neglect]]))).ToArray();
         await StartControllersAsync(controllers, webhook);
         await WaitForAsync("three nodes are a cluster", "sum(pico_node_ready) == 3 and sum(pico_cluster_peers == 2) == 6");
 
@@ -81,6 +88,9 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         var lost = Keep(Agent(agents[1], nodes[1].Upstream, $"obs-dead/http://127.0.0.1:{dead}", "--connections", "4", "--token", token, "--reconnect.min-delay", "100ms", "--reconnect.max-delay", "200ms"));
         Keep(Agent(agents[2], nodes[2].Upstream, $"obs-web/http://127.0.0.1:{web.Port}", "--connections", "2", "--token", token));
         await WaitForAsync("everything is registered", $"min(pico_agent_registrations{{instance=\"127.0.0.1:{agents[0]}\"}} == 5) and on () sum(pico_tunnels{{instance=\"{hosts[1]}:{admin}\"}}) == 4 and on () sum(pico_tunnels{{instance=\"{hosts[2]}:{admin}\"}}) >= 1");
+
+        foreach (var server in new[] { nodes[0].Upstream, Keep(new OtherAddress(nodes[0].Upstream)).Url })
+            Keep(Agent(Ports.Free(), server, $"twin-web/http://127.0.0.1:{web.Port}", "--connections", "1", "--token", secret));
 
         _traffic = new TroubledTraffic(new(nodes, new IPEndPoint(IPAddress.Loopback, gossip), new IPEndPoint(IPAddress.Loopback, tls), $"127.0.0.1:{webhook}"));
         _traffic.Start();

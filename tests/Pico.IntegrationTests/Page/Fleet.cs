@@ -53,6 +53,11 @@ internal sealed class Fleet : IAsyncDisposable
         running.Stop.Dispose();
     }
 
+    /// <summary>Starts a customer's agent as a process of other programs. The caller owns it.</summary>
+    public AgentProcess Launch(string customer, Surroundings programs) => AgentProcess.Launch(
+        Nodes[0].Upstream, $"{customer}-web/{_service!.Port},{customer}-db/tcp://127.0.0.1:{_service.Port}", programs,
+        "--token-file", _folder.Write(customer, _secrets[customer]));
+
     public async ValueTask DisposeAsync()
     {
         foreach (var node in Nodes)
@@ -75,7 +80,7 @@ internal sealed class Fleet : IAsyncDisposable
 
     private async Task StartAsync(int nodes, int agents)
     {
-        _service = await WebService.StartAsync(app => app.MapGet("/", () => "fine"));
+        _service = await WebService.StartAsync(app => app.MapGet("/", (int? size) => size is { } count ? new string('x', count) : "fine"));
         var file = _folder.Write("customers.yaml", string.Join("---\n", _secrets.Select(Document)));
         var (first, key) = (Ports.Free(), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
         for (var i = 0; i < nodes; i++)

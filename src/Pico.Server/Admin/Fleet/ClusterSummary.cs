@@ -15,7 +15,8 @@ public sealed record ClusterSummary(
 }
 
 /// <summary>One thing that is wrong. A customer stands for its endpoints.</summary>
-/// <param name="Kind"><c>node</c>, <c>customer</c>, <c>endpoint</c>, <c>port</c> or <c>file</c>; <c>customers</c> or <c>endpoints</c> for many.</param>
+/// <param name="Kind"><c>node</c>, <c>customer</c>, <c>endpoint</c>, <c>port</c>, <c>file</c> or <c>certificate</c>;
+/// <c>customers</c> or <c>endpoints</c> for many.</param>
 /// <param name="Name">Its name, or how many they are.</param>
 /// <param name="State">Its state, as in its own list; <c>warning</c> if nothing fails yet.</param>
 /// <param name="Reason">Why, for people; null if that is not known.</param>

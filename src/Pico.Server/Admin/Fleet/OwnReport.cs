@@ -7,7 +7,8 @@ namespace Pico.Server.Admin.Fleet;
 
 /// <summary>Gathers this node's <see cref="NodeReport"/>.</summary>
 internal sealed class OwnReport(
-    NodeReporter nodes, RouteTable routes, EndpointReporter endpoints, OwnCustomers customers, Expectations expectations, AgentHistory history)
+    NodeReporter nodes, RouteTable routes, EndpointReporter endpoints, OwnCustomers customers, Expectations expectations, AgentHistory history,
+    OwnCertificates certificates)
 {
     /// <summary>The path of the report.</summary>
     public const string Path = "/status/report";
@@ -37,6 +38,7 @@ internal sealed class OwnReport(
             IsReady = self.State == "ready",
             AwaitsCustomers = customers.AreAwaited,
             Traffic = customers.Traffic(),
+            Certificates = certificates.OfPorts(),
         };
     }
 

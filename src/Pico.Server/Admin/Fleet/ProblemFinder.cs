@@ -6,7 +6,7 @@ using Pico.Server.Node;
 namespace Pico.Server.Admin.Fleet;
 
 /// <summary>Says what is wrong in the cluster: nodes and files, then the latest losses, then failing endpoints, and last who never connected.</summary>
-internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter endpoints, IPortList ports, CustomerBook book)
+internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter endpoints, IPortList ports, CustomerBook book, TimeProvider time)
 {
     /// <summary>How many problems are named.</summary>
     private const int MaxProblems = 10;
@@ -27,6 +27,7 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
         List<ClusterProblem> all =
         [
             .. nodes.Select(node => Of(node, cluster)).OfType<ClusterProblem>(),
+            .. ClusterHealth.Assess(cluster.Snapshot, time.GetUtcNow()).Select(Of),
             .. OfConfiguration(),
             .. byUnseen[false],
             .. byUnseen[true].GroupBy(static problem => problem.Kind).SelectMany(Condense),
@@ -53,6 +54,18 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
             yield return new("customer", name, "warning", $"It is suspended. {health.Reason}");
         else if (health.Warnings is [{ Cause: HealthCause.ClonedAgent } clones, ..])
             yield return new("customer", name, "warning", clones.Reason);
+    }
+
+    private static ClusterProblem Of(ClusterFinding finding)
+    {
+        var (kind, state) = finding.Cause switch
+        {
+            HealthCause.ListBroken => ("file", "failed"),
+            HealthCause.ListDiffers => ("file", "differs"),
+            HealthCause.CertificateEnding => ("certificate", "warning"),
+            _ => ("certificate", "failed"),
+        };
+        return new ClusterProblem(kind, finding.Subject, state, finding.Reason, finding.Since);
     }
 
     private static ClusterProblem Of(EndpointStatus endpoint)

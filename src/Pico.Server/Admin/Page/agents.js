@@ -15,6 +15,8 @@ function ownerOf(agent) {
   return agent.tokenExpiresAt ? [owner, make("div", { class: "sub", text: expiry(agent.tokenExpiresAt) })] : owner;
 }
 
+const versionOf = ({ software, outdated }) => (outdated ? make("span", { class: "badge", title: outdated, text: version(software) }) : version(software));
+
 const name = {
   name: "Agent",
   kind: "name",
@@ -24,7 +26,7 @@ const name = {
   ],
 };
 const facts = [
-  { name: "Version", cell: (agent) => version(agent.software) },
+  { name: "Version", cell: versionOf },
   { name: "Round trip", kind: "number", cell: (agent) => milliseconds(agent.roundTripMilliseconds) },
   { name: "Line", cell: (agent) => lineOf(agent.tunnels) },
   { name: "Tunnels to", cell: nodesOf },

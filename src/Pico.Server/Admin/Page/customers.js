@@ -1,19 +1,22 @@
 import { make } from "./dom.js";
+import { bytes, counted } from "./format.js";
 import { age, ago, dot, expiry, explained, linkTo, secondsSince, urlOf, version } from "./parts.js";
 import { Table } from "./table.js";
 
 const mostEndpoints = 6;
 const soon = 14 * 86400; // a secret that ends earlier is marked
+const badges = { cloned_agent: "cloned agent", served_by_token: "served by a token", old_agent: "old agent" };
 
 const columns = [
   { name: "Customer", kind: "name", cell: nameOf },
   { name: "Endpoints", kind: "chips", cell: endpointsOf },
   { name: "Address", kind: "mono", cell: (customer) => lines(factsOf(customer).map((agent) => agent.address)) },
   { name: "Version", cell: (customer) => lines(factsOf(customer).map((agent) => version(agent.software))) },
+  { name: "Traffic", kind: "number", cell: trafficOf },
   { name: "Last seen", kind: "seen", cell: lastSeen },
 ];
 
-/** The customers, as the server orders them: offline ones first. */
+/** The customers, as the server orders them: by default trouble first. */
 export const customerTable = () => new Table("Customers", columns, (customer) => customer.name);
 
 // An offline customer shows what its last agent had.
@@ -26,8 +29,18 @@ function nameOf(customer) {
   const agents = factsOf(customer).map((agent) => agent.name).join(", ");
   return [
     make("div", { class: "line" }, linkTo("customers", customer.name),
-      ...(ends ? [make("span", { class: "badge", text: `secret: ${expiry(customer.expiresAt)}` })] : [])),
+      ...(ends ? [make("span", { class: "badge", text: `secret: ${expiry(customer.expiresAt)}` })] : []),
+      ...(customer.warnings ?? []).map(({ cause, reason }) => make("span", { class: "badge", title: reason, text: badges[cause] ?? cause }))),
     customer.reason ? make("div", { class: "sub why" }, ...explained(customer.reason)) : make("div", { class: "sub", text: agents }),
+  ];
+}
+
+// A node before 0.3.0, which a balancer may choose during a roll, counts none.
+function trafficOf({ bytesReceived = 0, bytesSent = 0, connections = 0 }) {
+  const total = bytesReceived + bytesSent;
+  return total + connections === 0 ? "–" : [
+    make("div", { title: `${bytes(bytesReceived)} from the customer, ${bytes(bytesSent)} to it`, text: bytes(total) }),
+    make("div", { class: "sub", text: counted(connections, "connection", "connections") }),
   ];
 }
 

@@ -2,7 +2,7 @@ import { customerAgents, endpointAgents } from "./agents.js";
 import { find, make, setChildren, setText } from "./dom.js";
 import { reasonOf } from "./endpoints.js";
 import { Events } from "./events.js";
-import { milliseconds, number, rate, share } from "./format.js";
+import { bytes, milliseconds, number, rate, share } from "./format.js";
 import { follow, poll } from "./live.js";
 import { age, ago, expiry, explained, headline, linkTo, loadCodes, tag } from "./parts.js";
 import { Table } from "./table.js";
@@ -150,7 +150,9 @@ function customerFigures(customer) {
     agents.length ? ["Connected for", age(since)] : ["Last seen", since ? ago(since) : customer.state === "offline" && "not yet"],
     ["Requests/s", rate(customer.requestsPerSecond)], ["Errors", share(customer.errorsPerSecond, customer.requestsPerSecond)],
     ["Secret", customer.expiresAt ? expiry(customer.expiresAt) : "no expiry"],
+    ["Received", bytes(customer.bytesReceived ?? 0)], ["Sent", bytes(customer.bytesSent ?? 0)], ["Connections", number(customer.connections ?? 0)],
     ["Why", customer.reason && explained(customer.reason), true],
+    ...(customer.warnings ?? []).map((warning) => ["Warning", warning.reason, true]),
     ["Last agent", agents.length === 0 && departure(customer.lastSeen), true],
     ["Last refusal", refusal && (refusal.reason === customer.reason ? from : [...from, ": ", ...explained(refusal.reason)]), true],
     ...customer.problems.map((problem) => ["Wrong in its record", problem, true]),

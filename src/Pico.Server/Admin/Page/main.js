@@ -70,9 +70,10 @@ function followStatus() {
 function followList() {
   followed = tab || (location.hash ? "" : "customers"); // the likely tab does not wait for the first status
   const list = document.hidden ? null : lists[followed];
-  const filters = { search: search(), state: followed === "customers" ? find("customer-state").value : "" };
-  const path = list && pathOf(`status/${followed}`, { ...list.query(), ...filters, node: followed === "tunnels" ? node : "" });
-  restart("list", path, (page) => list.update(page, Boolean(filters.search || filters.state)));
+  const chosen = (name) => (followed === "customers" ? find(`customer-${name}`).value.trim() : "");
+  const filters = { search: search(), state: chosen("state"), cause: chosen("cause") };
+  const path = list && pathOf(`status/${followed}`, { ...list.query(), ...filters, sort: chosen("sort"), node: followed === "tunnels" ? node : "" });
+  restart("list", path, (page) => list.update(page, Object.values(filters).some(Boolean)));
 }
 
 function followEvents() {
@@ -191,7 +192,7 @@ find("search").addEventListener("input", () => {
   clearTimeout(typing);
   typing = setTimeout(followLists, patience);
 });
-for (const id of ["state", "protocol", "customer-state"])
+for (const id of ["state", "protocol", "customer-state", "customer-cause", "customer-sort"])
   find(id).addEventListener("change", followLists);
 for (const name of tabs) {
   find(`tab-${name}`).addEventListener("click", () => chooseTab(name));

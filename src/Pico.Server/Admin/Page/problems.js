@@ -6,13 +6,13 @@ const lists = { customer: "customers", endpoint: "endpoints", port: "endpoints" 
 
 /** What is wrong in the cluster, or that nothing is. One node's own view has no such panel. */
 export class Problems {
-  #rows = new KeyedList(find("problem-list"), (problem) => `${problem.kind} ${problem.name} ${problem.kind === "port" ? problem.reason : ""}`, rowOf);
+  #rows = new KeyedList(find("problem-list"), (problem) => `${problem.kind} ${problem.name} ${problem.kind === "port" ? problem.reason : problem.state}`, rowOf);
 
   update({ cluster, totals }) {
     find("problems").hidden = !cluster;
     if (!cluster)
       return;
-    const isBad = cluster.problems.some((problem) => problem.state !== "degraded");
+    const isBad = cluster.problems.some((problem) => problem.state !== "degraded" && problem.state !== "warning");
     setAttribute(find("problems-head"), "data-state", cluster.problemCount === 0 ? "healthy" : isBad ? "failing" : "degraded");
     setText(find("problems-title"), summaryOf(cluster, totals));
     this.#rows.update(cluster.problems);
@@ -25,7 +25,7 @@ export class Problems {
 /** One sentence on what is wrong. */
 export function summaryOf(cluster, totals) {
   if (cluster.problemCount === 0)
-    return totals.endpoints === 0 ? "No agent has registered an endpoint yet" : "Everything works";
+    return totals.endpoints > 0 ? "Everything works" : cluster.customers ? "No customer has an active endpoint" : "No agent has registered an endpoint yet";
   const parts = [
     cluster.customersOffline && counted(cluster.customersOffline, "customer is offline", "customers are offline"),
     cluster.customersDegraded && counted(cluster.customersDegraded, "customer has trouble", "customers have trouble"),

@@ -51,7 +51,7 @@ export class PagedTable {
     setText(this.#empty, isFiltered ? this.#texts.filtered : this.#texts.all);
     this.#missing.hidden = !page.unanswered?.length;
     setText(this.#missing, `This list is incomplete: no answer from ${page.unanswered?.join(", ")}.`);
-    this.#pager.update(page.items.length, pageSize, page.total, page.continue);
+    this.#pager.update(page.items.length, pageSize, page.matching ?? page.total, page.continue);
   }
 
   /** Ages grow although the server has nothing new to say. */

@@ -26,8 +26,9 @@ export class Totals {
     const { totals, nodes, cluster } = status;
     this.#boxes.customers.element.hidden = !cluster?.customers;
     if (cluster) {
-      const { customersOffline: offline, customersDegraded: degraded } = cluster;
-      this.#set("customers", number(cluster.customers), listOf({ offline, degraded }) || "none offline", null, offline ? "bad" : degraded ? "warn" : "");
+      const { customersOffline: offline, customersDegraded: degraded, customersWithOldAgents: old } = cluster;
+      const note = listOf({ offline, degraded, "with old agents": old }) || "none offline";
+      this.#set("customers", number(cluster.customers), note, null, offline ? "bad" : degraded ? "warn" : "");
     }
 
     this.#set("rate", rate(totals.requestsPerSecond), `${counted(totals.clientConnections, "client connection", "client connections")}`, totals.requestsPerSecond);

@@ -1,0 +1,89 @@
+using System.Globalization;
+
+namespace Pico.Model;
+
+/// <summary>Something that is wrong with the cluster, and not with one customer.</summary>
+/// <param name="Cause">What is wrong.</param>
+/// <param name="Subject">The list or the certificate.</param>
+/// <param name="Reason">The same for people, with the nodes concerned.</param>
+/// <param name="Since">Since when; null if that is not known.</param>
+public sealed record ClusterFinding(HealthCause Cause, string Subject, string Reason, DateTimeOffset? Since = null);
+
+/// <summary>The verdict on what all nodes must share: their lists and their certificates.</summary>
+public static class ClusterHealth
+{
+    /// <summary>What the status calls the certificate that agents see in front of the nodes.</summary>
+    public const string Ingress = "ingress";
+
+    /// <summary>How long a change of a list may take to reach every node.</summary>
+    public static readonly TimeSpan TimeToAgree = TimeSpan.FromMinutes(1);
+
+    /// <summary>How long before its end a certificate is a problem.</summary>
+    public static readonly TimeSpan TimeToRenew = TimeSpan.FromDays(14);
+
+    /// <summary>At most one finding for each cause and subject.</summary>
+    public static IEnumerable<ClusterFinding> Assess(FleetSnapshot fleet, DateTimeOffset now)
+    {
+        var lists = fleet.Reports.SelectMany(static report => report.Lists ?? [], static (report, list) => (report.Node, List: list))
+            .GroupBy(static each => each.List.Name).ToList();
+        var certificates = fleet.Reports.SelectMany(static report => report.Certificates ?? [], static (report, own) => (report.Node, own.Port, own.EndsAt))
+            .GroupBy(static each => each.Port);
+        var seen = IngressEnd(fleet.Reports.SelectMany(static report => report.SeenCertificates ?? []));
+        ClusterFinding?[] findings =
+        [
+            .. certificates.Select(port => JudgePort(port, now)),
+            seen is { } end ? Judge(Ingress, "The certificate that agents last saw in front of the nodes", end, now) : null,
+            .. lists.Select(FindBroken),
+            .. lists.Select(FindDifference),
+        ];
+        return findings.OfType<ClusterFinding>();
+    }
+
+    /// <summary>
+    /// When the certificate in front of the nodes ends; null if no agent has seen one. It is the one that most have seen, since a customer's proxy may
+    /// present its own. Old tunnels still tell of a certificate that was replaced, so a longer one that was seen since then wins.
+    /// </summary>
+    public static DateTimeOffset? IngressEnd(IEnumerable<SeenCertificate> sightings)
+    {
+        var all = sightings.GroupBy(static seen => seen.EndsAt)
+            .Select(static same => new SeenCertificate(same.Key, same.Max(static seen => seen.SeenAt), same.Sum(static seen => seen.Witnesses)))
+            .ToList();
+        var common = all.MaxBy(static seen => (seen.Witnesses, seen.SeenAt));
+        return common is null ? null : all.Where(seen => seen.SeenAt >= common.SeenAt).Max(static seen => seen.EndsAt);
+    }
+
+    private static ClusterFinding? JudgePort(IGrouping<string, (string Node, string Port, DateTimeOffset EndsAt)> port, DateTimeOffset now)
+    {
+        var end = port.Min(static each => each.EndsAt);
+        var nodes = Names(port.Where(each => each.EndsAt == end).Select(static each => each.Node));
+        return Judge($"{port.Key}.tls", $"The certificate of the {port.Key} port at {nodes}", end, now);
+    }
+
+    private static ClusterFinding? Judge(string subject, string what, DateTimeOffset end, DateTimeOffset now)
+    {
+        var time = end.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
+        if (end <= now)
+            return new(HealthCause.CertificateEnded, subject, $"{what} ended at {time}. New connections fail until it is replaced.", end);
+        return end - now < TimeToRenew ? new(HealthCause.CertificateEnding, subject, $"{what} ends at {time}.") : null;
+    }
+
+    private static ClusterFinding? FindBroken(IGrouping<string, (string Node, ListState List)> list)
+    {
+        var errors = list.Where(static each => each.List.Error is not null).GroupBy(static each => each.List.Error, static each => each.Node);
+        var reason = string.Join(' ', errors.Select(static nodes => $"At {Names(nodes)}: {nodes.Key!.TrimEnd('.')}.").Order(StringComparer.Ordinal));
+        return reason.Length == 0 ? null : new(HealthCause.ListBroken, list.Key, reason);
+    }
+
+    // A change reaches the nodes at different times. So a node counts only if it has kept a list that another had neither then nor now.
+    private static ClusterFinding? FindDifference(IGrouping<string, (string Node, ListState List)> list)
+    {
+        var known = list.Where(static each => each.List is { Digest: not null, EarlierDigest: not null }).ToList();
+        var kept = known.Where(static each => each.List.Digest == each.List.EarlierDigest).Select(static each => each.List.Digest).Distinct();
+        if (!kept.Any(digest => known.Exists(other => other.List.Digest != digest && other.List.EarlierDigest != digest)))
+            return null;
+        var versions = known.GroupBy(static each => each.List.Digest, static each => each.Node).Select(Names).Order(StringComparer.Ordinal);
+        return new(HealthCause.ListDiffers, list.Key, $"The nodes have had different lists for over a minute: one at {string.Join("; another at ", versions)}.");
+    }
+
+    private static string Names(IEnumerable<string> nodes) => string.Join(", ", nodes.Order(StringComparer.Ordinal));
+}

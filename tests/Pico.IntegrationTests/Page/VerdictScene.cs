@@ -1,0 +1,130 @@
+using System.Security.Cryptography;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Agent;
+using Pico.Agent.Endpoints;
+using Pico.IntegrationTests.Fixtures;
+using Pico.Options.Customers;
+using Pico.Tests.Kubernetes;
+
+namespace Pico.IntegrationTests.Page;
+
+/// <summary>Two server processes and a controller process on an API server in memory, with real agents. Each customer has one public entry, <c>web</c>.</summary>
+internal sealed class VerdictScene : IAsyncDisposable
+{
+    public const string Records = "/apis/pico.dev/v1alpha1/namespaces/pico/picocustomers/";
+    public const string Endpoints = "/apis/pico.dev/v1alpha1/namespaces/pico/picoendpoints/";
+
+    private readonly TempFolder _folder = new();
+    private readonly TokenIssuer _issuer = new("verdicts");
+    private readonly CancellationTokenSource _stop = new();
+    private readonly Stack<IAsyncDisposable> _parts = [];
+    private readonly List<Task> _running = [];
+    private readonly Dictionary<string, string> _secrets = [];
+    private readonly HttpClient _http = new();
+    private int _servicePort;
+
+    public FakeApiServer Api { get; } = new();
+
+    public List<ServerProcess> Nodes { get; } = [];
+
+    /// <summary>The revoked list of a node.</summary>
+    public string RevokedFile(int node) => _folder.File($"revoked-{node}");
+
+    /// <summary>The second node's proxy port has TLS with a certificate that ends in 10 days.</summary>
+    public async Task StartAsync(Surroundings secondNode, Surroundings controller)
+    {
+        _servicePort = Keep(await WebService.StartAsync(app => app.MapGet("/", () => "fine"))).Port;
+        var kubeConfig = _folder.Write("kubeconfig", Keep(await FakeApiPort.StartAsync(Api)).KubeConfig);
+        var (first, key) = (Ports.Free(), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
+        var keys = _folder.Write("keys.json", TokenIssuer.Jwks(_issuer));
+        for (var i = 0; i < 2; i++)
+        {
+            string[] options =
+            [
+                .. StatusPageTests.Options($"pico-{i}", i == 0 ? first : Ports.Free(), first), "--cluster.key", key, "--kube-config", kubeConfig,
+                "--proxy.service-ports", "20000-20009", "--proxy.restart-wait", "0", "--upstream.auth.jwks-file", keys,
+                "--upstream.auth.revoked-file", _folder.Write($"revoked-{i}", $"known-at-{i}\n"),
+                .. i == 1 ? EndingCertificate.Options(_folder, "proxy", days: 10) : [],
+            ];
+            Nodes.Add(Keep(ServerProcess.Launch(ServerAddresses.Free(options), i == 1 ? secondNode : Surroundings.Here, options)));
+            await Nodes[i].WaitUntilReadyAsync();
+            Api.Put($"/api/v1/namespaces/pico/pods/pico-{i}", Manifests.Parse($$"""
+                metadata: {labels: {app: pico, pico.dev/service-ports: 'true'} }
+                spec: {containers: [{name: server, ports: [{name: admin, containerPort: {{Nodes[i].Admin.Port}} }]}]}
+                status: {phase: Running, podIP: '127.0.0.1', conditions: [{type: Ready, status: 'True'}]}
+                """));
+        }
+
+        Keep(PicoProgram.Start("controller", controller,
+        [
+            "--kube-config", kubeConfig, "--namespace", "pico", "--remote.server-labels", "app=pico", "--bind-addr", $"127.0.0.1:{Ports.Free()}",
+            "--webhook.bind-addr", $"127.0.0.1:{Ports.Free()}",
+        ]));
+    }
+
+    /// <summary>Creates or changes a record, and its remote PicoEndpoint. That has no port, which two nodes on one machine could not both open.</summary>
+    public void Put(string name, string spec = "", string credential = "")
+    {
+        var hash = CustomerSecret.Hash(_secrets[name] = _secrets.GetValueOrDefault(name) ?? CustomerSecret.Create());
+        var record = Manifests.Parse($"spec: {{credentials: [{{sha256: '{hash}', {credential}}}], endpoints: [{{name: web, public: true}}], {spec}}}");
+        record["status"] = Api.Get(Records + name)?["status"]?.DeepClone();
+        Api.Put(Records + name, record);
+        if (Api.Get($"{Endpoints}{name}-web") is null)
+            Api.Put($"{Endpoints}{name}-web", Manifests.Parse($"spec: {{endpointId: {name}-web, remote: {{}}}}"));
+    }
+
+    /// <summary>Starts an agent with one tunnel, by default to the second node.</summary>
+    public PicoAgent Connect(string name, Uri? server = null, string entry = "web", bool hasService = true, bool byToken = false)
+    {
+        var options = new AgentOptions
+        {
+            Name = "gateway",
+            Token = byToken ? _issuer.Mint(TimeSpan.FromHours(1), $"{name}-{entry}") : _secrets[name],
+            Servers = [server ?? Nodes[1].Upstream],
+            Connections = 1,
+            Endpoints = [new EndpointSpec { Id = $"{name}-{entry}", Host = "127.0.0.1", Port = hasService ? _servicePort : Ports.Free() }],
+            GracePeriod = TimeSpan.Zero,
+        };
+        var agent = Keep(new PicoAgent(options, NullLoggerFactory.Instance, TimeProvider.System));
+        _running.Add(agent.RunAsync(_stop.Token));
+        return agent;
+    }
+
+    /// <summary>Starts the agent of other programs, at the first node.</summary>
+    public AgentProcess Launch(string name, Surroundings programs) =>
+        Keep(AgentProcess.Launch(Nodes[0].Upstream, $"{name}-web/{_servicePort}", programs, "--token-file", _folder.Write(name, _secrets[name])));
+
+    /// <summary>A way to the first node on which agents come from 127.0.0.2.</summary>
+    public Uri Elsewhere() => Keep(new OtherAddress(Nodes[0].Upstream)).Url;
+
+    /// <summary>Sends a request through the first node.</summary>
+    public async Task RequestAsync(string name)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, Nodes[0].Proxy) { Headers = { { "x-pico-endpoint", $"{name}-web" } } };
+        (await _http.SendAsync(request, TestContext.Current.CancellationToken)).Dispose();
+    }
+
+    public async Task<JsonNode> GetAsync(string path, int node = 0) => JsonNode.Parse(await Readiness.GetAsync(new(Nodes[node].Admin, path)))!;
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await Task.WhenAll(_running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        while (_parts.TryPop(out var part))
+            await part.DisposeAsync();
+        _stop.Dispose();
+        _http.Dispose();
+        _issuer.Dispose();
+        _folder.Dispose();
+        Api.Dispose();
+    }
+
+    private T Keep<T>(T part)
+        where T : IAsyncDisposable
+    {
+        _parts.Push(part);
+        return part;
+    }
+}

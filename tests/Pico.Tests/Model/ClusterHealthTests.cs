@@ -1,0 +1,66 @@
+using Pico.Model;
+
+namespace Pico.Tests.Model;
+
+/// <summary>The verdict on lists and certificates, at the edges that a real cluster reaches only slowly.</summary>
+public sealed class ClusterHealthTests
+{
+    private static readonly DateTimeOffset Now = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    // Each node is the digest that it had a minute ago, and the one that it has now. A node that has just started had none.
+    [Theory]
+    [InlineData("aa aa", false)]
+    [InlineData("aa ab", false)]
+    [InlineData("ab bb", false)]
+    [InlineData("ac bd", false)]
+    [InlineData("aa -b", false)]
+    [InlineData("aa bb", true)]
+    [InlineData("aa bc bc", true)]
+    public void Lists_Differ_OnlyIfANodeHasKeptAnotherForAMinute(string nodes, bool differs)
+    {
+        var reports = nodes.Split(' ').Select(node => Node() with { Lists = [new("list", null, node[1..], node[0] == '-' ? null : node[..1])] });
+
+        Assert.Equal(differs ? [HealthCause.ListDiffers] : [], Causes([.. reports, Node()]));
+    }
+
+    [Theory]
+    [InlineData(14, HealthCause.None)]
+    [InlineData(13.9, HealthCause.CertificateEnding)]
+    [InlineData(0, HealthCause.CertificateEnded)]
+    public void Certificate_OfOneNode_IsJudgedByItsEnd(double days, HealthCause cause)
+    {
+        var causes = Causes([.. new[] { 90, days }.Select(left => Node() with { Certificates = [new("upstream", Now.AddDays(left))] })]);
+
+        Assert.Equal(cause, causes.SingleOrDefault());
+    }
+
+    [Theory]
+    [InlineData(90, -1, 90)] // it was renewed, and one agent has connected since
+    [InlineData(90, -3, 5)] // a customer's proxy has a longer one
+    [InlineData(1, -1, 5)] // a customer's proxy has a shorter one
+    public void Ingress_HasTheCertificateThatMostSaw_UnlessALongerOneWasSeenSince(int otherDays, int otherSeenHours, int days)
+    {
+        SeenCertificate[] sightings = [new(Now.AddDays(5), Now.AddHours(-2), 40), new(Now.AddDays(otherDays), Now.AddHours(otherSeenHours), 1)];
+
+        Assert.Equal(Now.AddDays(days), ClusterHealth.IngressEnd(sightings));
+        Assert.Equal(days < 14 ? [HealthCause.CertificateEnding] : [], Causes([Node() with { SeenCertificates = sightings }]));
+    }
+
+    [Theory]
+    [InlineData("pico/0.1.0", "resuming a tunnel")]
+    [InlineData("pico/0.2.0-rc.1", "It lacks: ending the sessions")]
+    [InlineData("pico/99.0.0", null)]
+    [InlineData("other/0.1.0", null)]
+    [InlineData("pico/", null)]
+    public void Agent_IsOld_OnlyWithAnEarlierVersionOfPico(string software, string? lack)
+    {
+        var reason = AgentVersions.Explain(AgentVersions.Of(software));
+
+        Assert.Equal(lack is null, reason is null);
+        Assert.Contains(lack ?? "", reason ?? "", StringComparison.Ordinal);
+    }
+
+    private static NodeReport Node() => new("node", 0, 0, [], [], []);
+
+    private static HealthCause[] Causes(NodeReport[] reports) => [.. ClusterHealth.Assess(FleetSnapshot.Merge(reports), Now).Select(found => found.Cause)];
+}
