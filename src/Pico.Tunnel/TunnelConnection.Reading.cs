@@ -101,7 +101,7 @@ public sealed partial class TunnelConnection
         _ => $"receiving failed: {TransportFailure.Words(failure)}",
     });
 
-    /// <summary>The peer's last GO_AWAY, if it is why the connection has ended. A peer that went on serving after it, and left streams open, was cut off.</summary>
+    /// <summary>The peer's last GO_AWAY, if it is why the connection ended. A peer that served on after it, and left streams open, was cut off.</summary>
     private TunnelEnd? FindPeerReason()
     {
         var isOnPurpose = _resumable?.HasPeerEnded ?? (StreamCount == 0 || _peerReasonAt == _keepAlive.LastReceived);

@@ -115,10 +115,10 @@ public sealed partial class TunnelConnection
             : Lost(failure));
         if (_resumable is null || !_resumable.LeaveConnection())
         {
-            return _resumable is not { IsFruitless: true } ? FindPeerReason() ?? lost : lost with
-            {
-                Message = $"{lost.Message}, and {ResumableTransport.MaxFruitless} connections in a row delivered nothing. The path may drop large packets (MTU)",
-            };
+            if (_resumable is not { IsFruitless: true })
+                return FindPeerReason() ?? lost;
+            var fruitless = $"{ResumableTransport.MaxFruitless} connections in a row delivered nothing. The path may drop large packets (MTU)";
+            return lost with { Message = $"{lost.Message}, and {fruitless}" };
         }
 
         _receiver.Restart();

@@ -19,7 +19,7 @@ public sealed class UpstreamOptions
     public TimeSpan ResumeTimeout { get; set; } = TimeSpan.FromMinutes(2);
 
     /// <summary><c>upstream.min-resume-timeout</c>.</summary>
-    public TimeSpan MinResumeTimeout { get; set; } = Pico.Tunnel.Resuming.ResumeTable.AfterClose;
+    public TimeSpan MinResumeTimeout { get; set; } = Pico.Tunnel.Resuming.ResumeTable.DefaultMinTimeout;
 
     /// <summary><c>upstream.congestion-control</c>.</summary>
     public string CongestionControl { get; set; } = Pico.Tunnel.Lines.CongestionControl.Default;

@@ -12,7 +12,7 @@ namespace Pico.Tunnel.Resuming;
 public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
 {
     /// <summary>The default of <see cref="MinTimeout"/>.</summary>
-    public static readonly TimeSpan AfterClose = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan DefaultMinTimeout = TimeSpan.FromSeconds(5);
 
     // Guarded by _lock.
     private readonly Lock _lock = new();
@@ -28,8 +28,8 @@ public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
     /// <summary>Raised when so many agents have lost their connections at once that their tunnels wait for the long time.</summary>
     public event Action? OutageBegan;
 
-    /// <summary>How long a tunnel is kept at least after a close or a reset. An agent that has crashed looks the same, and its clients wait this long.</summary>
-    public TimeSpan MinTimeout { get; init; } = AfterClose;
+    /// <summary>How long a tunnel is kept at least after a close or a reset. A crashed agent looks the same, and its clients wait this long.</summary>
+    public TimeSpan MinTimeout { get; init; } = DefaultMinTimeout;
 
     /// <summary>How many tunnels have no connection now.</summary>
     public int Waiting => Volatile.Read(ref _waiting);

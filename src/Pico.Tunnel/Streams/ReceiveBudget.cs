@@ -73,7 +73,7 @@ public sealed class ReceiveBudget(long total)
             _tunnels = Array.FindAll(_tunnels, other => other != tunnel);
     }
 
-    /// <summary>Sends RECLAIM on all its tunnels, unless it has within <paramref name="interval"/> ticks. A quiet tunnel may hold what a busy one needs.</summary>
+    /// <summary>Sends RECLAIM once in <paramref name="interval"/> ticks, on all its tunnels: a quiet one may hold what a busy one needs.</summary>
     internal void Reclaim(long now, long interval)
     {
         lock (_lock)

@@ -150,7 +150,8 @@ public sealed class ResumeWaitTests
         using var drain = new CancellationTokenSource();
         var wire = new Wire();
         var resuming = pair.Client.ResumeAsync(wire.Client, new TunnelHello { Id = "agent-1" }, Cancel);
-        var (atRelay, atNode) = (new Handshake(wire.Server, pair.Options, pair.Clock), new Handshake(new StreamCarrier(far, "agent"), pair.Options, pair.Clock));
+        var atRelay = new Handshake(wire.Server, pair.Options, pair.Clock);
+        var atNode = new Handshake(new StreamCarrier(far, "agent"), pair.Options, pair.Clock);
         var relaying = ResumeRelay.RunAsync(atRelay, await atRelay.ReceiveAsync(Cancel), near, drain.Token);
         await pair.Table.ResumeAsync(atNode, (await atNode.ReceiveAsync(Cancel)).Resumption!, isRelayed: true, Cancel);
         Assert.True(await resuming);
