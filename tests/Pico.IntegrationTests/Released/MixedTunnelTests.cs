@@ -4,7 +4,7 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Released;
 
-/// <summary>A release knows neither RETURN nor resuming. Today's programs use neither with it.</summary>
+/// <summary>The first two releases know neither RETURN nor resuming, and the third knows no RECLAIM. Today's programs use only what a release knows.</summary>
 [Slow(OnlyWaits = true)]
 public sealed class MixedTunnelTests
 {
@@ -12,7 +12,7 @@ public sealed class MixedTunnelTests
 
     [Theory(Timeout = 900_000)]
     [MemberData(nameof(MixedVersionsTests.Pairs), MemberType = typeof(MixedVersionsTests))]
-    public async Task Tunnel_WithARelease_KeepsItsCreditWhileIdle_AndEndsWithItsConnection(string release, bool isServerOld)
+    public async Task Tunnel_WithARelease_CarriesDataAfterAPause_AndOutlivesItsConnectionOnlyIfTheReleaseResumes(string release, bool isServerOld)
     {
         var old = await ReleasedPrograms.GetAsync(release);
         await using var services = await TrafficServices.StartAsync();
@@ -37,6 +37,12 @@ public sealed class MixedTunnelTests
 
         var (killed, todays) = isServerOld ? (server.Process, agent.Process) : (agent.Process, server.Process);
         killed.Signal(Kill);
+        if (release == ReleasedPrograms.Third)
+        {
+            await todays.WaitForLogAsync("lost its connection");
+            return;
+        }
+
         await todays.WaitForLogAsync("TransportLost");
         Assert.DoesNotContain("lost its connection", todays.Log, StringComparison.Ordinal);
     }
