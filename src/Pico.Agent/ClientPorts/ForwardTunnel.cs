@@ -111,7 +111,7 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
         if (probe.IsCompleted || cancellationToken.IsCancellationRequested)
             return tunnel; // if it has ended, the open says why
 
-        _ = tunnel.CloseAsync(TunnelError.TransportLost, "large packets do not pass").AsTask();
+        _ = tunnel.CloseAsync(TunnelError.None, "large packets do not pass").AsTask();
         dialer.Segments.Reduce();
         LogLargePackets(tunnel.RemoteAddress, SegmentSize.Small);
         return await DialAsync(cancellationToken);

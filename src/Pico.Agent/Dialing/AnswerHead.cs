@@ -22,7 +22,11 @@ internal readonly record struct AnswerHead(string Status, string[] Lines)
         for (var (start, length) = (0, 0); length < head.Length;)
         {
             if (await stream.ReadAsync(head.AsMemory(length, 1), cancellationToken) == 0)
-                throw new TunnelException(TunnelError.TransportLost, length == start ? $"{who} closed the connection without an answer" : $"{who} closed the connection within its answer");
+            {
+                var when = length == start ? "without an answer" : "within its answer";
+                throw new TunnelException(TunnelError.TransportLost, $"{who} closed the connection {when}");
+            }
+
             length++;
             if (head.AsSpan(start, length - start) is not ([.., (byte)'\n', (byte)'\n'] or [.., (byte)'\n', (byte)'\r', (byte)'\n']))
                 continue;

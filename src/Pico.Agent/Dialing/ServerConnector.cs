@@ -10,8 +10,8 @@ using Pico.Tunnel.Tls;
 namespace Pico.Agent.Dialing;
 
 /// <summary>
-/// The bytes to a server, above TCP: (TLS → CONNECT, where a proxy is on the way) → TLS for <c>wss://</c>. Certificates are read at every connect, and nothing of TLS is touched
-/// where none is spoken.
+/// The bytes to a server, above TCP: (TLS → CONNECT, where a proxy is on the way) → TLS for <c>wss://</c>.
+/// Certificates are read at every connect, and nothing of TLS is touched where none is spoken.
 /// </summary>
 internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies, TimeSpan connectTimeout, TimeProvider time)
 {

@@ -49,7 +49,9 @@ internal static class ListeningSocket
         }
     }
 
-    /// <summary>The next connection, with Nagle's algorithm off and keep-alive on. What fails for one connection (it is gone again, too many files) does not end it.</summary>
+    /// <summary>
+    /// The next connection, with Nagle's algorithm off and keep-alive on. What fails for one connection (it is gone again, too many files) does not end it.
+    /// </summary>
     public static async Task<Socket> AcceptAsync(Socket listener, TimeProvider time, CancellationToken cancellationToken)
     {
         while (true)

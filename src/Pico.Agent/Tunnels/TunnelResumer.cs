@@ -135,7 +135,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
             if (verdict != ResumeVerdict.TryAgain) // 4
                 _displaced.TrySetResult(new TunnelEnd(TunnelError.NodeUnreachable, failure.Message));
             var pause = tries.Pause(time.GetElapsedTime(began));
-            Report(error, failure.Message, pause);
+            Report(error, failure.Message.TrimEnd('.'), pause);
             await Task.Delay(pause, time, over);
         }
     }
@@ -231,6 +231,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
     private partial void LogOutage(string reason, string node, double seconds);
 
     [LoggerMessage(3245, LogLevel.Warning,
-        "Two new connections to node {Node} fell silent right after their handshake. The path may drop large packets (MTU); pico-agent check tests that. {Remedy}.")]
+        "Two new connections to node {Node} fell silent right after their handshake. "
+        + "The path may drop large packets (MTU); pico-agent check tests that. {Remedy}.")]
     private partial void LogLargePackets(string node, string remedy);
 }

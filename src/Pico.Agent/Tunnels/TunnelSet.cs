@@ -20,7 +20,6 @@ internal sealed partial class TunnelSet(
     private readonly List<TunnelSession> _sessions = [];
     private readonly List<Task> _finishing = [];
     private CancellationToken _over; // the agent stops, and waits for no stream any more
-    private bool _hasDialed;
 
     /// <summary>Every tunnel that lives.</summary>
     public TunnelSession[] Sessions
@@ -89,10 +88,9 @@ internal sealed partial class TunnelSet(
     }
 
     /// <summary>Dials and handshakes; the session registers from then on. Throws <see cref="TunnelException"/>.</summary>
-    public async Task<(TunnelSession Session, bool IsDuplicate)> ConnectAsync(Credential credential, bool acceptsDuplicate, bool isMoving, CancellationToken cancellationToken)
+    public async Task<(TunnelSession Session, bool IsDuplicate)> ConnectAsync(
+        Credential credential, DialMode mode, bool acceptsDuplicate, bool isMoving, CancellationToken cancellationToken)
     {
-        // Whoever has just started the agent shall soon read what is wrong.
-        var mode = Interlocked.Exchange(ref _hasDialed, true) ? DialMode.Patient : DialMode.Brief;
         var dialed = await dialer.DialAsync(credential, mode, cancellationToken);
         var hello = new TunnelHello
         {
@@ -169,7 +167,8 @@ internal sealed partial class TunnelSet(
 
     /// <summary>
     /// A tunnel that was left for a new token may serve its streams for as long as the old token would have let it, so that long ones outlive rotations; any
-    /// other for as long as they last, since its node goes on. A node that drains decides itself when its streams end, and an agent that stops has its grace period.
+    /// other for as long as they last, since its node goes on.
+    /// A node that drains decides itself when its streams end, and an agent that stops has its grace period.
     /// </summary>
     private TimeSpan Patience(TunnelSession session)
     {

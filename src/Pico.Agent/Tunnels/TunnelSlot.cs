@@ -123,8 +123,10 @@ internal sealed partial class TunnelSlot
             // One that found no other node keeps serving, but not with a token that is replaced: then the same node will do.
             var isMoving = _leaving is { IsMoving: true, IsOutdated: false };
             _tried = await _set.ReadCredentialAsync(stop);
+            // Whoever has just started the agent shall soon read what is wrong.
+            var mode = FirstTry.IsCompleted ? DialMode.Patient : DialMode.Brief;
             var connected = await _set.ConnectAsync(
-                _tried, acceptsDuplicate: !isMoving && _duplicates >= DuplicatesBeforeAcceptance, isMoving: isMoving && _full < FullBeforeAcceptance, stop);
+                _tried, mode, acceptsDuplicate: !isMoving && _duplicates >= DuplicatesBeforeAcceptance, isMoving: isMoving && _full < FullBeforeAcceptance, stop);
             (_duplicates, _full) = (0, 0);
             return connected;
         }
@@ -149,7 +151,8 @@ internal sealed partial class TunnelSlot
         try
         {
             var credential = await _set.ReadCredentialAsync(stop);
-            return (await _set.ConnectAsync(credential, acceptsDuplicate: false, isMoving: false, stop)).Session;
+            // Meanwhile nobody watches the tunnel that this slot has.
+            return (await _set.ConnectAsync(credential, DialMode.Brief, acceptsDuplicate: false, isMoving: false, stop)).Session;
         }
         catch (TunnelException e)
         {
