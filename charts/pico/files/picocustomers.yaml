@@ -90,15 +90,15 @@ spec:
                   items:
                     type: object
                     required: [sha256]
+                    # A refusal by a pattern, or by a rule of the field itself, would repeat the value, which may be the secret.
+                    x-kubernetes-validations:
+                      - rule: self.sha256.matches('^[0-9a-fA-F]{64}$')
+                        message: give the SHA-256 of the secret as 64 hexadecimal digits, never the secret itself
                     properties:
                       sha256:
                         description: The hash of the secret, as pico invite prints it.
                         type: string
                         maxLength: 128
-                        # A pattern's refusal would repeat the value, which may be the secret itself.
-                        x-kubernetes-validations:
-                          - rule: self.matches('^[0-9a-fA-F]{64}$')
-                            message: give the SHA-256 of the secret as 64 hexadecimal digits, never the secret itself
                       expires:
                         description: When it stops to admit, such as 2027-01-31T18:00:00Z. Default never.
                         type: string
