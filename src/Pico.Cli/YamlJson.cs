@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
@@ -7,44 +6,9 @@ using YamlDotNet.Core.Events;
 
 namespace Pico.Cli;
 
-/// <summary>Converts between YAML and JSON without reflection. YAML has the types that Kubernetes reads from it.</summary>
+/// <summary>Writes JSON as YAML, without reflection, so that Kubernetes reads the same types from it.</summary>
 internal static partial class YamlJson
 {
-    /// <summary>The next node. A key that stands twice is refused.</summary>
-    public static JsonNode? Read(IParser parser)
-    {
-        if (parser.TryConsume<Scalar>(out var scalar))
-            return Value(scalar);
-        if (parser.TryConsume<SequenceStart>(out _))
-        {
-            var items = new JsonArray();
-            while (!parser.TryConsume<SequenceEnd>(out _))
-                items.Add(Read(parser));
-            return items;
-        }
-
-        parser.Consume<MappingStart>();
-        var members = new JsonObject();
-        while (!parser.TryConsume<MappingEnd>(out _))
-        {
-            var key = parser.Consume<Scalar>();
-            if (members.ContainsKey(key.Value))
-                throw new YamlException(key.Start, key.End, $"The key {key.Value} stands twice.");
-            members[key.Value] = Read(parser);
-        }
-
-        return members;
-    }
-
-    /// <summary>Reads the first document of a text.</summary>
-    public static JsonNode? Read(string text)
-    {
-        var parser = new Parser(new StringReader(text));
-        parser.Consume<StreamStart>();
-        parser.Consume<DocumentStart>();
-        return Read(parser);
-    }
-
     /// <summary>Writes one document, without markers.</summary>
     public static void Write(TextWriter output, JsonNode document)
     {
@@ -88,25 +52,4 @@ internal static partial class YamlJson
     // Without quotes, YAML 1.1 or 1.2 reads these texts as null, a boolean or a number.
     [GeneratedRegex(@"^(|~|=|<<|null|true|false|yes|no|on|off|y|n|[-+]?(\.inf|\.nan|0[xob][0-9a-f_]+|[0-9_:]*\.?[0-9_]*(e[-+]?[0-9]+)?))$", RegexOptions.IgnoreCase)]
     private static partial Regex OtherType();
-
-    private static JsonNode? Value(Scalar scalar)
-    {
-        var text = scalar.Value;
-        if (scalar.Style != ScalarStyle.Plain)
-            return text;
-        return text switch
-        {
-            "" or "~" or "null" => null,
-            "true" => true,
-            "false" => false,
-            _ when long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && !(text.Length > 1 && text[0] == '0') => Number(number),
-            // Octal, as YAML 1.1 writes a file's mode.
-            _ when text.Length > 1 && text[0] == '0' && text.All(char.IsAsciiDigit) => Number(Convert.ToInt64(text, 8)),
-            _ when double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && char.IsAsciiDigit(text[^1]) => number,
-            _ => text,
-        };
-    }
-
-    // As it stands in JSON, so that it can be read as any type that it fits.
-    private static JsonNode? Number(long number) => JsonNode.Parse(number.ToString(CultureInfo.InvariantCulture));
 }

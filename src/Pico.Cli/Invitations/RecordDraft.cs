@@ -26,7 +26,10 @@ internal sealed class RecordDraft
     /// <summary>The record of <paramref name="customer"/> among the documents of <paramref name="yaml"/>, without what the API server has added.</summary>
     public static RecordDraft Find(string customer, string yaml)
     {
-        var found = CustomerDocuments.Unpack(YamlDocuments.Read(yaml)).FirstOrDefault(document => CustomerDocuments.NameOf(document.Value) == customer);
+        var documents = YamlDocuments.Read(yaml);
+        if (documents.FirstOrDefault(document => document.Mistake is not null).Mistake is { } mistake)
+            throw new FormatException(mistake);
+        var found = CustomerDocuments.Unpack(documents).FirstOrDefault(document => CustomerDocuments.NameOf(document.Value) == customer);
         if (found.Value.ValueKind == JsonValueKind.Undefined)
             throw new FormatException($"--record has no {CustomerRecord.Kind} with the name {customer}");
         CustomerDocuments.Read([found]);

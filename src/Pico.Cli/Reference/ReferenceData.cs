@@ -7,6 +7,7 @@ using Pico.Agent.Local;
 using Pico.AgentCommands;
 using Pico.Cli.Metrics;
 using Pico.Configuration.Commands;
+using Pico.Configuration.Loading;
 using Pico.Configuration.Reference;
 using Pico.Kubernetes;
 using Pico.Server.Hosting;
@@ -60,7 +61,7 @@ internal static class ReferenceData
     // YAML without types becomes JSON, which is what the schema of a resource is.
     private static JsonObject PicoEndpoint(string file)
     {
-        var definition = YamlJson.Read(File.ReadAllText(file))!;
+        var definition = JsonObject.Create(YamlDocuments.Read(File.ReadAllText(file))[0].Value)!;
         return Keyed(
             definition["spec"]!["versions"]!.AsArray(), v => v!["name"]!.GetValue<string>(), v => SchemaNames.Of(v!["schema"]!["openAPIV3Schema"]!.AsObject()));
     }

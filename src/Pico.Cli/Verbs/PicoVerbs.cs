@@ -19,7 +19,7 @@ internal static class PicoVerbs
         verbs.AddRange(
             ServerVerb.Create(), AgentVerb.Create(Name), DrainVerb.Create(Name), ProbeVerb.Create(Name), ControllerVerb.Create(), CleanupVerb.Create(),
             ForwardVerb.Create(Name), StatusVerb.Create(), LogLevelVerb.Create(), AccessLogVerb.Create(), CheckVerb.Create(), BenchVerb.Create(), TokenVerb.Create(), DemoVerb.Create(),
-            InviteVerb.Create(),
+            InviteVerb.Create(), CheckCustomersVerb.Create(),
             CompletionVerb.Create(Name), VersionVerb.Create(Name), ReferenceVerb.Create(() => verbs), ReferenceDataVerb.Create(() => verbs), MetricsReferenceVerb.Create());
         return verbs;
     }

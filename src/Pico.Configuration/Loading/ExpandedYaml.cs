@@ -5,26 +5,29 @@ namespace Pico.Configuration.Loading;
 
 /// <summary>
 /// A YAML text whose aliases (<c>*name</c>) and merge keys (<c>&lt;&lt;</c>) are replaced by what they stand for. A few lines of aliases can stand for
-/// gigabytes, and the library's own parser for them has no limit. Here, all aliases together may add as much as a file may have.
+/// gigabytes, and the library's own parser for them has no limit. Here, what all aliases add together has a bound.
 /// </summary>
 internal sealed class ExpandedYaml : IParser
 {
     private readonly Dictionary<AnchorName, Node> _anchors = [];
     private readonly List<ParsingEvent> _events = [];
     private readonly Parser _parser;
+    private readonly long _maxAdded;
     private long _added;
     private int _position = -1;
 
     /// <summary>Reads <paramref name="text"/>, whose form is checked. Throws <see cref="YamlException"/> for a wrong alias or merge key.</summary>
     /// <param name="text">The text.</param>
     /// <param name="hasTemplates">Drops top-level keys such as <c>x-tls</c> that hold an anchor at any depth. Compose files define shared parts so.</param>
-    public ExpandedYaml(string text, bool hasTemplates)
+    /// <param name="maxAdded">How many characters the aliases may add.</param>
+    public ExpandedYaml(string text, bool hasTemplates, long maxAdded)
     {
+        _maxAdded = maxAdded;
         _parser = new Parser(new StringReader(text));
         while (_parser.Accept<ParsingEvent>(out var next))
         {
             if (next is NodeEvent or AnchorAlias)
-                Write(hasTemplates ? WithoutTemplates(Read()) : Read());
+                Write(hasTemplates ? WithoutTemplates(Read(0)) : Read(0));
             else
                 _events.Add(_parser.Consume<ParsingEvent>());
             if (next is StreamEnd)
@@ -38,14 +41,16 @@ internal sealed class ExpandedYaml : IParser
     /// <inheritdoc/>
     public bool MoveNext() => ++_position < _events.Count;
 
-    private Node Read()
+    private Node Read(int depth)
     {
         if (_parser.TryConsume<AnchorAlias>(out var alias))
             return Resolve(alias);
         var start = _parser.Consume<NodeEvent>();
+        if (depth > YamlText.MaxDepth)
+            throw Mistake(start, "nested too deeply");
         var children = new List<Node>();
         while (start is not Scalar && _parser.Current is not (MappingEnd or SequenceEnd))
-            children.Add(Read());
+            children.Add(Read(depth + 1));
         var node = new Node(start, start is MappingStart ? Merge(children) : children, start is Scalar ? null : _parser.Consume<ParsingEvent>());
         if (node.Depth > YamlText.MaxDepth)
             throw Mistake(start, "nested too deeply");
@@ -61,7 +66,7 @@ internal sealed class ExpandedYaml : IParser
         if (!_anchors.TryGetValue(alias.Value, out var node))
             throw Mistake(alias, "this alias (*) names no anchor (&) above; put quotes around a value that begins with *");
         _added += node.Size;
-        return _added <= YamlText.MaxSize ? node : throw Mistake(alias, $"the aliases (*) stand for more than {YamlText.MaxSize / 1024} KiB");
+        return _added <= _maxAdded ? node : throw Mistake(alias, $"the aliases (*) stand for more than {_maxAdded / 1024} KiB");
     }
 
     // A mapping's own keys win, and then the mapping that is named first.

@@ -1,125 +1,103 @@
-using System.Buffers;
-using System.Globalization;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Pico.Options.Files;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 
 namespace Pico.Configuration.Loading;
 
-/// <summary>Reads a YAML text of many documents quickly, for parts of Pico that read only JSON.</summary>
-public static class YamlDocuments
+/// <summary>Reads a YAML text of many documents, for parts of Pico that read only JSON. Each is parsed alone, so a mistake in one hides no other.</summary>
+public static partial class YamlDocuments
 {
-    private const int PartLength = 256 * 1024;
+    /// <summary>How many times its own length a document's aliases may add. A fixed amount would add up over thousands of documents.</summary>
+    private const int AliasFactor = 32;
 
-    /// <summary>
-    /// Gives each document with its first line. Null, true, false and whole numbers keep their type; other scalars are strings.
-    /// Throws <see cref="FormatException"/> with the line of a mistake.
-    /// </summary>
-    public static IReadOnlyList<(long Line, JsonElement Value)> Read(string text)
+    /// <summary>Gives each document, with typed scalars (<see cref="YamlToJson.Read"/>). It never throws for what the text holds.</summary>
+    public static IReadOnlyList<YamlDocument> Read(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        // The scanner takes a zero for the end, which would hide the documents behind it.
-        if (text.IndexOf('\0', StringComparison.Ordinal) is >= 0 and var zero)
-            throw new FormatException($"line {InputFile.LineOf(text, zero)}: a zero byte; save the file as UTF-8");
-
         // The parser reads about 5 MB a second, so a large text is shared among the cores.
-        var parts = Split(text);
-        Parallel.ForEach(parts, Parse);
-        return parts.Find(part => part.Mistake is not null) is { } wrong ? throw wrong.Mistake! : [.. parts.SelectMany(part => part.Documents)];
+        var parts = Split(new(text, 0), Beginning().Matches(text).Select(match => match.Index));
+        var documents = new List<YamlDocument>[parts.Count];
+        Parallel.For(0, parts.Count, i => documents[i] = ReadPart(parts[i]));
+        return [.. documents.SelectMany(ofPart => ofPart)];
     }
 
-    // A line with only --- begins a document wherever it stands. Directives belong to the document after them, so such a text stays whole.
-    private static List<Part> Split(string text)
+    // A line --- begins a document wherever it stands. Directives belong to the document after them.
+    [GeneratedRegex(@"(?<=\A|[\r\n])(%.*\n([ \t]*(#.*)?\r?\n|%.*\n){0,64})?---(?=\s|\z)")]
+    private static partial Regex Beginning();
+
+    [GeneratedRegex(@"^(?<key>[A-Za-z]+):", RegexOptions.Multiline)]
+    private static partial Regex TopKey();
+
+    [GeneratedRegex(@"^[ \t]*-{2,}[ \t]*(?=\r?$)", RegexOptions.Multiline)]
+    private static partial Regex Dashes();
+
+    private static List<Part> Split(Part whole, IEnumerable<int> starts)
     {
         var parts = new List<Part>();
-        var maySplit = !text.StartsWith('%') && !text.Contains("\n%", StringComparison.Ordinal);
-        for (var (start, lines) = (0, 0); start < text.Length;)
+        var (start, lines) = (0, whole.LinesBefore);
+        foreach (var end in starts.Append(whole.Text.Length))
         {
-            var marker = maySplit ? text.IndexOf("\n---\n", Math.Min(start + PartLength, text.Length), StringComparison.Ordinal) : -1;
-            var part = text[start..(marker < 0 ? text.Length : marker + 1)];
-            parts.Add(new(part, lines));
-            (start, lines) = (start + part.Length, lines + InputFile.LineOf(part, part.Length) - 1);
+            var text = whole.Text[start..end];
+            parts.Add(new(text, lines));
+            (start, lines) = (end, lines + InputFile.LineOf(text, text.Length) - 1);
         }
 
         return parts;
     }
 
-    private static void Parse(Part part)
+    private static List<YamlDocument> ReadPart(Part part)
     {
-        var buffer = new ArrayBufferWriter<byte>();
-        using var writer = new Utf8JsonWriter(buffer, new JsonWriterOptions { MaxDepth = YamlText.MaxDepth });
+        var documents = Parse(part, out var isInDoubt);
+        return isInDoubt && ReadJoined(part) is { } separated ? separated : documents;
+    }
+
+    // A missing or mistyped --- joins two documents. The second begins where the first key stands again. Null if that is nowhere.
+    private static List<YamlDocument>? ReadJoined(Part part)
+    {
+        var text = Dashes().Replace(part.Text, "");
+        var keys = TopKey().Matches(text);
+        var parts = Split(part with { Text = text }, keys.Skip(1).Where(key => key.Value == keys[0].Value).Select(key => key.Index));
+        if (parts.Count == 1)
+            return null;
+        var mistakes = parts.Skip(1).Select(second => $"line {second.LinesBefore + 1}: {keys[0].Groups["key"]} stands again; a line --- separates documents");
+        return [.. parts.SelectMany(one => Parse(one, out _)), .. mistakes.Select(mistake => new YamlDocument(part.LinesBefore + 1, JsonElement.Parse("null"), mistake))];
+    }
+
+    private static List<YamlDocument> Parse(Part part, out bool isInDoubt)
+    {
+        var documents = new List<YamlDocument>();
         var line = 1L;
+        isInDoubt = false;
         try
         {
-            var parser = new Parser(new StringReader(part.Text));
+            // The scanner takes a zero for the end, which would hide what stands behind it.
+            if (part.Text.IndexOf('\0', StringComparison.Ordinal) is >= 0 and var zero)
+                return [Unreadable(part, InputFile.LineOf(part.Text, zero), "a zero byte; save the file as UTF-8")];
+
+            var parser = YamlText.Open(part.Text, hasTemplates: false, maxAdded: (long)AliasFactor * part.Text.Length);
             parser.Consume<StreamStart>();
             while (parser.TryConsume<DocumentStart>(out _))
             {
                 line = parser.Current!.Start.Line;
-                Write(parser, writer);
+                var value = YamlToJson.Read(parser, hasTypes: true);
                 parser.Consume<DocumentEnd>();
-                writer.Flush();
-                part.Documents.Add((part.LinesBefore + line, JsonElement.Parse(buffer.WrittenSpan, new() { AllowDuplicateProperties = false })));
-                buffer.ResetWrittenCount();
-                writer.Reset();
-            }
-        }
-        catch (Exception e) when (e is YamlException or JsonException || YamlText.IsUnexplainedMistake(e))
-        {
-            var message = e is JsonException ? "a key stands twice in this document; a line --- separates documents" : e.Message;
-            var mistake = YamlText.FindMistake(part.Text) ?? ((e as YamlException)?.Start.Line ?? line, message);
-            part.Mistake = new FormatException($"line {part.LinesBefore + mistake.Line}: {mistake.Message}", e);
-        }
-    }
-
-    private static void Write(Parser parser, Utf8JsonWriter writer)
-    {
-        if (parser.TryConsume<Scalar>(out var scalar))
-        {
-            Write(scalar, writer);
-        }
-        else if (parser.TryConsume<SequenceStart>(out _))
-        {
-            writer.WriteStartArray();
-            while (!parser.TryConsume<SequenceEnd>(out _))
-                Write(parser, writer);
-            writer.WriteEndArray();
-        }
-        else if (parser.TryConsume<MappingStart>(out _))
-        {
-            writer.WriteStartObject();
-            while (!parser.TryConsume<MappingEnd>(out _))
-            {
-                writer.WritePropertyName(parser.Consume<Scalar>().Value);
-                Write(parser, writer);
+                isInDoubt |= value.HasRepeatedKey;
+                documents.Add(new(part.LinesBefore + line, JsonElement.Parse(value.Json)));
             }
 
-            writer.WriteEndObject();
+            return documents;
         }
-        else
+        catch (Exception e) when (e is YamlException || YamlText.IsUnexplainedMistake(e))
         {
-            throw new YamlException(parser.Current!.Start, parser.Current.End, "aliases are not read in this file; write the value out");
+            isInDoubt = true;
+            var mistake = YamlText.FindMistake(part.Text) ?? ((e as YamlException)?.Start.Line ?? line, e.Message);
+            return [.. documents, Unreadable(part, mistake.Line, mistake.Message)];
         }
     }
 
-    private static void Write(Scalar scalar, Utf8JsonWriter writer)
-    {
-        var (text, isPlain) = (scalar.Value, scalar.Style == ScalarStyle.Plain);
-        if (isPlain && text is "" or "~" or "null")
-            writer.WriteNullValue();
-        else if (isPlain && text is "true" or "false")
-            writer.WriteBooleanValue(text == "true");
-        else if (isPlain && text is not ['0', _, ..] && long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
-            writer.WriteNumberValue(number);
-        else
-            writer.WriteStringValue(text);
-    }
+    private static YamlDocument Unreadable(Part part, long line, string message) => new(part.LinesBefore + 1, default, $"line {part.LinesBefore + line}: {message}");
 
-    private sealed record Part(string Text, int LinesBefore)
-    {
-        public List<(long Line, JsonElement Value)> Documents { get; } = [];
-
-        public FormatException? Mistake { get; set; }
-    }
+    private sealed record Part(string Text, int LinesBefore);
 }

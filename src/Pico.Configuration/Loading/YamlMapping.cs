@@ -21,10 +21,10 @@ public static class YamlMapping
         parser.Consume<StreamStart>();
         if (!parser.TryConsume<DocumentStart>(out _))
             return Empty;
-        var json = Empty;
-        var isGood = parser.Accept<MappingStart>(out _) ? YamlObject.TryRead(parser, out json) : parser.TryConsume<Scalar>(out var scalar) && scalar.Value.Length == 0;
+        var mapping = parser.Accept<MappingStart>(out _) ? YamlToJson.Read(parser) : null;
+        var isGood = mapping?.HasPlainKeys ?? (parser.TryConsume<Scalar>(out var scalar) && scalar.Value.Length == 0);
         if (isGood && parser.TryConsume<DocumentEnd>(out _) && parser.Accept<StreamEnd>(out _))
-            return json;
+            return mapping?.Text ?? Empty;
         errors.Add("the file must be one mapping ('key: value' on each line), with each key once");
         return Empty;
     }

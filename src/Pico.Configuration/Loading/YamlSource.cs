@@ -81,8 +81,8 @@ internal sealed class YamlSource
         _known.TryGetValue(path, out var option);
         if (option is { IsMap: true } && parser.Accept<MappingStart>(out var map))
         {
-            if (YamlObject.TryRead(parser, out var json))
-                _values[path] = new RawValue([json], Position(map));
+            if (YamlToJson.Read(parser) is { HasPlainKeys: true } json)
+                _values[path] = new RawValue([json.Text], Position(map));
             else
                 Refuse(path, map, "give each key once; allowed: " + option.Allowed);
             return;
@@ -173,10 +173,10 @@ internal sealed class YamlSource
 
             if (option.HasObjects && parser.Current is MappingStart start)
             {
-                if (YamlObject.TryRead(parser, out var json))
-                    items.Add(json);
+                if (YamlToJson.Read(parser) is { HasPlainKeys: true } json)
+                    items.Add(json.Text);
                 else
-                    Refuse(path, start, "an item of the list has a key that is no word or is given twice, or is nested too deeply; allowed: " + option.Allowed);
+                    Refuse(path, start, "an item of the list has a key that is no word or is given twice; allowed: " + option.Allowed);
                 continue;
             }
 

@@ -36,9 +36,10 @@ public static class YamlText
     /// <summary>
     /// Opens a text in which <see cref="FindMistake"/> has found nothing, with its aliases and merge keys expanded.
     /// With <paramref name="hasTemplates"/>, a top-level key <c>x-…</c> may define an anchor, and is left out.
+    /// All aliases together may add <paramref name="maxAdded"/> characters.
     /// </summary>
-    public static IParser Open(string text, bool hasTemplates = true) =>
-        text.AsSpan().ContainsAny("&*<") ? new ExpandedYaml(text, hasTemplates) : new Parser(new StringReader(text));
+    public static IParser Open(string text, bool hasTemplates = true, long maxAdded = MaxSize) =>
+        text.AsSpan().ContainsAny("&*<") ? new ExpandedYaml(text, hasTemplates, maxAdded) : new Parser(new StringReader(text));
 
     /// <summary>Reads a single value, or a list of single values as one text with commas. Null for anything else, which it skips.</summary>
     public static Scalar? ReadValue(IParser parser, bool mayBeList = true)

@@ -32,9 +32,9 @@ internal sealed class PicoCustomer : IKubernetesObject<V1ObjectMeta>
     [JsonIgnore]
     public ObjectKey Key => new(Metadata.NamespaceProperty, Metadata.Name);
 
-    /// <summary>What the spec says.</summary>
+    /// <summary>What the spec and the labels say.</summary>
     [JsonIgnore]
-    public CustomerRecord Record => _record ??= CustomerRules.Read(Metadata.Name, Spec ?? default);
+    public CustomerRecord Record => _record ??= CustomerRules.Read(Metadata.Name, Spec ?? default) with { Labels = Metadata.Labels?.ToDictionary() ?? [] };
 
     /// <summary>The entries as they were written, also the wrong ones.</summary>
     [JsonIgnore]

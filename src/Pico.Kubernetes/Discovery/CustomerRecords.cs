@@ -17,7 +17,7 @@ public sealed class CustomerRecords(KubeAccess access, string home, ILoggerFacto
     private readonly ILogger _logger = loggers.CreateLogger("Pico.Kubernetes");
 
     /// <summary>Follows the records until <paramref name="stop"/>.</summary>
-    /// <param name="apply">Takes all records, after the first full list and after each change of a spec.</param>
+    /// <param name="apply">Takes all records, after the first full list and after each change of a spec or of labels.</param>
     /// <param name="stop">Ends the work.</param>
     public async Task RunAsync(Action<IReadOnlyCollection<CustomerRecord>> apply, CancellationToken stop)
     {
@@ -26,7 +26,8 @@ public sealed class CustomerRecords(KubeAccess access, string home, ILoggerFacto
         var store = new ObjectStore<PicoCustomer>();
         store.Changed += (_, before, after) =>
         {
-            if (!PicoCustomer.HaveSameSpec(before, after))
+            // A change of labels does not raise the generation.
+            if (!PicoCustomer.HaveSameSpec(before, after) || !before!.Record.Equals(after!.Record))
                 changes.Writer.TryWrite(true);
         };
         var informer = new Informer<PicoCustomer, PicoCustomer>(access.Client, ResourceTypes.PicoCustomers, new(home), Trim, store, time, _logger);

@@ -1,64 +1,149 @@
 using System.Text.Json;
+using Pico.Options.Files;
 
 namespace Pico.Options.Customers;
 
-/// <summary>Reads the documents of a customers file. They are what <c>kubectl apply</c> takes, and what <c>kubectl get</c> prints.</summary>
+/// <summary>
+/// Reads the documents of a customers file. They are what <c>kubectl apply</c> takes, and what <c>kubectl get</c> prints.
+/// A mistake concerns only the customer whose document has it, and never gives that customer more.
+/// </summary>
 public static class CustomerDocuments
 {
-    private const int MaxReported = 10;
+    private const string Head = $"apiVersion: {CustomerRecord.ApiVersion}, kind: {CustomerRecord.Kind} and metadata.name";
 
     /// <summary>The records of all documents. Throws <see cref="FormatException"/>, with lines and fields, if anything is wrong.</summary>
-    public static IReadOnlyCollection<CustomerRecord> Read(IEnumerable<(long Line, JsonElement Value)> documents) =>
-        Read(documents, out var mistakes) is var records && mistakes is null ? records : throw new FormatException(mistakes);
+    public static IReadOnlyCollection<CustomerRecord> Read(IEnumerable<YamlDocument> documents) =>
+        Read(documents, CustomerList.Empty) is var file && file.Error is null ? file.List.All : throw new FormatException(file.Error);
 
-    /// <summary>
-    /// The records of all documents, also those with <see cref="CustomerRecord.Problems"/>. Throws <see cref="FormatException"/> for a document
-    /// that names no customer, since it may be anybody's.
-    /// </summary>
-    /// <param name="documents">Each document, and the line in which it begins.</param>
-    /// <param name="mistakes">The first problems with their lines; null if there are none.</param>
-    public static IReadOnlyCollection<CustomerRecord> Read(IEnumerable<(long Line, JsonElement Value)> documents, out string? mistakes)
+    /// <summary>Reads all documents. It never throws for what they hold.</summary>
+    /// <param name="documents">The file's documents.</param>
+    /// <param name="known">The records in force. A document that names no customer may be anybody's, so then none of them is deleted.</param>
+    public static CustomersFile Read(IEnumerable<YamlDocument> documents, CustomerList known)
     {
-        var records = new Dictionary<string, CustomerRecord>(StringComparer.Ordinal);
-        var problems = new List<string>();
-        foreach (var (line, document) in Unpack(documents))
+        ArgumentNullException.ThrowIfNull(known);
+        var records = new Dictionary<string, (long Line, CustomerRecord Record)>(StringComparer.Ordinal);
+        var nameless = new List<YamlDocument>();
+        var ofForm = new List<string>();
+        foreach (var document in Unpack(documents))
         {
-            var name = NameOf(document) ?? throw new FormatException(
-                $"line {line}: give a document with apiVersion: {CustomerRecord.ApiVersion}, kind: {CustomerRecord.Kind} and metadata.name");
-            var record = CustomerRules.Read(name, Member(document, "spec"));
-            foreach (var field in document.EnumerateObject())
-            {
-                if (field.Name is not ("apiVersion" or "kind" or "metadata" or "spec" or "status"))
-                    record = record with { Problems = [.. record.Problems, $"{FieldReader.Hide(field.Name)} is unknown here: indent it under spec"] };
-            }
-
-            if (records.ContainsKey(name))
-                record = record with { Problems = [.. record.Problems, "it stands a second time: give each customer one document"] };
-            foreach (var problem in record.Problems)
-                problems.Add($"line {line}, customer {FieldReader.Hide(name)}: {problem}");
-            records[name] = record;
+            if (document is { Mistake: { } mistake, Value.ValueKind: JsonValueKind.Null })
+                ofForm.Add(mistake);
+            else if (NameOf(document.Value) is { } name && CustomerRules.IsName(name))
+                records[name] = (document.Line, Join(records.GetValueOrDefault(name).Record, ReadRecord(name, document.Value)));
+            else
+                nameless.Add(document);
         }
 
-        var more = problems.Count > MaxReported ? $"; and {problems.Count - MaxReported} more" : "";
-        mistakes = problems.Count == 0 ? null : string.Join("; ", problems.Take(MaxReported)) + more;
-        return records.Values;
+        foreach (var document in nameless)
+        {
+            if (FindHolder(document.Value, known) is { } name && !records.ContainsKey(name))
+                records[name] = (document.Line, ReadRecord(name, document.Value));
+        }
+
+        var kept = nameless.Count == 0 ? [] : known.All.Where(record => !records.ContainsKey(record.Name));
+        var list = new CustomerList([.. records.Values.Select(read => read.Record), .. kept]);
+        var ofRecords =
+            from read in records.Values
+            from problem in list.ProblemsOf(read.Record)
+            orderby read.Line
+            select $"line {read.Line}, customer {read.Record.Name}: {problem}";
+        return new(list, [.. nameless.Select(ExplainNameless), .. ofForm, .. ofRecords], NamesAll: nameless.Count == 0);
     }
 
     /// <summary>The documents without empty ones, and with the items of a <c>List</c> in its place.</summary>
-    public static IEnumerable<(long Line, JsonElement Value)> Unpack(IEnumerable<(long Line, JsonElement Value)> documents) =>
+    public static IEnumerable<YamlDocument> Unpack(IEnumerable<YamlDocument> documents) =>
         from document in documents
-        where document.Value.ValueKind != JsonValueKind.Null
-        let items = Member(document.Value, "items")
-        from item in items.ValueKind == JsonValueKind.Array ? items.EnumerateArray() : Enumerable.Repeat(document.Value, 1)
-        select (document.Line, item);
+        where document.Value.ValueKind != JsonValueKind.Null || document.Mistake is not null
+        let lists = Members(document.Value, "items").Where(items => items.ValueKind == JsonValueKind.Array).ToArray()
+        from item in lists.Length > 0 ? lists.SelectMany(items => items.EnumerateArray()) : [document.Value]
+        select document with { Value = item };
 
-    /// <summary>The customer that a document describes; null if it is no customer's record.</summary>
+    /// <summary>The customer that a document describes, also if one of <c>apiVersion</c> and <c>kind</c> is mistyped; null if it is no customer's record.</summary>
     public static string? NameOf(JsonElement document)
     {
-        var isRecord = $"{Member(document, "apiVersion")}" == CustomerRecord.ApiVersion && $"{Member(document, "kind")}" == CustomerRecord.Kind;
-        return isRecord && Member(Member(document, "metadata"), "name") is { ValueKind: JsonValueKind.String or JsonValueKind.Number } name ? $"{name}" : null;
+        var names = Members(document, "metadata").SelectMany(metadata => Members(metadata, "name")).DistinctBy(name => $"{name}").ToArray();
+        return IsRecord(document) && names is [{ ValueKind: JsonValueKind.String or JsonValueKind.Number } only] ? $"{only}" : null;
+    }
+
+    private static bool IsRecord(JsonElement document) => $"{Member(document, "kind")}" switch
+    {
+        CustomerRecord.Kind => true,
+        "PicoEndpoint" => false,
+        _ => $"{Member(document, "apiVersion")}" == CustomerRecord.ApiVersion,
+    };
+
+    private static string ExplainNameless(YamlDocument document) => document.Mistake ?? (NameOf(document.Value) is { } name
+        ? $"line {document.Line}: metadata.name is \"{FieldReader.Hide(name)}\": give {CustomerRules.NameRule}"
+        : $"line {document.Line}: give a document with {Head}");
+
+    // The hashes tell whose document it is. So an edit that takes access away holds also if it damages the name.
+    private static string? FindHolder(JsonElement document, CustomerList known)
+    {
+        var spec = Member(document, "spec");
+        var holders = CustomerRules.Read("any", spec).Credentials.SelectMany(credential => known.HoldersOf(credential.Sha256));
+        return holders.Select(holder => holder.Name).Distinct().ToArray() is [var name] ? name : null;
+    }
+
+    private static CustomerRecord ReadRecord(string name, JsonElement document)
+    {
+        var record = CustomerRules.Read(name, Member(document, "spec")) with { Labels = LabelsOf(document) };
+        if ($"{Member(document, "apiVersion")}" != CustomerRecord.ApiVersion || $"{Member(document, "kind")}" != CustomerRecord.Kind)
+            record = record with { Problems = [.. record.Problems, $"give a document with {Head}"] };
+
+        // Any of these may hide a restriction.
+        var doubts = FindDoubts(document).ToArray();
+        return doubts.Length == 0 ? record : record with { IsSuspended = true, HasUnknownIds = true, Problems = [.. record.Problems, .. doubts] };
+    }
+
+    private static IEnumerable<string> FindDoubts(JsonElement document)
+    {
+        foreach (var field in document.EnumerateObject())
+        {
+            if (field.Name is not ("apiVersion" or "kind" or "metadata" or "spec" or "status"))
+                yield return $"{FieldReader.Hide(field.Name)} is unknown here: indent it under spec";
+            else if (field.Name is "metadata" or "status" && Members(field.Value, "suspended").Any())
+                yield return $"{field.Name}.suspended has no effect there: move it under spec";
+        }
+
+        if (FindRepeatedKey(document) is { } key)
+            yield return $"{FieldReader.Hide(key)} stands twice: give each key once; a line --- separates documents";
+    }
+
+    private static string? FindRepeatedKey(JsonElement value)
+    {
+        if (value.ValueKind == JsonValueKind.Array)
+            return value.EnumerateArray().Select(FindRepeatedKey).FirstOrDefault(key => key is not null);
+        if (value.ValueKind != JsonValueKind.Object)
+            return null;
+        var keys = new HashSet<string>(StringComparer.Ordinal);
+        return value.EnumerateObject().Select(field => keys.Add(field.Name) ? FindRepeatedKey(field.Value) : field.Name).FirstOrDefault(key => key is not null);
+    }
+
+    // Nobody knows which of two different documents is meant.
+    private static CustomerRecord Join(CustomerRecord? first, CustomerRecord second)
+    {
+        const string Twice = "it stands a second time: give each customer one document";
+        if (first is null)
+            return second;
+        var joined = second with { Problems = [.. first.Problems.Union(second.Problems).Union([Twice])] };
+        return first.Equals(second) ? joined : joined with { IsSuspended = true, HasUnknownIds = true };
+    }
+
+    private static Dictionary<string, string> LabelsOf(JsonElement document)
+    {
+        var labels = new Dictionary<string, string>(StringComparer.Ordinal);
+        if (Member(Member(document, "metadata"), "labels") is { ValueKind: JsonValueKind.Object } written)
+        {
+            foreach (var label in written.EnumerateObject())
+                labels[label.Name] = label.Value.ValueKind == JsonValueKind.String ? $"{label.Value}" : label.Value.GetRawText();
+        }
+
+        return labels;
     }
 
     private static JsonElement Member(JsonElement value, string name) =>
         value.ValueKind == JsonValueKind.Object && value.TryGetProperty(name, out var member) ? member : default;
+
+    private static IEnumerable<JsonElement> Members(JsonElement value, string name) =>
+        value.ValueKind == JsonValueKind.Object ? value.EnumerateObject().Where(field => field.NameEquals(name)).Select(field => field.Value) : [];
 }

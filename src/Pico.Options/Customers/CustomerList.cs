@@ -31,12 +31,27 @@ public sealed class CustomerList
     /// <summary>The records, in no order.</summary>
     public IReadOnlyCollection<CustomerRecord> All => _byName.Values;
 
+    /// <summary>The same for all lists that admit the same agents and clients, whatever their order. The first use computes it.</summary>
+    public string Digest => field ??= ListDigest.Of(All.SelectMany(DigestLines));
+
     /// <summary>The record of that name; null if there is none.</summary>
     public CustomerRecord? Find(string name) => _byName.GetValueOrDefault(name);
 
     /// <summary>The record and the entry that have <paramref name="endpointId"/>, in either case; null if none has.</summary>
     public (CustomerRecord Customer, CustomerEndpoint Endpoint)? FindEndpoint(string endpointId) =>
         _byEndpoint.TryGetValue(endpointId, out var found) ? found : null;
+
+    /// <summary>True if <paramref name="endpointId"/>, in either case, is a suspended customer's, or if its entry has a mistake.</summary>
+    public bool IsClosed(string endpointId)
+    {
+        ArgumentNullException.ThrowIfNull(endpointId);
+        if (FindEndpoint(endpointId) is { } entry)
+            return entry.Customer.IsSuspended;
+        // An entry's name has no hyphen.
+        return endpointId.LastIndexOf('-') is > 0 and var hyphen
+            && _byName.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(endpointId.ToLowerInvariant().AsSpan(0, hyphen), out var record)
+            && (record.HasUnknownIds || record.WrongIds.Contains(endpointId, StringComparer.OrdinalIgnoreCase));
+    }
 
     /// <summary>The record that has the hash. If several have it, two of them: such a hash admits nobody.</summary>
     public IReadOnlyList<CustomerRecord> HoldersOf(string sha256) => _byHash.GetValueOrDefault(sha256, []);
@@ -51,4 +66,12 @@ public sealed class CustomerList
             where other is not null
             select $"spec.credentials has {credential.Fingerprint}, which the customer {other.Name} has too, so it admits neither: give each its own secret");
     }
+
+    private static IEnumerable<string> DigestLines(CustomerRecord record) =>
+    [
+        $"{record.Name} {record.IsSuspended} {record.HasUnknownIds}",
+        .. record.Credentials.Select(credential => $"{record.Name} {credential.Sha256} {credential.Expires?.UtcTicks}"),
+        .. record.Endpoints.Select(endpoint => $"{endpoint.Id} {endpoint.Protocol} {endpoint.IsPublic} {endpoint.Policy}"),
+        .. record.WrongIds,
+    ];
 }

@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using Pico.Options.Endpoints;
 
 namespace Pico.Options.Customers;
@@ -18,13 +19,25 @@ public sealed record CustomerRecord(string Name, IReadOnlyList<CustomerCredentia
     /// <summary>What is wrong in the document, each with its field and what would be right. A wrong credential or entry is not in the record.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 
+    /// <summary>The IDs of its wrong entries. They stay reserved, and lead nowhere.</summary>
+    public IReadOnlyList<string> WrongIds { get; init; } = [];
+
+    /// <summary>True if a mistake hides an entry's name. Then every ID that the record could have, and has no right entry for, counts as wrong.</summary>
+    public bool HasUnknownIds { get; init; }
+
+    /// <summary>The labels of its document. They decide nothing.</summary>
+    public IReadOnlyDictionary<string, string> Labels { get; init; } = ReadOnlyDictionary<string, string>.Empty;
+
     /// <summary>True if both records say the same.</summary>
     public bool Equals(CustomerRecord? other) =>
         other is not null
-        && (Name, IsSuspended) == (other.Name, other.IsSuspended)
+        && (Name, IsSuspended, HasUnknownIds) == (other.Name, other.IsSuspended, other.HasUnknownIds)
         && Credentials.SequenceEqual(other.Credentials)
         && Endpoints.SequenceEqual(other.Endpoints)
-        && Problems.SequenceEqual(other.Problems);
+        && Problems.SequenceEqual(other.Problems)
+        && WrongIds.SequenceEqual(other.WrongIds)
+        && Labels.Count == other.Labels.Count
+        && Labels.All(label => other.Labels.GetValueOrDefault(label.Key) == label.Value);
 
     /// <inheritdoc/>
     public override int GetHashCode() => Name.GetHashCode(StringComparison.Ordinal);

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Globalization;
 using System.Text.Json;
 using Pico.Options.Endpoints;
 
@@ -7,7 +6,7 @@ namespace Pico.Options.Customers;
 
 /// <summary>
 /// Reads and checks a customer's record, for the customers file and for Kubernetes. It is pure. What is wrong admits nothing:
-/// a wrong credential or entry is left out, and a record whose <c>suspended</c> is in doubt is suspended.
+/// a wrong credential or entry is left out, and a record is suspended if its <c>suspended</c> is in doubt, or a restriction has gone astray.
 /// </summary>
 public static class CustomerRules
 {
@@ -28,7 +27,6 @@ public static class CustomerRules
 
     private static readonly SearchValues<char> LettersAndDigits = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789");
     private static readonly SearchValues<char> LabelChars = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789-");
-    private static readonly string[] TimeFormats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz"];
     private static readonly string[] SpecKeys = ["credentials", "endpoints", "suspended"];
     private static readonly string[] CredentialKeys = ["sha256", "expires"];
     private static readonly string[] SessionKeys = ["type", "sessionName"];
@@ -51,62 +49,95 @@ public static class CustomerRules
         if (!IsName(name))
             problems.Add($"metadata.name is \"{FieldReader.Hide(name)}\": give {NameRule}");
         if (problems.Count > 0 || !fields.Expect(SpecKeys))
-            return new(name, [], [], IsSuspended: false) { Problems = problems };
+            return new(name, [], [], IsSuspended: false) { Problems = problems, HasUnknownIds = true };
 
-        var hasUnknownKey = problems.Count > 0; // perhaps "suspend"
+        var hasUnknownKey = problems.Count > 0; // perhaps "suspend", or "endpoint"
         var isSuspended = (fields.Switch("suspended") ?? true) || hasUnknownKey;
-        return new(name, ReadCredentials(fields, problems), ReadEndpoints(name, fields, problems), isSuspended) { Problems = problems };
+        var record = new CustomerRecord(name, [], [], isSuspended) { Problems = problems, HasUnknownIds = hasUnknownKey };
+        record = ReadEndpoints(ReadCredentials(record, fields, problems), fields, problems);
+        return problems.Count > 0 && spec.EnumerateObject().Any(field => HasSuspension(field.Value)) ? record with { IsSuspended = true } : record;
     }
 
-    private static List<CustomerCredential> ReadCredentials(FieldReader spec, List<string> problems)
+    // A line that is indented too far becomes a field of the item before it.
+    private static bool HasSuspension(JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.Array => value.EnumerateArray().Any(HasSuspension),
+        JsonValueKind.Object => value.EnumerateObject().Any(field => field.Name.StartsWith("suspend", StringComparison.Ordinal) || HasSuspension(field.Value)),
+        _ => false,
+    };
+
+    private static CustomerRecord ReadCredentials(CustomerRecord record, FieldReader spec, List<string> problems)
     {
         var credentials = new List<CustomerCredential>();
+        var wrong = new HashSet<string>(StringComparer.Ordinal);
         foreach (var fields in spec.Items("credentials", MaxCredentials))
         {
             var before = problems.Count;
+            // One hyphen too many parts an expiry from its hash.
+            if (fields.HasWithout("expires", key: "sha256"))
+                record = record with { IsSuspended = true };
             if (!fields.Expect(CredentialKeys))
                 continue;
             var hash = fields.Find("sha256")?.ToString().ToLowerInvariant() ?? "";
             if (!CustomerSecret.IsHash(hash))
                 fields.Refuse<string>("sha256", $"the SHA-256 of the secret as {CustomerSecret.Digits} hexadecimal digits, which pico invite prints");
-            else if (credentials.Exists(other => other.Sha256 == hash))
+            var credential = new CustomerCredential(hash, ReadTime(fields, "expires"));
+            var twin = credentials.Find(other => other.Sha256 == hash);
+            if (problems.Count > before || (twin is not null && twin != credential))
+                wrong.Add(hash);
+            if (twin is not null)
                 problems.Add($"{fields.Path}.sha256 stands twice: remove one");
-            var expires = ReadTime(fields, "expires");
             if (problems.Count == before)
-                credentials.Add(new(hash, expires));
+                credentials.Add(credential);
         }
 
-        return credentials;
+        return record with { Credentials = credentials.FindAll(credential => !wrong.Contains(credential.Sha256)) };
     }
 
     private static DateTimeOffset? ReadTime(FieldReader fields, string name) =>
         fields.Text(name) is not { } text ? null
-        : DateTimeOffset.TryParseExact(text, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time.ToUniversalTime()
-        : fields.Refuse<DateTimeOffset?>(name, "a time with its zone, such as 2027-01-31T18:00:00Z");
+        : Timestamp.TryParse(text, out var time) ? time
+        : fields.Refuse<DateTimeOffset?>(name, Timestamp.Rule);
 
-    private static List<CustomerEndpoint> ReadEndpoints(string customer, FieldReader spec, List<string> problems)
+    private static CustomerRecord ReadEndpoints(CustomerRecord record, FieldReader spec, List<string> problems)
     {
         var endpoints = new List<CustomerEndpoint>();
-        foreach (var (index, fields) in spec.Items("endpoints", MaxEndpoints).Index())
+        var wrongIds = new List<string>();
+        var ofList = problems.Count;
+        var items = spec.Items("endpoints", MaxEndpoints);
+        var hasUnknownIds = record.HasUnknownIds || problems.Count > ofList;
+        foreach (var (index, fields) in items.Index())
         {
             var before = problems.Count;
-            if (!fields.Expect(EntryKeys))
+            // One hyphen too many parts an access rule from its entry.
+            if (fields.HasWithout("access", key: "name"))
+                record = record with { IsSuspended = true };
+            var endpoint = fields.Expect(EntryKeys) ? ReadEndpoint(record.Name, fields, problems) with { Index = index } : null;
+            if (endpoint is null || !IsEntryName(endpoint.Name))
+            {
+                hasUnknownIds = true;
                 continue;
-            var endpoint = ReadEndpoint(customer, fields, problems) with { Index = index };
-            if (endpoints.Exists(other => other.Name == endpoint.Name))
+            }
+
+            var twin = endpoints.Find(other => other.Name == endpoint.Name);
+            if (problems.Count > before || (twin is not null && twin with { Index = index } != endpoint))
+                wrongIds.Add(endpoint.Id);
+            if (twin is not null)
                 problems.Add($"{fields.Path}.name is \"{endpoint.Name}\" a second time: give each entry its own name");
             if (problems.Count == before)
                 endpoints.Add(endpoint);
         }
 
-        return endpoints;
+        return record with { Endpoints = endpoints.FindAll(endpoint => !wrongIds.Contains(endpoint.Id)), WrongIds = wrongIds, HasUnknownIds = hasUnknownIds };
     }
+
+    private static bool IsEntryName(string name) => name.Length > 0 && !name.AsSpan().ContainsAnyExcept(LettersAndDigits);
 
     private static CustomerEndpoint ReadEndpoint(string customer, FieldReader fields, List<string> problems)
     {
         var name = fields.Find("name") is { ValueKind: JsonValueKind.String or JsonValueKind.Number } written ? written.ToString() : "";
         var id = $"{customer}-{name}";
-        if (name.Length == 0 || name.AsSpan().ContainsAnyExcept(LettersAndDigits))
+        if (!IsEntryName(name))
             fields.Refuse<string>("name", EntryNameRule);
         else if (id.Length > MaxIdLength)
             fields.Refuse<string>("name", $"a shorter one, since the endpoint ID {customer}-NAME may have {MaxIdLength} characters");

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using Pico.Options.Types;
 
@@ -44,6 +45,9 @@ internal readonly struct FieldReader(JsonElement value, string path, List<string
         return false;
     }
 
+    /// <summary>True if the value is an object that has <paramref name="name"/>, and lacks <paramref name="key"/>.</summary>
+    public bool HasWithout(string name, string key) => value.ValueKind == JsonValueKind.Object && Raw(name) is not null && Raw(key) is null;
+
     /// <summary>The field as it was written, also if it is null.</summary>
     public JsonElement? Raw(string name) => value.TryGetProperty(name, out var field) ? field : null;
 
@@ -56,10 +60,10 @@ internal readonly struct FieldReader(JsonElement value, string path, List<string
         : field.ValueKind is JsonValueKind.String or JsonValueKind.Number ? field.ToString()
         : Refuse<string>(name, "a text");
 
-    /// <summary>A whole number from 1 to <paramref name="most"/>.</summary>
+    /// <summary>A whole number from 1 to <paramref name="most"/>, also in quotes. A leading zero could mean octal.</summary>
     public int? Number(string name, int most) =>
         Find(name) is not { } field ? null
-        : field.ValueKind == JsonValueKind.Number && field.TryGetInt32(out var number) && number >= 1 && number <= most ? number
+        : int.TryParse($"{field}", NumberStyles.None, CultureInfo.InvariantCulture, out var number) && $"{field}" is not ['0', ..] && number <= most ? number
         : Refuse<int?>(name, $"a number from 1 to {most}");
 
     /// <summary>True or false, and false if it is missing. Null if it is anything else.</summary>

@@ -81,6 +81,9 @@ public sealed record EndpointPolicy
     /// </summary>
     public bool IsPrivate { get; init; }
 
+    /// <summary>True if nothing leads to it at this node, since its customer is suspended or its entry is wrong. It is no setting and no part of the text.</summary>
+    public bool IsClosed { get; init; }
+
     /// <summary>True if the access rule or the session depends on the client's address.</summary>
     public bool NeedsClientAddress => Access.Networks is not null || Session is { IsAddress: true };
 

@@ -9,10 +9,10 @@ namespace Pico.Server.Auth;
 /// </summary>
 /// <param name="name">The option and the path, for messages.</param>
 /// <param name="file">The file.</param>
-/// <param name="apply">Puts its text in force, as far as that is safe. Throws <see cref="FormatException"/> if it has a mistake.</param>
+/// <param name="apply">Puts its text in force, as far as that is safe, and gives its mistakes. Throws <see cref="FormatException"/> to refuse a start.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">The log.</param>
-internal sealed partial class ListFile(string name, WatchedFile file, Action<string> apply, TimeProvider time, ILogger logger) : IDisposable
+internal sealed partial class ListFile(string name, WatchedFile file, Func<string, string?> apply, TimeProvider time, ILogger logger) : IDisposable
 {
     private const int MaxRereads = 32;
 
@@ -37,13 +37,15 @@ internal sealed partial class ListFile(string name, WatchedFile file, Action<str
     {
         try
         {
-            apply(InputFile.Decode(_content = file.Read()));
+            _error = _contentError = apply(InputFile.Decode(_content = file.Read()));
         }
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
         {
             throw new FormatException($"{name}: {e.Message}", e);
         }
 
+        if (_error is not null)
+            LogNotApplied(logger, name, _error);
         _watcher = new FileWatcher(TokenKeys.RefreshInterval, time, Poll);
     }
 
@@ -106,8 +108,7 @@ internal sealed partial class ListFile(string name, WatchedFile file, Action<str
     {
         try
         {
-            apply(InputFile.Decode(content));
-            return null;
+            return apply(InputFile.Decode(content));
         }
         catch (FormatException e)
         {
@@ -115,6 +116,6 @@ internal sealed partial class ListFile(string name, WatchedFile file, Action<str
         }
     }
 
-    [LoggerMessage(2760, LogLevel.Error, "{Source} has a mistake; what that concerns stays as it was: {Reason}")]
+    [LoggerMessage(2760, LogLevel.Error, "{Source} is not all in force. A wrong entry admits nothing, and what cannot be read stays as it was: {Reason}")]
     private static partial void LogNotApplied(ILogger logger, string source, string reason);
 }

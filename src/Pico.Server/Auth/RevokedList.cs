@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using Microsoft.Extensions.Logging;
 using Pico.Options.Customers;
 using Pico.Options.Files;
+using Pico.Server.Auth.Customers;
 
 namespace Pico.Server.Auth;
 
@@ -10,19 +11,23 @@ internal sealed partial class RevokedList : IDisposable
 {
     private readonly RevokedFeed _feed;
     private readonly ListFile? _file;
+    private readonly CustomerBook _customers;
     private readonly string _prefix;
     private readonly ILogger _logger;
     private readonly Lock _lock = new();
     private string _fileText = ""; // under _lock
+    private (int Number, string Text, RevokedLine Line)[] _lines = []; // under _lock
+    private HashSet<string> _warnedOf = []; // under _lock
     private volatile FrozenSet<string> _names = FrozenSet<string>.Empty;
+    private volatile string _digest = ListDigest.Of([]);
 
     /// <summary>Reads nothing yet; <paramref name="prefix"/> is the options' prefix, such as <c>upstream.auth</c>.</summary>
-    public RevokedList(TokenAuthOptions options, string prefix, TimeProvider time, ILogger logger)
+    public RevokedList(TokenAuthOptions options, string prefix, CustomerBook customers, TimeProvider time, ILogger logger)
     {
-        (_feed, _prefix, _logger) = (options.RevokedFeed, prefix, logger);
+        (_feed, _prefix, _customers, _logger) = (options.RevokedFeed, prefix, customers, logger);
         // A file that is removed keeps its last content: an accident must not let anybody back in.
         if (options.RevokedFile is { Length: > 0 } path)
-            _file = new ListFile($"--{prefix}.revoked-file ({path})", new WatchedFile(path, time), Update, time, logger);
+            _file = new ListFile($"--{prefix}.revoked-file ({path})", new WatchedFile(path, time), ApplyFile, time, logger);
     }
 
     /// <summary>Raised after the list has changed.</summary>
@@ -31,11 +36,18 @@ internal sealed partial class RevokedList : IDisposable
     /// <summary>True if there is a list, even an empty one.</summary>
     public bool IsEnabled => _file is not null || _feed.Text is not null;
 
+    /// <summary>The same at all nodes that revoke the same tokens, also if one has an empty list and another has none.</summary>
+    public string Digest => _digest;
+
+    /// <summary>Why the file's content is not in force; null if it is.</summary>
+    public string? FileError => _file?.Error;
+
     /// <summary>Reads the list and follows it. Throws <see cref="FormatException"/> that names the option if the file cannot be read.</summary>
     public void Start()
     {
         _file?.Start();
         _feed.Changed += OnFeed;
+        _customers.Changed += WarnOfDoubts;
         OnFeed();
     }
 
@@ -58,15 +70,21 @@ internal sealed partial class RevokedList : IDisposable
     public void Dispose()
     {
         _feed.Changed -= OnFeed;
+        _customers.Changed -= WarnOfDoubts;
         _file?.Dispose();
     }
 
-    // Who has a leaked token or its whole hash at hand pastes that, and would think it revoked.
-    private static string NameOf(string line) =>
-        CustomerSecret.HasPrefix(line) ? CustomerSecret.Fingerprint(CustomerSecret.Hash(line))
-        : line.StartsWith("eyJ", StringComparison.Ordinal) && line.Split('.') is [var header, var payload, _] ? VerifiedToken.FingerprintOf(header, payload)
-        : line.ToLowerInvariant().Split(':') is ["sha256", { Length: >= CustomerSecret.FingerprintDigits } hash] ? CustomerSecret.Fingerprint(hash)
-        : line;
+    private static IEnumerable<(int Number, string Text, RevokedLine Line)> ReadLines(string? list) =>
+        from line in (list ?? "").ReplaceLineEndings("\n").Split('\n').Index()
+        let text = $" {line.Item.Replace('\t', ' ')}".Split(" #")[0].Trim()
+        where text.Length > 0
+        select (line.Index + 1, text, RevokedLine.Read(text));
+
+    private string? ApplyFile(string text)
+    {
+        Update(text);
+        return null;
+    }
 
     private void OnFeed() => Update(fileText: null);
 
@@ -75,20 +93,39 @@ internal sealed partial class RevokedList : IDisposable
         lock (_lock)
         {
             _fileText = fileText ?? _fileText;
-            var names = $"{_fileText}\n{_feed.Text}".Split(['\r', '\n'])
-                .Select(line => $" {line.Replace('\t', ' ')}".Split(" #")[0].Trim())
-                .Where(line => line.Length > 0)
-                .Select(NameOf)
-                .ToFrozenSet(StringComparer.Ordinal);
+            _lines = [.. ReadLines(_fileText).Concat(ReadLines(_feed.Text)).DistinctBy(line => line.Text)];
+            WarnOfDoubts();
+            var names = _lines.SelectMany(line => line.Line.Names).ToFrozenSet(StringComparer.Ordinal);
             if (names.SetEquals(_names))
                 return;
-            _names = names;
-            LogLoaded(_logger, _prefix, names.Count);
+            (_names, _digest) = (names, ListDigest.Of(names));
+            LogLoaded(_logger, _prefix, _lines.Where(line => line.Line.Doubt is null).DistinctBy(line => line.Line.Names[^1]).Count());
         }
 
         Changed?.Invoke();
     }
 
+    // Once for each line, also if its customer is added later.
+    private void WarnOfDoubts()
+    {
+        lock (_lock)
+        {
+            var warnedOf = new HashSet<string>(StringComparer.Ordinal);
+            foreach (var (number, text, line) in _lines)
+            {
+                var doubt = _customers.List.Find(text) is null ? line.Doubt
+                    : $"{text} is a customer's name, which revokes only JWTs with that subject: suspend the record, or give its secret's fingerprint";
+                if (doubt is not null && warnedOf.Add(text) && !_warnedOf.Contains(text))
+                    LogDoubt(_logger, _prefix, number, doubt);
+            }
+
+            _warnedOf = warnedOf;
+        }
+    }
+
     [LoggerMessage(2761, LogLevel.Information, "{Port}: {Count} subjects, token IDs or fingerprints are revoked")]
     private static partial void LogLoaded(ILogger logger, string port, int count);
+
+    [LoggerMessage(2769, LogLevel.Warning, "{Port}: line {Line} of the revoked list probably revokes nothing: {Doubt}")]
+    private static partial void LogDoubt(ILogger logger, string port, int line, string doubt);
 }

@@ -1,4 +1,4 @@
-using System.Text.Json;
+using Pico.Options.Files;
 using Pico.Server.Auth.Customers;
 
 namespace Pico.Server.Auth;
@@ -55,7 +55,7 @@ public sealed class TokenAuthOptions
     /// Splits the text of <see cref="CustomersFile"/> into documents with their first lines, or throws <see cref="FormatException"/>.
     /// The server itself reads no YAML, so whoever sets that file sets this too.
     /// </summary>
-    public Func<string, IReadOnlyList<(long Line, JsonElement Value)>> ReadDocuments { get; set; } =
+    public Func<string, IReadOnlyList<YamlDocument>> ReadDocuments { get; set; } =
         static _ => throw new InvalidOperationException($"{nameof(CustomersFile)} needs {nameof(ReadDocuments)}.");
 
     /// <summary>Gives the customers' records where there is no <see cref="CustomersFile"/>. It does not make the port ask other agents for tokens.</summary>

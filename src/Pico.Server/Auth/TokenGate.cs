@@ -15,7 +15,6 @@ internal sealed class TokenGate : IAsyncDisposable
 
     private readonly IssuerSet _issuers;
     private readonly TokenCache _cache;
-    private readonly RevokedList _revoked;
     private readonly ILogger _logger;
     private readonly bool _takesJwts;
     private readonly ConcurrentDictionary<TokenWatch, byte> _watches = new();
@@ -29,9 +28,9 @@ internal sealed class TokenGate : IAsyncDisposable
         _takesJwts = options.HasKeys || issuers is { Count: > 0 };
         IsEnabled = options.IsEnabled || _takesJwts;
         Customers = new CustomerBook(options, time, logger);
-        _revoked = new RevokedList(options, prefix, time, logger);
+        Revoked = new RevokedList(options, prefix, Customers, time, logger);
         Customers.Changed += Review;
-        _revoked.Changed += Review;
+        Revoked.Changed += Review;
         _issuers = new IssuerSet(options, issuers ?? [], platformKeys, prefix, time, logger);
         _cache = new TokenCache((issuers ?? []).Select(i => i.Tokens.ClockSkew).Append(options.ClockSkew).Min(), time);
     }
@@ -42,8 +41,11 @@ internal sealed class TokenGate : IAsyncDisposable
     /// <summary>The customers whose secrets it admits. Only the upstream port has any.</summary>
     public CustomerBook Customers { get; }
 
+    /// <summary>The tokens that it refuses although they are valid.</summary>
+    public RevokedList Revoked { get; }
+
     /// <summary>True if a token that was verified can be withdrawn.</summary>
-    public bool CanWithdraw => _revoked.IsEnabled || Customers.IsEnabled;
+    public bool CanWithdraw => Revoked.IsEnabled || Customers.IsEnabled;
 
     /// <summary>
     /// False while there are tokens to be verified and there never was a key, since no place that has them was reached yet. True when all were taken back: the node still serves the tunnels that are open.
@@ -63,7 +65,7 @@ internal sealed class TokenGate : IAsyncDisposable
     /// <summary>Reads the keys and lists. Throws <see cref="FormatException"/> that names the option when one is wrong.</summary>
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        _revoked.Start();
+        Revoked.Start();
         Customers.Start();
         return _issuers.StartAsync(cancellationToken);
     }
@@ -78,7 +80,7 @@ internal sealed class TokenGate : IAsyncDisposable
     public VerifiedToken? Find(ReadOnlySpan<byte> authorization)
     {
         var token = TokenOf(authorization);
-        return !token.IsEmpty && _cache.Find(token, _issuers.KeysVersion) is { } found && !_revoked.Has(found) ? found : null;
+        return !token.IsEmpty && _cache.Find(token, _issuers.KeysVersion) is { } found && !Revoked.Has(found) ? found : null;
     }
 
     /// <summary>Verifies the value of an <c>Authorization</c> field; null or empty is <see cref="TokenFailure.Missing"/>.</summary>
@@ -92,7 +94,7 @@ internal sealed class TokenGate : IAsyncDisposable
     }
 
     /// <summary>Why <paramref name="token"/>, which this gate has verified, no longer admits; null if it still does, its own expiry aside.</summary>
-    public TokenResult? FindWithdrawal(VerifiedToken token) => _revoked.Has(token)
+    public TokenResult? FindWithdrawal(VerifiedToken token) => Revoked.Has(token)
         ? TokenResult.Refused(TokenFailure.Revoked, $"the token {token.Fingerprint} was revoked") with { Holder = token }
         : Customers.FindWithdrawal(token);
 
@@ -121,7 +123,7 @@ internal sealed class TokenGate : IAsyncDisposable
     /// <inheritdoc/>
     public ValueTask DisposeAsync()
     {
-        _revoked.Dispose();
+        Revoked.Dispose();
         Customers.Dispose();
         return _issuers.DisposeAsync();
     }

@@ -1,7 +1,7 @@
 namespace Pico.Server.Auth;
 
 /// <summary>
-/// Ends a tunnel, a connection or a request when its token is withdrawn. <see cref="TokenGate.Watch"/> makes it, and its user disposes of it.
+/// Ends a tunnel or a request to the admin port when its token is withdrawn. <see cref="TokenGate.Watch"/> makes it, and its user disposes of it.
 /// </summary>
 internal sealed class TokenWatch(TokenGate gate, Action<TokenResult> end) : IDisposable
 {

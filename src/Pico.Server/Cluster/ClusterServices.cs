@@ -56,6 +56,7 @@ internal static class ClusterServices
             .AddSingleton<ClusterPort>()
             .AddSingleton<PeerLinks>()
             .AddSingleton<StreamRelay>()
+            .AddSingleton<RuleNotices>()
 
             // A first node needs the rest when another joins it
             .AddSingleton(static services => new Lazy<(ClusterNode, ITunnelPlacement)>(() => (services.GetRequiredService<ClusterNode>(), services.GetRequiredService<Rebalancer>())))

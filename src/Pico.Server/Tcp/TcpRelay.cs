@@ -7,6 +7,7 @@ using Pico.Server.Observing;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
 
@@ -15,7 +16,7 @@ namespace Pico.Server.Tcp;
 /// <summary>A client's way to a TCP endpoint: the stream and what was counted in for it, or why there is none.</summary>
 internal readonly record struct RelayedStream(
     ConnectResult Connected, RequestPermit Permit, ProxyError Error, string Detail, EndpointUpstreams? Endpoint = null, RequestWatch? Watch = null,
-    TimeSpan IdleTimeout = default);
+    TimeSpan IdleTimeout = default, AdmittedClient Client = default);
 
 /// <summary>
 /// Carries a client's byte connection to a TCP endpoint: finds the endpoint, gets a stream to one of its services
@@ -62,7 +63,9 @@ internal sealed partial class TcpRelay(
         {
             await using (stream)
             {
-                end = await raw.SpliceAsync(client, new TunnelStreamEnd(stream), relayed.IdleTimeout, bytes, cancellationToken);
+                var service = new TunnelStreamEnd(stream);
+                using var permission = access.Streams.Watch(client, service, upstream, relayed.Client);
+                end = await raw.SpliceAsync(client, service, relayed.IdleTimeout, bytes, cancellationToken);
                 if (end != StreamError.None)
                     LogBroken(upstream.EndpointId, end);
             }
@@ -110,7 +113,7 @@ internal sealed partial class TcpRelay(
 
         var error = access.Limits.TryEnter(endpoint!, caller.Connection, caller.Address, out var permit);
         var detail = error == ProxyError.None ? "" : $"Too many connections to the endpoint '{endpointId}', of this client or of all.";
-        return new(default, permit, error, detail, endpoint);
+        return new(default, permit, error, detail, endpoint, Client: new(caller.SureAddress, caller.Token, caller.Entrance == TcpEntrance.OwnPort));
     }
 
     private ProxyError Route(string endpointId, TcpEntrance entrance, out EndpointUpstreams? endpoint)

@@ -14,5 +14,6 @@ internal readonly record struct ClientPass(AccessRule Rule, bool PassesPrivacy)
     public static ClientPass Of(EndpointPolicy policy, bool isAtOwnPort) => new(policy.Access, isAtOwnPort || policy.IsPrivate);
 
     /// <summary>True if the client is still admitted under <paramref name="policy"/>.</summary>
-    public bool HoldsFor(EndpointPolicy policy) => (!policy.Access.Restricts || policy.Access == Rule) && (!policy.IsPrivate || PassesPrivacy);
+    public bool HoldsFor(EndpointPolicy policy) =>
+        !policy.IsClosed && (!policy.Access.Restricts || policy.Access == Rule) && (!policy.IsPrivate || PassesPrivacy);
 }

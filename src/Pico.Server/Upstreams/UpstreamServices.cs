@@ -4,6 +4,7 @@ using Pico.Server.Auth;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Node;
+using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Metrics;
 using Pico.Server.Upstreams.Policies;
 using Pico.Server.Upstreams.Tunnels;
@@ -35,6 +36,7 @@ internal static class UpstreamServices
         .AddSingleton(provider => new EndpointOwnership(options.Claims, options.Unclaimed, provider.GetRequiredService<CustomerBook>()))
         .AddSingleton<AgentAuthenticator>()
         .AddSingleton<RegistrationKeeper>()
+        .AddSingleton<OpenStreams>()
         .AddSingleton<RawConnections>()
         .AddSingleton(new ResumeTable(options.ResumeTimeout, MaxResuming) { MinTimeout = options.MinResumeTimeout })
         .AddSingleton<ResumeRouter>()

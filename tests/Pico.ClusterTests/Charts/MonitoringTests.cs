@@ -1,7 +1,5 @@
 using System.Text.Json.Nodes;
-using Pico.Cli;
-using YamlDotNet.Core;
-using YamlDotNet.Core.Events;
+using Pico.Configuration.Loading;
 
 namespace Pico.ClusterTests.Charts;
 
@@ -46,11 +44,6 @@ public sealed class MonitoringTests
         Assert.DoesNotContain(rendering.Of("ConfigMap"), m => m.Name.Contains("dashboard", StringComparison.Ordinal));
     }
 
-    private static JsonNode ReadFile(string name)
-    {
-        var parser = new Parser(new StringReader(File.ReadAllText(Path.Combine(Helm.Chart, "files", name))));
-        parser.Consume<StreamStart>();
-        parser.Consume<DocumentStart>();
-        return YamlJson.Read(parser)!;
-    }
+    private static JsonNode ReadFile(string name) =>
+        JsonNode.Parse(YamlDocuments.Read(File.ReadAllText(Path.Combine(Helm.Chart, "files", name))).Single().Value.GetRawText())!;
 }

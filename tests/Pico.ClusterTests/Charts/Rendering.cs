@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
-using Pico.Cli;
+using System.Text.RegularExpressions;
+using Pico.Configuration.Loading;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 
@@ -29,13 +30,17 @@ internal sealed class Rendering
     /// <summary>Reads a stream of YAML documents. Throws <see cref="YamlException"/> where it is none, also for a key that stands twice.</summary>
     public static Rendering Parse(string yaml, string kubernetes = "")
     {
-        var parser = new Parser(new StringReader(yaml));
+        // Kubernetes reads a file's mode as an octal number.
+        var parser = YamlText.Open(Regex.Replace(yaml, "(?<=defaultMode: )0[0-7]+", mode => $"{Convert.ToInt32(mode.Value, 8)}"), hasTemplates: false);
         parser.Consume<StreamStart>();
         var objects = new List<KubeObject>();
         while (parser.Accept<DocumentStart>(out _))
         {
             parser.Consume<DocumentStart>();
-            if (YamlJson.Read(parser) is JsonObject document)
+            var value = YamlToJson.Read(parser, hasTypes: true);
+            if (!value.HasPlainKeys)
+                throw new YamlException($"A key stands twice in {value.Text}");
+            if (JsonNode.Parse(value.Json) is JsonObject document)
                 objects.Add(new KubeObject(document));
             parser.Consume<DocumentEnd>();
         }

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Pico.Cli;
+using Pico.Configuration.Loading;
 
 namespace Pico.Tests.Cli;
 
@@ -13,6 +14,6 @@ public sealed class YamlJsonTests
 
         YamlJson.Write(yaml, document);
 
-        Assert.True(JsonNode.DeepEquals(document, YamlJson.Read(yaml.ToString())), yaml.ToString());
+        Assert.True(JsonNode.DeepEquals(document, JsonNode.Parse(YamlDocuments.Read(yaml.ToString()).Single().Value.GetRawText())), yaml.ToString());
     }
 }

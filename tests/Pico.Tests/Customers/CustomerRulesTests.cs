@@ -67,8 +67,8 @@ public sealed class CustomerRulesTests(ITestOutputHelper output)
     [Theory]
     [InlineData("{sha256: 9f2c}", "64 hexadecimal digits")]
     [InlineData("{sha256: pico_secret_" + Hash + "}", "(secret)")]
-    [InlineData("{sha256: " + Hash + ", expires: 2027-01-31}", "give a time with its zone")]
-    [InlineData("{sha256: " + Hash + ", expires: 2027-01-31T18:00:00}", "give a time with its zone")]
+    [InlineData("{sha256: " + Hash + ", expires: 2027-01-31}", "give a date, a time and a zone")]
+    [InlineData("{sha256: " + Hash + ", expires: 2027-01-31T18:00:00}", "give a date, a time and a zone")]
     [InlineData("{sha256: " + Hash + ", expire: 2027-01-31T18:00:00Z}", "expire is unknown")]
     public void Credential_WithAMistake_AdmitsNobody_AndNoSecretIsRepeated(string credential, string problem)
     {
@@ -111,7 +111,7 @@ public sealed class CustomerRulesTests(ITestOutputHelper output)
     [InlineData(Head + "metadata: {name: a}\nspec: {}\n" + Head + "metadata: {name: b}\nspec: {}", "a line --- separates documents")]
     [InlineData(Head + "metadata:\n\tname: a", "line 4: a tab")]
     [InlineData(Head + "metadata: {name: a\n", "line ")]
-    [InlineData("a: &x 1\nb: *x", "line 2: aliases")]
+    [InlineData("a: &x 1\nb: *y", "line 2: this alias")]
     [InlineData("---\n\0---\nname: a", "line 2: a zero byte")]
     [InlineData("[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]", "nested too deeply")]
     public void File_WithAMistake_IsRefusedWithItsPlace(string text, string problem) =>
@@ -131,7 +131,7 @@ public sealed class CustomerRulesTests(ITestOutputHelper output)
         Assert.Equal(10_000, list.All.Count);
         Assert.Equal("c9999", list.FindEndpoint("C9999-DB")?.Customer.Name);
         Assert.Equal("c9", Assert.Single(list.HoldersOf($"{9:x64}")).Name);
-        Assert.StartsWith("line 110001: a tab", Assert.Throws<FormatException>(() => YamlDocuments.Read($"{text}\tx: 1")).Message, StringComparison.Ordinal);
+        Assert.StartsWith("line 110001: a tab", YamlDocuments.Read($"{text}\tx: 1")[^1].Mistake, StringComparison.Ordinal);
     }
 
     private static CustomerRecord Read(string spec) => CustomerRules.Read("acme", YamlDocuments.Read(spec)[0].Value);

@@ -1,5 +1,5 @@
-using System.Text.Json;
 using Microsoft.Extensions.Logging;
+using Pico.Options;
 using Pico.Options.Customers;
 using Pico.Options.Files;
 
@@ -13,9 +13,6 @@ internal sealed partial class CustomerBook : IDisposable
 {
     private const int MaxFormerSecrets = 10_000;
 
-    /// <summary>The wall clock can be set, so a distant expiry is looked at again from time to time.</summary>
-    private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(1);
-
     private readonly ICustomerSource? _source;
     private readonly ListFile? _file;
     private readonly TimeProvider _time;
@@ -23,8 +20,7 @@ internal sealed partial class CustomerBook : IDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _known = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _lock = new();
-    private ITimer? _expiry; // under _lock
-    private DateTimeOffset? _nextExpiry; // under _lock
+    private CancellationTokenSource? _expiries; // ends the wait for those of the last list; under _lock
     private bool _isDisposed; // under _lock
     private volatile CustomerList _list = CustomerList.Empty;
     private volatile Dictionary<string, string> _formerHolders = []; // the customer of each hash that was removed; replaced, never changed
@@ -46,8 +42,11 @@ internal sealed partial class CustomerBook : IDisposable
     /// <summary>Raised after the records have changed, or a credential has expired.</summary>
     public event Action? Changed;
 
-    /// <summary>Raised after <see cref="Changed"/>, for each endpoint ID whose entry came, went or changed.</summary>
+    /// <summary>Raised after <see cref="Changed"/>, for each endpoint ID whose entry came, went or changed, or that was closed or opened.</summary>
     public event Action<string>? EndpointChanged;
+
+    /// <summary>Raised with a customer's name when its <see cref="CustomerRecord.HasUnknownIds"/> changes, which concerns IDs that no entry names.</summary>
+    public event Action<string>? UnknownIdsChanged;
 
     /// <summary>True if the records come from anywhere.</summary>
     public bool IsEnabled => _file is not null || _source is not null;
@@ -64,7 +63,7 @@ internal sealed partial class CustomerBook : IDisposable
     /// <summary>Why the content of the customers file is not all in force; null if it is.</summary>
     public string? FileError => _file?.Error;
 
-    /// <summary>Reads the file, or begins to follow the source. Throws <see cref="FormatException"/> that names the option if the file is wrong.</summary>
+    /// <summary>Reads the file, or begins to follow the source. Throws <see cref="FormatException"/> that names the option if a document names no customer.</summary>
     public void Start()
     {
         _file?.Start();
@@ -111,7 +110,8 @@ internal sealed partial class CustomerBook : IDisposable
             if (_isDisposed)
                 return;
             _isDisposed = true;
-            _expiry?.Dispose();
+            _expiries?.Cancel();
+            _expiries?.Dispose();
         }
 
         _file?.Dispose();
@@ -163,7 +163,7 @@ internal sealed partial class CustomerBook : IDisposable
         var stop = _stop.Token;
         try
         {
-            await source.RunAsync(Apply, stop);
+            await source.RunAsync(records => Apply(new(records)), stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -175,20 +175,20 @@ internal sealed partial class CustomerBook : IDisposable
         }
     }
 
-    // A wrong record keeps its previous form, as when the API server refuses an edit. It must not hold up another customer's deletion.
-    private void ApplyFile(IReadOnlyList<(long Line, JsonElement Value)> documents)
+    private string? ApplyFile(IReadOnlyList<YamlDocument> documents)
     {
-        var records = CustomerDocuments.Read(documents, out var mistakes);
-        if (mistakes is null || IsKnown)
-            Apply([.. records.Select(record => record.Problems.Count == 0 ? record : _list.Find(record.Name)).OfType<CustomerRecord>()]);
-        if (mistakes is not null)
-            throw new FormatException(mistakes);
+        var file = CustomerDocuments.Read(documents, _list);
+        // A server that starts has no former record to keep for such a document. Its refusal stops a roll at the first node.
+        if (!file.NamesAll && !IsKnown)
+            throw new FormatException(file.Error);
+        Apply(file.List);
+        return file.Error;
     }
 
     // Called by one thread at a time.
-    private void Apply(IReadOnlyCollection<CustomerRecord> records)
+    private void Apply(CustomerList after)
     {
-        var (before, after) = (_list, new CustomerList(records));
+        var before = _list;
         var changed = before.All.Where(record => !record.Equals(after.Find(record.Name)))
             .Concat(after.All.Where(record => !record.Equals(before.Find(record.Name))))
             .ToArray();
@@ -203,19 +203,20 @@ internal sealed partial class CustomerBook : IDisposable
             LogLoaded(_logger, after.All.Count);
         foreach (var record in _file is null ? [] : changed.Where(record => ReferenceEquals(record, after.Find(record.Name))))
         {
-            foreach (var problem in after.ProblemsOf(record))
-                LogProblem(_logger, record.Name, problem);
             foreach (var endpoint in record.Endpoints.Where(endpoint => endpoint.HasFrom))
                 LogFromIgnored(_logger, endpoint.Id);
         }
 
-        AwaitExpiry();
+        AwaitExpiries(after);
         Changed?.Invoke();
-        foreach (var id in changed.SelectMany(record => record.Endpoints, (_, endpoint) => endpoint.Id).Distinct())
+        foreach (var id in changed.SelectMany(record => record.Endpoints.Select(endpoint => endpoint.Id).Concat(record.WrongIds)).Distinct())
         {
-            if (before.FindEndpoint(id)?.Endpoint != after.FindEndpoint(id)?.Endpoint)
+            if (before.FindEndpoint(id)?.Endpoint != after.FindEndpoint(id)?.Endpoint || before.IsClosed(id) != after.IsClosed(id))
                 EndpointChanged?.Invoke(id);
         }
+
+        foreach (var name in changed.Where(record => record.HasUnknownIds).Select(record => record.Name).Distinct())
+            UnknownIdsChanged?.Invoke(name);
     }
 
     // So an agent that has missed a rotation shows in its customer's status.
@@ -227,34 +228,33 @@ internal sealed partial class CustomerBook : IDisposable
         .Take(MaxFormerSecrets)
         .ToDictionary(StringComparer.Ordinal);
 
-    /// <summary>Sets the timer for the next expiry. True if the one that was awaited has come.</summary>
-    private bool AwaitExpiry()
+    private void AwaitExpiries(CustomerList list)
     {
+        var now = _time.GetUtcNow();
+        var ends = list.All.SelectMany(record => record.Credentials).Select(credential => credential.Expires).OfType<DateTimeOffset>();
+        DateTimeOffset[] coming = [.. ends.Where(end => end > now).Distinct().Order()];
         lock (_lock)
         {
             if (_isDisposed)
-                return false;
-            var now = _time.GetUtcNow();
-            var hasCome = _nextExpiry <= now;
-            _nextExpiry = _list.All.SelectMany(record => record.Credentials).Select(credential => credential.Expires).Where(end => end > now).Min();
-            var wait = _nextExpiry - now is not { } left ? Timeout.InfiniteTimeSpan : left < LongestWait ? left : LongestWait;
-            _expiry ??= _time.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-            _expiry.Change(wait, Timeout.InfiniteTimeSpan);
-            return hasCome;
+                return;
+            _expiries?.Cancel();
+            _expiries?.Dispose();
+            _expiries = new();
+            _ = AnnounceExpiriesAsync(coming, _expiries.Token);
         }
     }
 
-    private void OnTimer()
+    private async Task AnnounceExpiriesAsync(DateTimeOffset[] ends, CancellationToken cancellationToken)
     {
-        if (AwaitExpiry())
+        foreach (var end in ends)
+        {
+            await WallClock.WaitUntilAsync(end, _time, cancellationToken);
             Changed?.Invoke();
+        }
     }
 
     [LoggerMessage(2762, LogLevel.Information, "The records of {Count} customers are in force")]
     private static partial void LogLoaded(ILogger logger, int count);
-
-    [LoggerMessage(2763, LogLevel.Error, "The record of the customer {Customer} has a mistake: {Problem}")]
-    private static partial void LogProblem(ILogger logger, string customer, string problem);
 
     [LoggerMessage(2768, LogLevel.Warning, "The entry of {Endpoint} has from, which only Kubernetes enforces. Use access.networks or a firewall here.")]
     private static partial void LogFromIgnored(ILogger logger, string endpoint);

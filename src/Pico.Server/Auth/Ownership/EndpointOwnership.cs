@@ -19,6 +19,15 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
     public (CustomerRecord Customer, CustomerEndpoint Endpoint)? FindEntry(string endpointId) =>
         customers?.List.FindEndpoint(endpointId) is { } entry && !IsOfWorkload(endpointId) ? entry : null;
 
+    /// <summary>True if the node has customers' records.</summary>
+    public bool HasRecords => customers is { IsEnabled: true };
+
+    /// <summary>The entry for <paramref name="endpointId"/>, also if a PicoEndpoint has taken that ID; null if no record has one.</summary>
+    public CustomerEndpoint? FindWrittenEntry(string endpointId) => customers?.List.FindEndpoint(endpointId)?.Endpoint;
+
+    /// <summary>True if <paramref name="endpointId"/> must lead nowhere (<see cref="CustomerList.IsClosed"/>). A PicoEndpoint that is not remote comes first.</summary>
+    public bool IsClosed(string endpointId) => customers?.List.IsClosed(endpointId) == true && !IsOfWorkload(endpointId);
+
     /// <summary>Null if the agent with <paramref name="token"/> may have <paramref name="endpointId"/>, else the reason.</summary>
     public string? Judge(VerifiedToken token, string endpointId, EndpointProtocol protocol = default)
     {
@@ -26,7 +35,7 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
             return JudgeCustomer(token, endpointId, protocol); // 6
         if (!token.Endpoints.Permit(endpointId))
             return $"{Code}: the token does not permit '{endpointId}', but {token.Endpoints}";
-        if (FindEntry(endpointId) is not null && JudgeAtCustomersId(token, endpointId) is { } refusal) // 5
+        if ((FindEntry(endpointId) is not null || IsClosed(endpointId)) && JudgeAtCustomersId(token, endpointId) is { } refusal) // 5
             return refusal;
         if (knownClaims is not { } claims || token == VerifiedToken.Anonymous || token.Endpoints.Name(endpointId))
             return null;
@@ -59,6 +68,8 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
         var entries = customers.List.Find(token.Customer)?.Endpoints ?? [];
         if (entries.FirstOrDefault(entry => entry.Id == endpointId) is not { } permitted)
         {
+            if (customers.List.Find(token.Customer)?.WrongIds.Contains(endpointId) == true)
+                return $"{Code}: the entry of {endpointId} in the record of the customer {token.Customer} has a mistake; the server's operator must mend it";
             var ids = string.Join(", ", entries.Select(entry => entry.Id).DefaultIfEmpty("no endpoint"));
             return $"{Code}: the record of the customer {token.Customer} does not permit '{endpointId}', but {ids}";
         }

@@ -29,15 +29,16 @@ internal static class PeerQuestion
     /// <summary>How long all of it may take.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Asks. Throws <see cref="QuestionException"/>.</summary>
-    public static async Task<PeerAnswer> AskAsync(PeerNode peer, string question, TimeProvider time, CancellationToken cancellationToken)
+    /// <summary>Asks the part of a node that has <paramref name="endpointId"/>. Throws <see cref="QuestionException"/>.</summary>
+    public static async Task<PeerAnswer> AskAsync(
+        PeerNode peer, string question, TimeProvider time, CancellationToken cancellationToken, string endpointId = EndpointId)
     {
         var nodeId = peer.Life.NodeId;
         using var deadline = new CancellationTokenSource(Timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
-            await using var stream = await peer.Link.OpenAsync(new StreamOpen { EndpointId = EndpointId, Protocol = EndpointProtocol.Http }, either.Token);
+            await using var stream = await peer.Link.OpenAsync(new StreamOpen { EndpointId = endpointId, Protocol = EndpointProtocol.Http }, either.Token);
             await stream.WriteAsync(Encoding.UTF8.GetBytes(question), either.Token);
             stream.CompleteOutput();
             var answer = await ReadAsync(stream, MaxAnswer, either.Token);

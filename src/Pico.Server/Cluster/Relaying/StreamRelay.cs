@@ -4,6 +4,7 @@ using Pico.Server.Cluster.Asking;
 using Pico.Server.Errors;
 using Pico.Server.Observing.Tracing;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
@@ -19,7 +20,8 @@ namespace Pico.Server.Cluster.Relaying;
 /// Never another node's upstream: a relayed stream has one hop. A stream to <see cref="PeerQuestion.EndpointId"/> is a question to this node itself.
 /// </summary>
 internal sealed partial class StreamRelay(
-    RouteTable routes, UpstreamConnector connector, RawConnections raw, Lazy<IPeerAnswers> answers, ClusterMetrics metrics, Tracer tracer, TimeProvider time, ILogger<StreamRelay> logger) : ITunnelHandler
+    RouteTable routes, UpstreamConnector connector, RawConnections raw, OpenStreams streams, Lazy<IPeerAnswers> answers, ClusterMetrics metrics, Tracer tracer,
+    TimeProvider time, ILogger<StreamRelay> logger) : ITunnelHandler
 {
     /// <summary>How many questions of other nodes are answered at once.</summary>
     public const int MaxQuestions = 16;
@@ -102,7 +104,7 @@ internal sealed partial class StreamRelay(
     {
         // An older node would give a private endpoint to any client, and pass on a reason that shows that it exists.
         var isFound = routes.TryGet(open.EndpointId, out var endpoint) && (!endpoint.Policy.IsPrivate || asked.Tunnel.Remote.KnowsPrivacy);
-        if (!isFound || endpoint!.Protocol != open.Protocol) // 1
+        if (!isFound || endpoint!.Policy.IsClosed || endpoint.Protocol != open.Protocol) // 1
             return ValueTask.FromResult(ConnectResult.Failed(ProxyError.NoAvailableUpstreams, $"This node has no upstream of '{open.EndpointId}'."));
 
         // Only the node that has the client can check it.
@@ -129,6 +131,7 @@ internal sealed partial class StreamRelay(
             if (!isOneClients)
                 tracer.End(span); // what comes next on the stream may be of other traces
             var (client, service) = (new TunnelStreamEnd(asked), new TunnelStreamEnd(connected.Stream));
+            using var permission = streams.Watch(client, service, connected.Upstream!, client: null, relayedFor: asked.Tunnel.Remote.Id);
             var end = open.Protocol == EndpointProtocol.Tcp // 4
                 ? await raw.SpliceAsync(client, service, idleTimeout: TimeSpan.Zero, new SpliceBytes(), CancellationToken.None)
                 : await StreamSplice.RunAsync(client, service, idleTimeout: TimeSpan.Zero, bytes: null, time, CancellationToken.None);

@@ -12,7 +12,7 @@ namespace Pico.Server.Proxy.Access;
 ///   1 token ─▶ 2 address ─▶ 3 routing ─▶ 4 protocol ─▶ admitted
 /// </code>
 /// The token comes first, so that anonymous clients cannot discover endpoints, except those that admit browsers or preflights.
-/// A private endpoint is judged as one that does not exist, unless the token names it in full.
+/// A private endpoint is judged as one that does not exist, unless the token names it in full. A closed one always is.
 /// </summary>
 internal static class Admission
 {
@@ -22,7 +22,7 @@ internal static class Admission
     /// <summary>Decides whether the client is admitted, and for which endpoint it counts. That may be one that is <paramref name="offline"/>.</summary>
     public static AdmissionVerdict Decide(in AdmissionFacts facts, OfflineEndpoints offline)
     {
-        if (IsHidden(facts))
+        if (IsHidden(facts) || facts.Policy.IsClosed)
         {
             var unknown = facts with { IsPrivate = false, Endpoint = null, Policy = EndpointPolicy.None, RoutingError = ProxyError.NoAvailableUpstreams };
             return Decide(unknown, offline);

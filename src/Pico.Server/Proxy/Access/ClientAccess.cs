@@ -7,11 +7,12 @@ using Pico.Server.Limits;
 using Pico.Server.Proxy.Ports;
 using Pico.Server.Proxy.Wire;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 
 namespace Pico.Server.Proxy.Access;
 
 /// <summary>What the operator asks of clients: gives <see cref="Admission"/> the facts of the port, and verifies tokens.</summary>
-internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, ProxyOptions options)
+internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenStreams streams, ProxyOptions options)
 {
     private const int UsualCredential = 2048;
 
@@ -24,11 +25,8 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, ProxyO
     /// <summary>True if the port asks for tokens, but not for all endpoints.</summary>
     public bool HasOpenEndpoints => gates.OpenEndpoints is not null;
 
-    /// <summary>True if clients' tokens can be revoked.</summary>
-    public bool CanRevoke => gates.Proxy.CanWithdraw;
-
-    /// <inheritdoc cref="TokenGate.Watch"/>
-    public TokenWatch? Watch(Action<TokenResult> end) => gates.Proxy.Watch(end);
+    /// <summary>Ends what an admitted client has open when its permission is withdrawn.</summary>
+    public OpenStreams Streams => streams;
 
     /// <summary>The facts of the port and the endpoint. The caller adds those of the client. <paramref name="port"/> is null for the proxy port.</summary>
     public AdmissionFacts FactsOf(PortOptions? port, ReadOnlySpan<char> name, EndpointUpstreams? endpoint, EndpointPolicy policy, ProxyError routingError)
@@ -77,7 +75,7 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, ProxyO
 
     /// <summary>
     /// Judges the request of <paramref name="context"/>, and takes what is for Pico off its headers, so that it goes no further. Unless it <paramref name="needsToken"/>
-    /// the result is <see cref="VerifiedToken.Anonymous"/>. The request is aborted if its token is revoked later.
+    /// the result is <see cref="VerifiedToken.Anonymous"/>.
     /// </summary>
     public ValueTask<TokenResult> AdmitAsync(HttpContext context, bool needsToken, bool takesBasic = false)
     {
@@ -98,17 +96,11 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, ProxyO
             credential.Take(field, bytes); // that there are several is all that counts then
         if (takesBasic)
             credential.TakePassword();
-        return WatchAsync(
-            context, TryJudge(credential, out var result) ? new(result) : VerifyAsync(Encoding.Latin1.GetString(credential.Value), context.RequestAborted));
+        return TryJudge(credential, out var result) ? new(result) : VerifyAsync(Encoding.Latin1.GetString(credential.Value), context.RequestAborted);
     }
 
-    private async ValueTask<TokenResult> WatchAsync(HttpContext context, ValueTask<TokenResult> verifying)
-    {
-        var result = await verifying;
-        if (result.IsValid)
-            gates.Proxy.EndWhenWithdrawn(context, result.Token);
-        return result;
-    }
+    /// <inheritdoc cref="TokenGate.EndWhenWithdrawn"/>
+    public void EndWhenWithdrawn(HttpContext context, VerifiedToken token) => gates.Proxy.EndWhenWithdrawn(context, token);
 
     private TokenResult Refused(TokenFailure failure, string reason) => gates.Proxy.Count(TokenResult.Refused(failure, reason));
 }

@@ -11,6 +11,7 @@ using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.Ports;
 using Pico.Server.Proxy.Routing;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Restarts;
 
 namespace Pico.Server.Proxy.General;
@@ -20,7 +21,7 @@ namespace Pico.Server.Proxy.General;
 /// <param name="Policy">The endpoint's policy at the decision. It holds for the whole request.</param>
 /// <param name="Endpoint">Where it goes; null if there is none, or its token does not permit it.</param>
 /// <param name="Token">What became of its token.</param>
-/// <param name="Client">The client's address, if the policy needs it.</param>
+/// <param name="Client">The client's address, if the policy needs it, or a later one may.</param>
 internal readonly record struct ContextAdmission(
     ProxyError Error, EndpointPolicy Policy, EndpointUpstreams? Endpoint = null, TokenResult Token = default, IPAddress? Client = null)
 {
@@ -32,6 +33,20 @@ internal readonly record struct ContextAdmission(
         RequestDoubts.Has(context.Request)
             ? ValueTask.FromResult(new ContextAdmission(ProxyError.BadRequest, EndpointPolicy.None))
             : DecideAsync(context, access, endpoints, token: default);
+
+    /// <summary>Has the admitted request of <paramref name="context"/> aborted when its permission is withdrawn. Null if it cannot be.</summary>
+    public StreamWatch? Watch(HttpContext context, OpenStreams streams)
+    {
+        if (!streams.IsEnabled)
+            return null;
+        var watch = streams.Watch(context.Abort);
+        watch.Client = new(Client, Token.Token, IsAtOwnPort: context.Features.Get<PortOptions>() is not null, IsPreflight(context));
+        context.Features.Set(watch);
+        return watch;
+    }
+
+    /// <summary>Tells that watch where the request goes. False if its permission has ended since admission: it is aborted, and must not be sent.</summary>
+    public static bool MayPass(HttpContext context, Upstream upstream) => context.Features.Get<StreamWatch>()?.Follow(upstream) != false;
 
     /// <summary>The pass of a request that <paramref name="policy"/> has admitted.</summary>
     public static ClientPass PassOf(HttpContext context, EndpointPolicy policy) => ClientPass.Of(policy, context.Features.Get<PortOptions>() is not null);
@@ -55,7 +70,7 @@ internal readonly record struct ContextAdmission(
         var hops = endpoint is null ? default : RequestPassage.CountHops(headers, endpoint.EndpointId);
         var facts = access.FactsOf(port, name.Span, endpoint, policy, hops.IsLoop ? ProxyError.LoopDetected : routingError);
         facts.IsPreflight = IsPreflight(context);
-        facts.Client = policy.NeedsClientAddress ? ClientOf(context) : null;
+        facts.Client = policy.NeedsClientAddress || access.Streams.IsEnabled ? ClientOf(context) : null;
         if (!token.IsJudged && Admission.NeedsToken(facts))
         {
             var verifying = access.AdmitAsync(context, needsToken: true, ClientAccess.TakesBasic(endpoint, policy));

@@ -55,6 +55,7 @@ internal sealed partial class GeneralPath(
         var work = context.Features.Get<ConnectionWork>();
         var isLong = IsLong(context);
         work?.Begin(isLong);
+        using var permission = error == ProxyError.None ? admission.Watch(context, access.Streams) : null;
         var result = error == ProxyError.None ? await ForwardAsync(context, admission, watch) : new ForwardResult(error, token.Reason ?? "", Case: problem);
         work?.End(isLong);
         permit.Exit();

@@ -7,7 +7,7 @@ using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Http1;
 
-/// <summary>Handles time-outs, client disconnects and the node's drain.</summary>
+/// <summary>Handles time-outs, client disconnects, withdrawn permissions and the node's drain.</summary>
 internal sealed partial class Http1Connection : IDeadline, IBodyObserver
 {
     // How many ticks a draining node waits for a request that may already be in transit.
@@ -168,6 +168,22 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
         }
 
         _timeouts.WatchClosedClient();
+    }
+
+    // If the permission has ended since admission, the slot aborts the stream before anything is sent.
+    private void WatchPermission()
+    {
+        if (!_path.Access.Streams.IsEnabled)
+            return;
+        _permission ??= _path.Access.Streams.Watch(OnPermissionWithdrawn);
+        _permission.Client = _intake.Client;
+        _permission.Follow(_upstream!);
+    }
+
+    private void OnPermissionWithdrawn()
+    {
+        _connection.Abort(new ConnectionAbortedException("The client's permission was withdrawn."));
+        OnClientGone();
     }
 
     private void OnClientGone()

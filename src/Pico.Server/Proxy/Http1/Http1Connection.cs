@@ -11,6 +11,7 @@ using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.Ports;
 using Pico.Server.Proxy.Wire;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using HttpMethod = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpMethod;
@@ -44,6 +45,7 @@ internal sealed partial class Http1Connection
     private readonly ConnectionClient? _client;
     private readonly RequestWatch _watch;
     private RequestPermit _permit;
+    private StreamWatch? _permission; // made by the first exchange, if permissions can be withdrawn
     private Upstream? _upstream;
     private TunnelStream? _stream;
     private bool _isOwn;
@@ -99,7 +101,6 @@ internal sealed partial class Http1Connection
                     return _isOver = intake == IntakeStep.Close;
 
                 OnRequest();
-                WatchToken();
                 var error = _intake.Error == ProxyError.None ? Admit() : _intake.Error;
                 var repeats = false;
                 while (error == ProxyError.None)
@@ -178,7 +179,7 @@ internal sealed partial class Http1Connection
             _permit.Exit();
             EndExchange(mayReuse: false);
             _watch.Abandon();
-            _tokenWatch?.Dispose();
+            _permission?.Dispose();
             if (_isOver)
                 WatchClose();
         }
@@ -186,7 +187,7 @@ internal sealed partial class Http1Connection
 
     private void BeginRequest()
     {
-        WatchToken();
+        _permission?.Rest();
         _relay.Clear();
         _pump.Clear();
         _pumpEnd = ProxyError.None;
@@ -261,6 +262,7 @@ internal sealed partial class Http1Connection
 
         _leftover = false;
         _writtenBefore = found.IsReused ? _stream!.Written : 0;
+        WatchPermission();
         _slot.Begin(_stream!);
         _watch.Connected(_upstream!, found.IsReused);
         if (_intake.ParentAt > 0)

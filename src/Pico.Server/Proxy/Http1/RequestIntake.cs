@@ -12,6 +12,7 @@ using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Proxy.Routing;
 using Pico.Server.Proxy.Wire;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Restarts;
 using Pico.Tunnel.Protocol;
 using HttpMethod = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpMethod;
@@ -78,6 +79,9 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
 
     /// <summary>What has admitted the request.</summary>
     public ClientPass Pass => ClientPass.Of(Policy, client.Port is not null);
+
+    /// <summary>What is kept of the client for a later rule.</summary>
+    public AdmittedClient Client { get; private set; }
 
     /// <summary>What changes in the heads of a request that is relayed; null if nothing can.</summary>
     public HeadRewrite? Rewrite { get; private set; }
@@ -244,11 +248,12 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
         Policy = endpoint?.Policy ?? EndpointPolicy.None;
         var facts = access.FactsOf(client.Port, name.Span, endpoint, Policy, routingError);
         facts.IsPreflight = Request.IsPreflight(head);
-        facts.Client = address = Policy.NeedsClientAddress ? RequestObservation.ClientOf(Request, head, trail, client) : null;
+        facts.Client = address = Policy.NeedsClientAddress || access.Streams.IsEnabled ? RequestObservation.ClientOf(Request, head, trail, client) : null;
         if (Admission.NeedsToken(facts) && !TryTakeToken(head, ClientAccess.TakesBasic(endpoint, Policy)))
             return IntakeStep.Verify;
 
         facts.Token = Token;
+        Client = new(address, Token.Token, IsAtOwnPort: client.Port is not null, facts.IsPreflight);
         (var error, Policy, Endpoint, Offline) = Admission.Decide(facts, endpoints.Offline);
         if (error != ProxyError.None)
             return Refuse(error);

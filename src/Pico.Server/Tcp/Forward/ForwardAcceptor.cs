@@ -40,6 +40,7 @@ internal sealed partial class ForwardAcceptor(ClientAccess access, TcpRelay rela
             return;
         }
 
+        access.EndWhenWithdrawn(context, admitted.Token);
         var transport = await TunnelUpgrade.AcceptAsync(context); // 2
         if (transport is null)
             return;

@@ -1,5 +1,6 @@
 using Pico.Options.Endpoints;
 using Pico.Server.Auth.Ownership;
+using Pico.Server.Upstreams.Access;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Upstreams.Policies;
@@ -10,11 +11,18 @@ namespace Pico.Server.Upstreams.Policies;
 /// </summary>
 internal sealed class PolicyMerger(EndpointDefaults defaults, IEndpointClaims? claims, EndpointOwnership? ownership)
 {
+    /// <summary>True if the node knows of PicoEndpoints or of customers' records.</summary>
+    public bool HasDeclarations => claims is not null || ownership is { HasRecords: true };
+
     /// <summary>What the PicoEndpoint and the customer's entry of <paramref name="endpointId"/> ask for.</summary>
-    public EndpointPolicy Declared(string endpointId)
+    public EndpointPolicy Declared(string endpointId) => WithEntry(claims?.PolicyOf(endpointId) ?? EndpointPolicy.None, endpointId);
+
+    /// <summary>What they say of the streams that are open to <paramref name="endpointId"/>.</summary>
+    public StreamTerms TermsOf(string endpointId)
     {
-        var claimed = claims?.PolicyOf(endpointId) ?? EndpointPolicy.None;
-        return ownership?.FindEntry(endpointId)?.Endpoint.Policy is { } entered && entered != claimed ? Override(claimed, entered) : claimed;
+        // Only an invalid PicoEndpoint admits nobody. It refuses new clients, but nobody has meant it to end a session.
+        var claimed = claims?.PolicyOf(endpointId) is { Access.Networks: null or [_, ..] } valid ? valid : EndpointPolicy.None;
+        return new(WithEntry(claimed, endpointId).Access, ownership?.FindWrittenEntry(endpointId), ownership?.IsClosed(endpointId) == true);
     }
 
     /// <summary>The policy for <paramref name="upstreams"/>, which are of one endpoint and at least one.</summary>
@@ -30,8 +38,13 @@ internal sealed class PolicyMerger(EndpointDefaults defaults, IEndpointClaims? c
         var declared = Declared(upstreams[0].EndpointId);
         if (declared != EndpointPolicy.None)
             policy = Override(policy, declared);
+        if (ownership?.IsClosed(upstreams[0].EndpointId) == true)
+            policy = policy with { IsClosed = true };
         return !policy.IsPrivate && HasPrivate(upstreams) ? policy with { IsPrivate = true } : policy;
     }
+
+    private EndpointPolicy WithEntry(EndpointPolicy claimed, string endpointId) =>
+        ownership?.FindEntry(endpointId)?.Endpoint.Policy is { } entered && entered != claimed ? Override(claimed, entered) : claimed;
 
     // Only an entry makes a customer's registration public, so one whose entry is gone stays private until it ends.
     private bool HasPrivate(ReadOnlySpan<Upstream> upstreams)

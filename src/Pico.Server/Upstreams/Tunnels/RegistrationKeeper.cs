@@ -2,16 +2,17 @@ using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Ownership;
+using Pico.Server.Upstreams.Access;
 
 namespace Pico.Server.Upstreams.Tunnels;
 
 /// <summary>
 /// Keeps running registrations true to who has which endpoint ID (<see cref="IEndpointClaims"/>, <see cref="CustomerBook"/>): when that changes,
-/// those that would be refused now are ended, with the reason; the agent asks again from time to time. Streams that are open live on.
+/// those that would be refused now are ended, with the reason; the agent asks again from time to time. <see cref="OpenStreams"/> then judges what is open.
 /// </summary>
 internal sealed partial class RegistrationKeeper(
-    UpstreamOptions options, CustomerBook customers, AgentTunnels tunnels, TunnelAdmission admission, RouteTable routes, TimeProvider time,
-    ILogger<RegistrationKeeper> logger) : IDisposable
+    UpstreamOptions options, CustomerBook customers, TunnelAdmission admission, RouteTable routes, OpenStreams streams,
+    TimeProvider time, ILogger<RegistrationKeeper> logger) : IDisposable
 {
     /// <summary>How long the start waits for the claims: agents that come before those are known are refused, and ask again later.</summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(5);
@@ -23,6 +24,7 @@ internal sealed partial class RegistrationKeeper(
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         customers.EndpointChanged += Note;
+        customers.UnknownIdsChanged += NoteAllOf;
         _ = KeepAsync();
         if (options.Claims is { } claims)
         {
@@ -50,12 +52,20 @@ internal sealed partial class RegistrationKeeper(
         if (options.Claims is { } claims)
             claims.Changed -= Note;
         customers.EndpointChanged -= Note;
+        customers.UnknownIdsChanged -= NoteAllOf;
         _changed.Writer.TryComplete();
         _stop.Cancel();
         _stop.Dispose();
     }
 
     private void Note(string endpointId) => _changed.Writer.TryWrite(endpointId);
+
+    private void NoteAllOf(string customer)
+    {
+        var prefix = $"{customer}-";
+        foreach (var endpoint in routes.Endpoints.Where(endpoint => endpoint.EndpointId.StartsWith(prefix, StringComparison.Ordinal)))
+            Note(endpoint.EndpointId);
+    }
 
     private async Task RunAsync(IEndpointClaims claims)
     {
@@ -80,12 +90,14 @@ internal sealed partial class RegistrationKeeper(
                 ids.Add(id);
             foreach (var id in ids)
                 routes.Reconsider(id);
-            if (!ids.Any(id => routes.TryGet(id, out var endpoint) && endpoint.IsHere))
-                continue;
-            foreach (var tunnel in tunnels.All)
+            foreach (var tunnel in ids.SelectMany(TunnelsOf).Distinct())
                 TryJudge(tunnel, ids);
+            streams.Review(ids);
         }
     }
+
+    private IEnumerable<TunnelRecord> TunnelsOf(string endpointId) =>
+        routes.TryGet(endpointId, out var endpoint) ? endpoint.Upstreams.ToArray().Select(upstream => (upstream as LocalUpstream)?.Record).OfType<TunnelRecord>() : [];
 
     // A fault with one must not let all others keep what is no longer theirs.
     private void TryJudge(TunnelRecord tunnel, HashSet<string> endpointIds)

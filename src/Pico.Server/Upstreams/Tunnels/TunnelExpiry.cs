@@ -1,3 +1,4 @@
+using Pico.Options;
 using Pico.Server.Auth;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -12,9 +13,6 @@ internal static class TunnelExpiry
 {
     /// <summary>How long the agent has for putting another tunnel in the place of this one before it gets no new requests.</summary>
     public static readonly TimeSpan TimeToReplace = TimeSpan.FromSeconds(10);
-
-    // What a timer takes at once.
-    private static readonly TimeSpan LongestWait = TimeSpan.FromDays(1);
 
     /// <summary>Returns when the tunnel was told to go and is closed, or at <paramref name="stop"/>.</summary>
     public static async Task WatchAsync(TunnelRecord tunnel, TimeSpan grace, TimeProvider time, CancellationToken stop)
@@ -50,8 +48,7 @@ internal static class TunnelExpiry
             expires += token.ClockSkew;
         try
         {
-            for (var left = expires - time.GetUtcNow(); left > TimeSpan.Zero; left = expires - time.GetUtcNow())
-                await Task.Delay(left < LongestWait ? left : LongestWait, time, stop);
+            await WallClock.WaitUntilAsync(expires, time, stop);
         }
         catch (OperationCanceledException)
         {

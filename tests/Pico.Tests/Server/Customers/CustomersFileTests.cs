@@ -37,11 +37,38 @@ public sealed class CustomersFileTests : IDisposable
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task File_WithAMistake_KeepsTheServerFromStarting()
+    public async Task Document_ThatNamesNoCustomer_KeepsTheServerFromStarting()
     {
-        var failure = await Assert.ThrowsAsync<ServerStartException>(() => StartAsync(Acme.Replace("sha256", "sha", StringComparison.Ordinal)));
+        var failure = await Assert.ThrowsAsync<ServerStartException>(() => StartAsync(Acme.Replace("name:", "nmae:", StringComparison.Ordinal)));
 
-        Assert.Matches(@"^--upstream.auth.customers-file \(.*\): line 1, customer acme: spec.credentials\[0\].sha is unknown", failure.Message);
+        Assert.Matches(@"^--upstream.auth.customers-file \(.*\): line 1: give a document with", failure.Message);
+    }
+
+    [Fact]
+    public void Record_WithAMistake_AtTheStart_ShutsOutOnlyWhatIsWrong()
+    {
+        using var book = Open(Acme.Replace("sha256", "sha", StringComparison.Ordinal) + Globex, new TestClock());
+
+        Assert.StartsWith("line 1, customer acme: spec.credentials[0].sha is unknown", book.FileError, StringComparison.Ordinal);
+        Assert.Empty(book.List.Find("acme")!.Credentials);
+        Assert.NotNull(book.List.Find("globex"));
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Secret_WhoseExpiryTheClockJumpsPast_IsWithdrawnAtTheNextSecond()
+    {
+        var clock = new TestClock();
+        var end = clock.GetUtcNow().AddDays(30);
+        using var book = Open(Acme.Replace("}]}", $", expires: {end:yyyy-MM-dd'T'HH:mm}Z}}]}}", StringComparison.Ordinal), clock);
+        var token = (await book.VerifyAsync(_secret, TestContext.Current.CancellationToken)).Token!;
+        var changed = new TaskCompletionSource();
+        book.Changed += () => changed.TrySetResult();
+
+        clock.AdjustTime(end);
+        clock.Advance(TimeSpan.FromSeconds(1));
+
+        await changed.Task;
+        Assert.Equal(TokenFailure.Expired, book.FindWithdrawal(token)?.Failure);
     }
 
     [Fact(Timeout = 120_000)]
@@ -54,7 +81,7 @@ public sealed class CustomersFileTests : IDisposable
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task Mistake_LeavesWhatItConcernsAsItWas_AndHoldsUpNoOtherChange()
+    public async Task Document_ThatCannotBeRead_DeletesNoRecord_AndAWrongCredentialAdmitsNobody()
     {
         var clock = new TestClock();
         using var book = Open(Acme + Globex, clock);
@@ -66,7 +93,7 @@ public sealed class CustomersFileTests : IDisposable
 
         Replace(Acme.Replace("sha256", "sha", StringComparison.Ordinal), clock);
         await _log.WaitForAsync("line 1, customer acme", TimeSpan.FromSeconds(60));
-        Assert.Equal(CustomerSecret.Hash(_secret), Assert.Single(book.List.All).Credentials.Single().Sha256);
+        Assert.Empty(Assert.Single(book.List.All).Credentials);
     }
 
     [Fact(Timeout = 120_000)]

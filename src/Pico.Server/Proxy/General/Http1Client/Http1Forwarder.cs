@@ -64,6 +64,13 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
                 return new(connected.Error, connected.Detail, IsHandshakeLost: connected.IsHandshakeLost, Case: problem);
             }
 
+            if (!ContextAdmission.MayPass(context, connected.Upstream))
+            {
+                await connected.Stream.DisposeAsync();
+                connected.Upstream.EndRequest();
+                return new(ProxyError.ClientGone);
+            }
+
             session?.Chosen = connected.Upstream.AgentKey;
             watch?.Connected(connected.Upstream, connected.IsReused);
             if (parentAt > 0) // written over in each try, before which nobody else has the bytes

@@ -18,6 +18,7 @@ using Pico.Server.Proxy;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.General;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Tests.Server.Observing;
 using Pico.Tests.Tunnel;
 using Pico.Tunnel;
@@ -54,7 +55,7 @@ internal sealed class ProxyTestServer : IAsyncDisposable
         var metrics = TestMetrics.Create();
         builder.Services.AddProxy().AddSingleton(options).AddSingleton(time).AddSingleton<IHttp1Path, NotForMe>()
             .AddSingleton(server.Routes).AddSingleton<NodeLifecycle>().AddSingleton(metrics).AddSingleton(new UpstreamConnector(options.ConnectTimeout, metrics, time)).AddSingleton(observer ?? Observed.Nobody(time))
-            .AddLimits(options.Limits, new UpstreamLimits());
+            .AddSingleton<OpenStreams>().AddLimits(options.Limits, new UpstreamLimits());
         builder.Services.AddSingleton(new AuthGates(new ServerOptions { Proxy = options }.Auth, TimeProvider.System, NullLogger<AuthGates>.Instance));
         builder.WebHost.ConfigureKestrel(kestrel =>
         {

@@ -12,6 +12,7 @@ using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.Http1;
 using Pico.Server.Proxy.Routing;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Metrics;
 using Pico.Tests.Server.Limits;
 using Pico.Tests.Server.Observing;
@@ -47,7 +48,7 @@ internal sealed class Http1Harness : IAsyncDisposable
         Limits = TestLimits.Create(options.Limits, _clients, time);
         Lifecycle = new NodeLifecycle(time);
         _path = new Http1Path(
-            new ClientAccess(_gates, Limits, options), new EndpointFinder(new EndpointResolver(""), routes),
+            new ClientAccess(_gates, Limits, new(routes, _gates, NullLogger<OpenStreams>.Instance), options), new EndpointFinder(new EndpointResolver(""), routes),
             new UpstreamConnector(options.ConnectTimeout, Metrics, time), options, observer, _heartbeat, Lifecycle, _faults);
     }
 

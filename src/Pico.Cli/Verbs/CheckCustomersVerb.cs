@@ -1,0 +1,66 @@
+using Pico.Configuration.Commands;
+using Pico.Configuration.Loading;
+using Pico.Options.Customers;
+using Pico.Options.Definitions;
+using Pico.Options.Files;
+using Pico.Options.Types;
+
+namespace Pico.Cli.Verbs;
+
+/// <summary><c>pico check-customers</c>: reads a customers file as a server does, and names every mistake before a server sees it.</summary>
+internal static class CheckCustomersVerb
+{
+    /// <summary>The command.</summary>
+    public static Verb Create() => new Verb<Settings>(
+        new VerbText
+        {
+            Name = "check-customers",
+            Summary = "Find the mistakes in a customers file before a server reads it.",
+            Details =
+                "Reads the file as upstream.auth.customers-file, and prints every mistake with its line, and what each wrong record would lose. "
+                + "Exit code: 0 if the file is right, 1 if a record has a mistake, 2 if a server would not start with the file.",
+            Examples = [("Check an edit, and put it in force only if it is right", "pico check-customers customers.new && mv customers.new customers.yaml")],
+            Docs = "docs/security.md",
+        },
+        () => new OptionSet<Settings>(),
+        (settings, context) => Task.FromResult(Run(settings.File, context)))
+        .Argument("file", OptionTypes.ExistingFile, s => s.File, (s, v) => s.File = v, "The customers file.");
+
+    private static int Run(string path, VerbContext context)
+    {
+        CustomersFile file;
+        try
+        {
+            file = CustomerDocuments.Read(YamlDocuments.Read(InputFile.Decode(InputFile.ReadBytes(path))), CustomerList.Empty);
+        }
+        catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
+        {
+            return context.Fail(e.Message, ExitCode.Usage);
+        }
+
+        foreach (var line in file.Mistakes.Concat(file.List.All.OrderBy(record => record.Name, StringComparer.Ordinal).SelectMany(Consequences)))
+            context.Out.WriteLine(ConsoleText.Printable(line));
+        if (!file.NamesAll)
+            return context.Fail($"a server does not start with {path}, and a running one deletes no record", ExitCode.Usage);
+        if (file.Mistakes.Count > 0)
+            return context.Fail($"{path} has mistakes; a server would put the rest in force");
+
+        var (customers, endpoints) = (file.List.All, file.List.All.Sum(record => record.Endpoints.Count));
+        context.Out.WriteLine($"{path} is right. Customers: {customers.Count}, suspended: {customers.Count(record => record.IsSuspended)}, endpoints: {endpoints}.");
+        return ExitCode.Clean;
+    }
+
+    private static IEnumerable<string> Consequences(CustomerRecord record)
+    {
+        if (record is { Problems.Count: > 0, IsSuspended: true })
+            return [$"{record.Name} would be suspended."];
+        if (record is { Problems.Count: > 0, Credentials: [] })
+            return [$"{record.Name} would admit no agent."];
+        return record.WrongIds.Select(id => $"{id} would admit no client.");
+    }
+
+    private sealed class Settings
+    {
+        public string File { get; set; } = "";
+    }
+}

@@ -1,0 +1,56 @@
+using System.Text.RegularExpressions;
+using Pico.Options.Customers;
+
+namespace Pico.Server.Auth;
+
+/// <summary>
+/// One line of a <c>revoked-file</c>. People paste what they have at hand, and then believe that it is revoked. So a line may hold a token,
+/// a secret, a hash or a fingerprint in any form that Pico or <c>sha256sum</c> prints. The line also always counts as a subject or <c>jti</c>.
+/// </summary>
+/// <param name="Names">The subjects, token IDs and fingerprints that it revokes.</param>
+/// <param name="Doubt">Why it probably revokes nothing; null if it can. It never repeats the line, which may be most of a secret.</param>
+internal readonly partial record struct RevokedLine(string[] Names, string? Doubt = null)
+{
+    /// <summary>Reads a line that has no comment and no white space at its ends.</summary>
+    public static RevokedLine Read(string line)
+    {
+        if (Secret().Match(line) is { Success: true, Value: var secret })
+        {
+            var doubt = CustomerSecret.IsWellFormed(secret) ? null : CustomerSecret.Damaged;
+            return new([CustomerSecret.Fingerprint(CustomerSecret.Hash(secret))], doubt);
+        }
+
+        if (Jwt().Match(line) is { Success: true, Groups: var parts })
+            return new([VerifiedToken.FingerprintOf(parts["header"].Value, parts["payload"].Value)]);
+        if (NamedClaim().Match(line) is { Success: true } claim)
+            return new([line, claim.Groups["name"].Value]);
+        if (Hash().Match(line) is { Success: true } hash)
+            return new([line, CustomerSecret.Fingerprint(hash.Groups["digits"].Value.ToLowerInvariant())]);
+        return new([line], FindDoubt(line));
+    }
+
+    private static string? FindDoubt(string line) =>
+        NearHash().IsMatch(line)
+            ? $"it looks like a hash or a fingerprint, but is none: give sha256: and {CustomerSecret.FingerprintDigits} or {CustomerSecret.Digits} hexadecimal digits"
+        : line.StartsWith("eyJ", StringComparison.Ordinal) ? "it looks like a part of a token: give the whole token in one line, or its fingerprint"
+        : line.Contains("  ", StringComparison.Ordinal) ? "it has several columns: give one subject, token ID or fingerprint in each line"
+        : null;
+
+    [GeneratedRegex(CustomerSecret.Prefix + @"\w*")]
+    private static partial Regex Secret();
+
+    [GeneratedRegex(@"(?<![\w-])(?<header>eyJ[\w-]*)\.(?<payload>[\w-]+)\.")]
+    private static partial Regex Jwt();
+
+    // As pico token inspect prints them, as text or as JSON.
+    [GeneratedRegex("""^(?:(?:subject|token ID) {2,}(?<name>.+)|"(?:subject|tokenId)": *"(?<name>[^"]+)",?)$""")]
+    private static partial Regex NamedClaim();
+
+    // A whole hash anywhere, the start of one after its label, or a fingerprint's digits alone.
+    [GeneratedRegex(@"\b(?<digits>[0-9a-f]{64})\b|\bsha-?256\W+(?<digits>[0-9a-f]{16,})\b|^(?<digits>[0-9a-f]{16})$", RegexOptions.IgnoreCase)]
+    private static partial Regex Hash();
+
+    // Token IDs of 32 and 40 digits are usual.
+    [GeneratedRegex(@"\b(sha-?256|fingerprint)\b|\b[0-9a-f]{48,}\b|^\w{64}$", RegexOptions.IgnoreCase)]
+    private static partial Regex NearHash();
+}

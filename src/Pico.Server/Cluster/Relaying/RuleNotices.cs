@@ -1,0 +1,102 @@
+using System.Text;
+using Microsoft.Extensions.Logging;
+using Pico.Server.Cluster.Asking;
+using Pico.Server.Cluster.Members;
+using Pico.Server.Upstreams.Access;
+using Pico.Tunnel;
+
+namespace Pico.Server.Cluster.Relaying;
+
+/// <summary>
+/// Makes a changed record or PicoEndpoint of this node hold for the streams that other nodes relay to it, also if those nodes have not read the change.
+/// A relayed stream tells nothing of its client, so the other node gets the rule (<see cref="RelayedRule"/>, one in each line) and judges by it.
+/// </summary>
+internal sealed partial class RuleNotices
+{
+    /// <summary>The endpoint that a notice's stream names. Nodes before 0.3.0 refuse it.</summary>
+    public const string EndpointId = ".rules";
+
+    /// <summary>The other node admits clients until the gossip has brought it the rule, and a notice can fail. So a notice is repeated.</summary>
+    private static readonly TimeSpan[] Pauses = [TimeSpan.Zero, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(10)];
+
+    private readonly OpenStreams _streams;
+    private readonly PeerDirectory _peers;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+
+    /// <summary>Follows the reviews of <paramref name="streams"/>.</summary>
+    public RuleNotices(OpenStreams streams, PeerDirectory peers, TimeProvider time, ILogger<RuleNotices> logger)
+    {
+        (_streams, _peers, _time, _logger) = (streams, peers, time, logger);
+        streams.Reviewed += ids => _ = SendAsync([.. ids]);
+    }
+
+    /// <summary>Takes the notice that another node sends on <paramref name="stream"/>.</summary>
+    public async Task ReceiveAsync(TunnelStream stream)
+    {
+        await using (stream)
+            await PeerQuestion.AnswerAsync(stream, new Receiver(_streams, stream.Tunnel.Remote.Id), _time);
+    }
+
+    private static IEnumerable<string> Notices(IEnumerable<RelayedRule> rules)
+    {
+        var notice = new StringBuilder();
+        foreach (var line in rules.Select(rule => $"{rule}\n"))
+        {
+            if (notice.Length + line.Length > PeerQuestion.MaxQuestion)
+            {
+                yield return notice.ToString();
+                notice.Clear();
+            }
+
+            notice.Append(line);
+        }
+
+        yield return notice.ToString();
+    }
+
+    private async Task SendAsync(string[] endpointIds)
+    {
+        // Side by side, so that a node that does not answer delays no repetition for the others.
+        await Task.WhenAll(Pauses.Select(async pause =>
+        {
+            await Task.Delay(pause, _time);
+            var nodes = endpointIds.SelectMany(_streams.RulesForRelays).GroupBy(relay => relay.NodeId, relay => relay.Rule);
+            await Task.WhenAll(nodes.Select(node => SendAsync(node.Key, node, isLast: pause == Pauses[^1])));
+        }));
+    }
+
+    private async Task SendAsync(string nodeId, IEnumerable<RelayedRule> rules, bool isLast)
+    {
+        if (_peers.FindNode(nodeId) is not { } peer)
+            return;
+        try
+        {
+            foreach (var notice in Notices(rules))
+                await PeerQuestion.AskAsync(peer, notice, _time, CancellationToken.None, EndpointId);
+        }
+        catch (QuestionException exception)
+        {
+            if (isLast)
+                LogNotSent(_logger, nodeId, exception.Message);
+        }
+    }
+
+    [LoggerMessage(2633, LogLevel.Warning, "The node {Node} did not take changed access rules, so the open streams of its clients may go on. {Reason}")]
+    private static partial void LogNotSent(ILogger logger, string node, string reason);
+
+    private sealed class Receiver(OpenStreams streams, string nodeId) : IPeerAnswers
+    {
+        public async ValueTask<PeerAnswer> AnswerAsync(string question, CancellationToken cancellationToken)
+        {
+            await Task.Yield(); // off the link's reader, which must not wait for thousands of aborts
+            foreach (var line in question.Split('\n'))
+            {
+                if (RelayedRule.TryParse(line, out var rule))
+                    streams.Review(nodeId, rule);
+            }
+
+            return new(200, "{}"u8.ToArray());
+        }
+    }
+}

@@ -1,0 +1,172 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Pico.Server.Auth;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Splicing;
+
+namespace Pico.Server.Upstreams.Access;
+
+/// <summary>
+/// Ends what is open to an endpoint when its permission is withdrawn: TCP connections, WebSockets, running responses, and streams that other nodes relay.
+/// <code>
+///   a record or a PicoEndpoint changes ─▶ new terms for that endpoint ─▶ each of its watches judges its stream again
+///   a client's token is revoked ───────────────────────────────────────▶ all watches do
+/// </code>
+/// Each stream is judged as its admission would be now, so a change that only widens ends nothing. A change costs what its endpoint has open.
+/// </summary>
+internal sealed partial class OpenStreams
+{
+    private readonly ConcurrentDictionary<string, WatchedEndpoint> _endpoints = new(StringComparer.OrdinalIgnoreCase);
+    private readonly RouteTable _routes;
+    private readonly TokenGate _clients;
+    private readonly ILogger _logger;
+
+    /// <summary>Follows the revoked list of the proxy port. Changes of records come by <see cref="Review(IReadOnlyCollection{string})"/>.</summary>
+    public OpenStreams(RouteTable routes, AuthGates gates, ILogger<OpenStreams> logger)
+    {
+        (_routes, _clients, _logger) = (routes, gates.Proxy, logger);
+        _clients.Revoked.Changed += ReviewAll;
+    }
+
+    /// <summary>Raised after the streams of these endpoints were judged by new terms.</summary>
+    public event Action<IReadOnlyCollection<string>>? Reviewed;
+
+    /// <summary>False on a node without records, PicoEndpoints or revoked clients. Its streams need no watch.</summary>
+    public bool IsEnabled => _routes.Policies.HasDeclarations || _clients.CanWithdraw;
+
+    /// <summary>Makes a watch that calls <paramref name="end"/> at most once, from any thread. Only needed if <see cref="IsEnabled"/>.</summary>
+    public StreamWatch Watch(Action end) => new(this, end);
+
+    /// <summary>Watches two ends that are about to be joined, and aborts both when the permission is withdrawn. Null unless <see cref="IsEnabled"/>.</summary>
+    /// <param name="from">The client's end.</param>
+    /// <param name="to">The stream of <paramref name="upstream"/>.</param>
+    /// <param name="upstream">Where it leads.</param>
+    /// <param name="client">The client, if it is this node's.</param>
+    /// <param name="relayedFor">The client's node, if it is another.</param>
+    public StreamWatch? Watch(SpliceEnd from, SpliceEnd to, Upstream upstream, AdmittedClient? client, string? relayedFor = null)
+    {
+        if (!IsEnabled)
+            return null;
+        var watch = new StreamWatch(this, AbortBoth) { Client = client, RelayedFor = relayedFor };
+        watch.Follow(upstream);
+        return watch;
+
+        void AbortBoth()
+        {
+            from.Abort(StreamError.Cancelled);
+            to.Abort(StreamError.Cancelled);
+        }
+    }
+
+    /// <summary>The records or PicoEndpoints of <paramref name="endpointIds"/> have changed.</summary>
+    public void Review(IReadOnlyCollection<string> endpointIds)
+    {
+        var judged = 0;
+        foreach (var id in endpointIds)
+        {
+            if (!_endpoints.TryGetValue(id, out var endpoint))
+                continue;
+            Renew(endpoint);
+            judged += Review(endpoint, static watch => watch.Review());
+        }
+
+        if (judged > 0)
+            LogJudged(_logger, judged, endpointIds.Count);
+        Reviewed?.Invoke(endpointIds);
+    }
+
+    /// <summary>Judges this node's clients whose streams pass the node <paramref name="nodeId"/> by that node's <paramref name="rule"/>.</summary>
+    public void Review(string nodeId, RelayedRule rule)
+    {
+        if (_endpoints.TryGetValue(rule.EndpointId, out var endpoint))
+            Review(endpoint, watch => watch.Review(nodeId, rule));
+    }
+
+    /// <summary>The nodes that relay streams to <paramref name="endpointId"/> here, each with the rule for its clients. None if it could refuse nobody.</summary>
+    public IEnumerable<(string NodeId, RelayedRule Rule)> RulesForRelays(string endpointId)
+    {
+        if (!_endpoints.TryGetValue(endpointId, out var endpoint))
+            return [];
+        return from watch in endpoint.Snapshot()
+               let upstream = watch.Upstream
+               where watch.RelayedFor is not null && upstream is not null
+               group endpoint.Terms.IsPrivate(upstream) by watch.RelayedFor into node
+               let rule = new RelayedRule(endpoint.Id, endpoint.Terms.Rule, IsPrivate: node.Contains(true))
+               where rule.IsPrivate || rule.Access.Restricts
+               select (node.Key, rule);
+    }
+
+    /// <summary>True if the proxy port's revoked list names <paramref name="token"/>.</summary>
+    public bool IsRevoked(VerifiedToken token) => _clients.Revoked.Has(token);
+
+    /// <summary>Adds <paramref name="watch"/> to an endpoint's. Either it finds the terms of a change, or the review of that change finds it.</summary>
+    public WatchedEndpoint Join(string endpointId, StreamWatch watch)
+    {
+        while (true)
+        {
+            var endpoint = _endpoints.GetOrAdd(endpointId, static id => new(id));
+            lock (endpoint.Lock)
+            {
+                if (endpoint.IsDropped)
+                    continue;
+                if (endpoint.Watches.Count == 0)
+                    endpoint.Terms = _routes.Policies.TermsOf(endpointId);
+                endpoint.Watches.Add(watch);
+                return endpoint;
+            }
+        }
+    }
+
+    /// <summary>Reads the terms of <paramref name="endpoint"/> again.</summary>
+    public void Renew(WatchedEndpoint endpoint)
+    {
+        lock (endpoint.Lock)
+            endpoint.Terms = _routes.Policies.TermsOf(endpoint.Id);
+    }
+
+    /// <summary>Takes <paramref name="watch"/> from the endpoint that it has joined, if any.</summary>
+    public void Leave(WatchedEndpoint? endpoint, StreamWatch watch)
+    {
+        if (endpoint is null)
+            return;
+        lock (endpoint.Lock)
+        {
+            if (endpoint.Watches.Remove(watch) && endpoint.Watches.Count == 0)
+                endpoint.IsDropped = _endpoints.TryRemove(endpoint.Id, out _);
+        }
+    }
+
+    private void ReviewAll()
+    {
+        Interlocked.MemoryBarrier(); // a watch that joins unseen must see the new list
+        foreach (var (_, endpoint) in _endpoints)
+            Review(endpoint, static watch => watch.Review());
+    }
+
+    private int Review(WatchedEndpoint endpoint, Func<StreamWatch, string?> review)
+    {
+        var watches = endpoint.Snapshot();
+        foreach (var (reason, count) in watches.Select(TryReview).OfType<string>().CountBy(reason => reason))
+            LogEnded(_logger, count, endpoint.Id, reason);
+        return watches.Length;
+
+        string? TryReview(StreamWatch watch)
+        {
+            try
+            {
+                return review(watch);
+            }
+            catch (Exception exception)
+            {
+                AuthLog.NotEnded(_logger, exception); // one fault must not keep all others in
+                return null;
+            }
+        }
+    }
+
+    [LoggerMessage(2325, LogLevel.Information, "Ended {Count} open streams to {Endpoint}: {Reason}.")]
+    private static partial void LogEnded(ILogger logger, int count, string endpoint, string reason);
+
+    [LoggerMessage(2326, LogLevel.Debug, "Judged {Count} open streams again, after a change to {Endpoints} endpoints.")]
+    private static partial void LogJudged(ILogger logger, int count, int endpoints);
+}

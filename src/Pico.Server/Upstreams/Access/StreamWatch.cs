@@ -1,0 +1,95 @@
+namespace Pico.Server.Upstreams.Access;
+
+/// <summary>
+/// Ends a TCP connection, a request or a relayed stream when its permission is withdrawn. <see cref="OpenStreams"/> makes it, and its user
+/// disposes of it. One watch serves all requests of an HTTP/1.1 connection, and allocates nothing while they ask for one endpoint.
+/// </summary>
+internal sealed class StreamWatch(OpenStreams streams, Action end) : IDisposable
+{
+    // Also held while the user is ended, so that its next request is not ended instead.
+    private readonly Lock _lock = new();
+    private WatchedEndpoint? _endpoint; // under _lock
+    private Upstream? _upstream; // under _lock; null while nothing passes
+    private bool _isOver; // under _lock
+
+    /// <summary>The client; null for a relayed stream, whose client only the other node knows. Set it before <see cref="Follow"/>.</summary>
+    public AdmittedClient? Client { get; set; }
+
+    /// <summary>The node for which the stream is relayed; null if the client is this node's.</summary>
+    public string? RelayedFor { get; init; }
+
+    /// <summary>Where the stream leads at this moment; null while nothing passes.</summary>
+    public Upstream? Upstream => Volatile.Read(ref _upstream);
+
+    /// <summary>Watches what passes <paramref name="upstream"/> from now on. False if the permission has ended since admission: nothing may be sent.</summary>
+    public bool Follow(Upstream upstream)
+    {
+        lock (_lock)
+        {
+            if (_isOver)
+                return false;
+            if (_endpoint?.Id != upstream.EndpointId)
+            {
+                streams.Leave(_endpoint, this);
+                _endpoint = streams.Join(upstream.EndpointId, this);
+            }
+
+            _upstream = upstream;
+            if (FindWithdrawal(upstream) is null)
+                return true;
+            streams.Renew(_endpoint); // a wider rule admits clients a moment before its review
+            return EndFor(FindWithdrawal(upstream)) is null;
+        }
+    }
+
+    /// <summary>The request is over, and the connection waits for the next.</summary>
+    public void Rest()
+    {
+        lock (_lock)
+            _upstream = null;
+    }
+
+    /// <summary>Ends the user, once, if this node's own lists refuse it now. Gives the reason if it did.</summary>
+    public string? Review()
+    {
+        lock (_lock)
+            return _upstream is { } upstream ? EndFor(FindWithdrawal(upstream)) : null;
+    }
+
+    /// <summary>The same for the <paramref name="rule"/> of another node, if the stream passes that node.</summary>
+    public string? Review(string nodeId, RelayedRule rule)
+    {
+        lock (_lock)
+        {
+            var isConcerned = _upstream?.NodeId == nodeId && _upstream.EndpointId == rule.EndpointId;
+            return isConcerned ? EndFor(Client?.FindRefusal(rule.EndpointId, rule.Access, rule.IsPrivate)) : null;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            streams.Leave(_endpoint, this);
+            (_isOver, _endpoint, _upstream) = (true, null, null);
+        }
+    }
+
+    private string? FindWithdrawal(Upstream upstream)
+    {
+        if (Client?.Token is { } token && streams.IsRevoked(token))
+            return "the client's token was revoked";
+        var terms = _endpoint!.Terms;
+        return terms.FindWithdrawal(upstream) ?? Client?.FindRefusal(upstream.EndpointId, terms.Rule, terms.IsPrivate(upstream));
+    }
+
+    private string? EndFor(string? reason)
+    {
+        if (reason is null)
+            return null;
+        (_isOver, _upstream) = (true, null);
+        end();
+        return reason;
+    }
+}

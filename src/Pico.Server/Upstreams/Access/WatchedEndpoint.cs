@@ -1,0 +1,33 @@
+namespace Pico.Server.Upstreams.Access;
+
+/// <summary>The watches of one endpoint, and its terms. It exists while it has a watch. <see cref="OpenStreams"/> locks it for every change.</summary>
+internal sealed class WatchedEndpoint(string id)
+{
+    private volatile StreamTerms? _terms;
+
+    /// <summary>The endpoint, in lower case.</summary>
+    public string Id => id;
+
+    /// <summary>Held for <see cref="Watches"/> and <see cref="IsDropped"/>, and while <see cref="Terms"/> are made. No other lock is taken under it.</summary>
+    public Lock Lock { get; } = new();
+
+    /// <summary>Its watches.</summary>
+    public HashSet<StreamWatch> Watches { get; } = [];
+
+    /// <summary>True once its last watch has left. A later one joins a new instance.</summary>
+    public bool IsDropped { get; set; }
+
+    /// <summary>The terms at the last review. The first watch sets them.</summary>
+    public StreamTerms Terms
+    {
+        get => _terms!;
+        set => _terms = value;
+    }
+
+    /// <summary>The watches at this moment.</summary>
+    public StreamWatch[] Snapshot()
+    {
+        lock (Lock)
+            return [.. Watches];
+    }
+}
