@@ -1,6 +1,9 @@
 using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Pico.IntegrationTests.Fixtures;
+using Pico.IntegrationTests.Released;
 using Pico.Options.Customers;
 
 namespace Pico.IntegrationTests.Controls;
@@ -118,6 +121,71 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
 
         // Another agent comes and goes, and the command stays.
         await RunAsync("cp acme.yaml other.yaml; ./pico-agent install other.yaml; pico-agent uninstall other; pico-agent status");
+    }
+
+    [Fact]
+    public async Task Agent_OfTheThirdRelease_IsAskedStoppedAndUpgraded_AndItsLimitsStay()
+    {
+        const string Installed = "/etc/pico-agent/acme.yaml";
+        var released = (await ReleasedPrograms.GetAsync(ReleasedPrograms.Third)).Programs!;
+        File.Copy(released.Agent!, _root.File("/root/released"));
+        (await PicoProgram.RunAsync(
+            Surroundings.Here with { Programs = released }, "invite",
+            ["acme", $"web/{_web.Port}", "--server", $"wss://localhost:{_server.Upstream.Port}", "--out", _root.File("/root/acme.yaml")])).Succeeded();
+        await RunAsync($"sed -i 's/^token: .*/token: {_secret}/' acme.yaml; ./released install acme.yaml; ./pico-agent status");
+        await RunAsync($"echo '    until: 2099-01-01T00:00Z' >>{Installed}; ./pico-agent status", exitCode: 1, "NOT IN FORCE");
+        await RunAsync($"./pico-agent check --config {Installed}", exitCode: 1, "FAILED  in force");
+        await StopWithARunningRequestAsync();
+
+        await RunAsync("./pico-agent install acme.yaml --if-wider refuse", exitCode: 1, "WIDENS   acme-web: until 2099");
+        await RunAsync("echo n | script -qec './pico-agent install acme.yaml' /dev/null", exitCode: 1, "is stopped, and starts again");
+        await RunAsync($"./pico-agent install {Installed}; ./pico-agent status", part: "until 2099");
+        await RequestAsync();
+
+        var secret = CustomerSecret.Create();
+        _folder.Write("customers.yaml", Customers.RecordOfHashes("acme", [CustomerSecret.Hash(_secret), CustomerSecret.Hash(secret)], ["web"]));
+        await RunAsync($"echo {secret} >acme.token; until pico-agent install acme.token; do sleep 1; done; grep -q {secret} {Installed}", part: "until 2099");
+        await RunAsync($"grep -q {_secret} /etc/pico-agent/previous/acme.yaml");
+        await StopWithARunningRequestAsync();
+        await RunAsync("journalctl --sync; journalctl -u pico-agent@acme -o cat | grep '^{' | tail -n 1", part: "the agent has stopped");
+
+        // A narrower file does not wait for a service that is down.
+        await RunAsync($"sed -i 's/:{_web.Port}$/:1/' {Installed}; systemctl enable --now pico-agent@acme");
+        await RunAsync("until [ -S /run/pico-agent@acme/status ]; do sleep 0.1; done");
+        await RunAsync($"sed -i s/2099/2098/ {Installed}; pico-agent install {Installed}", part: "narrows  acme-web: until 2099");
+        await RunAsync("pico-agent uninstall acme; test ! -e /etc/pico-agent");
+    }
+
+    [Fact]
+    public async Task Journal_WithALowLimit_KeepsEveryLineOfABurst_AndKnowsWarnings()
+    {
+        const int Burst = 2000;
+        await RunAsync("echo RateLimitBurst=20 >>/etc/systemd/journald.conf; systemctl restart systemd-journald");
+        WriteFile($"token: {_secret}");
+        await RunAsync("sed -i 's|\\[acme-web/|[\"old/1?until=2000-01-01T00:00Z\", acme-web/tcp://localhost:|' acme.yaml; ./pico-agent install acme.yaml");
+
+        await Parallel.ForAsync(0, Burst, async (_, token) =>
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Get, $"http://127.0.0.1:{_port}/") { Headers = { ConnectionClose = true } };
+            (await _client.SendAsync(request, token)).EnsureSuccessStatusCode().Dispose();
+        });
+
+        var count = await RunAsync("pico-agent stop acme >/dev/null; journalctl --sync; journalctl -u pico-agent@acme -o cat | grep -c '^{'");
+        Assert.Equal($"{Burst}\n", count);
+        await RunAsync("journalctl -u pico-agent@acme -p warning -o cat | grep -v '^<'", part: "Access to old has ended");
+    }
+
+    // The request's body never comes, so its connection to the service stays open.
+    private async Task StopWithARunningRequestAsync()
+    {
+        using var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, _port);
+        await client.GetStream().WriteAsync("POST / HTTP/1.1\r\nHost: web\r\nContent-Length: 9\r\n\r\n"u8.ToArray());
+        await client.GetStream().ReadExactlyAsync(new byte[1]);
+
+        await RunAsync("timeout 30 ./pico-agent stop acme");
+
+        await RunAsync("systemctl is-enabled pico-agent@acme || systemctl is-active pico-agent@acme", exitCode: 3, "disabled\ninactive");
     }
 
     private async Task UpdateUnderLoadAsync()

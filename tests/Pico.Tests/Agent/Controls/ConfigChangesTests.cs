@@ -1,0 +1,36 @@
+using Pico.AgentCommands;
+using Pico.AgentCommands.Installing;
+using Pico.Configuration.Loading;
+using Pico.Tests.Server;
+
+namespace Pico.Tests.Agent.Controls;
+
+/// <summary>What <c>install</c> says of a new file.</summary>
+public sealed class ConfigChangesTests
+{
+    [Theory]
+    [InlineData("a/1?until=2030-01-01T00:00Z", "a/1", "WIDENS   a: until 2030-01-01T00:00:00Z → (none)")]
+    [InlineData("a/1", "a/1?until=2030-01-01T00:00Z", "narrows  a: until (none) → 2030-01-01T00:00:00Z")]
+    [InlineData("a/1", "a/1,b/tcp://db:2", "WIDENS   b is new: tcp://db:2")]
+    [InlineData("a/1,b/2", "a/1", "narrows  b is removed")]
+    [InlineData("a/1", "a/2", "WIDENS   a: address http://localhost:1 → http://localhost:2")]
+    [InlineData("a/proxy://?allow=db.corp:1", "a/proxy://?allow=*.corp:1", "WIDENS   a: allow gains *.corp:1")]
+    [InlineData("a/proxy://?allow=10.2.0.0/16:1", "a/proxy://?allow=10.2.0.0/24:1", "narrows  a: allow loses 10.2.0.0/16:1")]
+    [InlineData("a/1?access=token", "a/1?access=10.0.0.0/8", "WIDENS   a: access token → 10.0.0.0/8")]
+    [InlineData("a/1?access=10.0.0.0/8", "a/1?access=token+10.1.0.0/16", "narrows  a: access 10.0.0.0/8 → token+10.1.0.0/16")]
+    [InlineData("a/1", "a/1?health=tcp", "changes  a: settings (none) → health=tcp")]
+    [InlineData("a/1\nconnection-log: stdout", "a/1", "WIDENS   connection-log stdout → (none)")]
+    [InlineData("a/1\ngrace-period: 0s", "a/1", "WIDENS   grace-period 0 → 1m")]
+    [InlineData("a/1\ntoken: one", "a/1\ntoken: two", "changes  token is replaced")]
+    [InlineData("a/1,b/2", "b/localhost:2,a/1 # another order", "")]
+    public void Change_IsNamedWithItsEffect(string before, string after, string expected) =>
+        Assert.Equal(expected, string.Join('\n', ConfigChanges.Compare(Read(before), Read(after), DateTimeOffset.UnixEpoch)));
+
+    private static AgentSettings Read(string endpoints)
+    {
+        using var folder = new TestFolder();
+        var settings = OptionsFile.Read(AgentSettings.Definitions, folder.Write("acme.yaml", $"endpoints: {endpoints}\n"), out var problems);
+        Assert.Empty(problems);
+        return settings;
+    }
+}
