@@ -13,6 +13,7 @@ public static class AgentVersions
         (new(0, 3, 0), "ending the sessions of an endpoint that leaves its file"),
         (new(0, 3, 0), "dialling the next address while one hangs"),
         (new(0, 3, 0), "returning the credit of idle connections"),
+        (new(0, 3, 0), "reporting when the certificate of an ingress ends"),
     ];
 
     /// <summary>The version of this program, which the servers of one installation share outside a roll.</summary>

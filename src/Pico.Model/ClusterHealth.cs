@@ -45,12 +45,17 @@ public static class ClusterHealth
     /// </summary>
     public static DateTimeOffset? IngressEnd(IEnumerable<SeenCertificate> sightings)
     {
-        var all = sightings.GroupBy(static seen => seen.EndsAt)
-            .Select(static same => new SeenCertificate(same.Key, same.Max(static seen => seen.SeenAt), same.Sum(static seen => seen.Witnesses)))
-            .ToList();
+        var all = Join(sightings);
         var common = all.MaxBy(static seen => (seen.Witnesses, seen.SeenAt));
         return common is null ? null : all.Where(seen => seen.SeenAt >= common.SeenAt).Max(static seen => seen.EndsAt);
     }
+
+    /// <summary>Joins the sightings of each certificate.</summary>
+    public static IReadOnlyList<SeenCertificate> Join(IEnumerable<SeenCertificate> sightings) =>
+    [
+        .. sightings.GroupBy(static seen => seen.EndsAt)
+            .Select(static same => new SeenCertificate(same.Key, same.Max(static seen => seen.SeenAt), same.Sum(static seen => seen.Witnesses))),
+    ];
 
     private static ClusterFinding? JudgePort(IGrouping<string, (string Node, string Port, DateTimeOffset EndsAt)> port, DateTimeOffset now)
     {

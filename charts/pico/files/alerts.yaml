@@ -76,20 +76,20 @@ groups:
           runbook_url: 'runbook.md#picoagentcloned'
       - alert: PicoCertificateEnding
         expr: >-
-          min by (job, port) (pico_certificate_remaining_seconds) < 1209600 > 0
+          (min by (job, port) (pico_certificate_remaining_seconds{port!="ingress"}) or max by (job, port) (pico_certificate_remaining_seconds{port="ingress"})) < 1209600 > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The certificate of the {{ $labels.port }} port ends within 14 days'
+          summary: 'A certificate ({{ $labels.port }}) ends within 14 days'
           description: 'When it has ended, new connections fail.'
           runbook_url: 'runbook.md#picocertificateending'
       - alert: PicoCertificateEnded
         expr: >-
-          min by (job, port) (pico_certificate_remaining_seconds) <= 0
+          (min by (job, port) (pico_certificate_remaining_seconds{port!="ingress"}) or max by (job, port) (pico_certificate_remaining_seconds{port="ingress"})) <= 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'The certificate of the {{ $labels.port }} port has ended'
+          summary: 'A certificate ({{ $labels.port }}) has ended'
           description: 'New connections fail. An agent that loses its connection stays out.'
           runbook_url: 'runbook.md#picocertificateended'
       - alert: PicoEndpointDown

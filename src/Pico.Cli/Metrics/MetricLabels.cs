@@ -59,7 +59,7 @@ internal static class MetricLabels
         ("subject", "the token's `sub`, else the agent's name"),
         ("reason", "the cause: `ping_timeout`, `token_expired`, …"),
         ("kind", "events: the kind in `/events`, with underscores; reconciliations: `endpoint`, `remote`, `customer`, `namespace` or `pod`; the controller's problems: the kind of problem, as in the runbook"),
-        ("port", "`proxy`, `upstream` or `admin`"),
+        ("port", "`proxy`, `upstream` or `admin`; of certificates also `ingress`, for the one that agents last saw in front of the node"),
         ("limit", "the option that sets the limit"),
         ("result", "`ok` or `error`; syncs: `complete` or `failed`"),
         ("outcome", "`injected`, `skipped` (see `reason`), `not_asked` or `failed` (unreadable review)"),

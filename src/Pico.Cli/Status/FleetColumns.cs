@@ -1,7 +1,6 @@
 using Pico.Model;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Fleet;
-using Pico.Server.Admin.Status;
 using Spectre.Console;
 
 namespace Pico.Cli.Status;

@@ -95,7 +95,7 @@ internal static class ServerComposition
             proxy.UseGeneralPath();
         });
         app.On(ServerPort.Endpoint, port => port.UseGeneralPath());
-        app.On(ServerPort.Upstream, upstream => upstream.UseTunnels());
+        app.On(ServerPort.Upstream, upstream => upstream.Use(app.Services.GetRequiredService<OwnCertificates>().ObserveAsync).UseTunnels());
         app.On(ServerPort.Admin, admin => admin.UseAdmin());
         app.Services.StartHousekeeping();
         return app;

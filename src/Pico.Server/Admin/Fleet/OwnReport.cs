@@ -39,6 +39,7 @@ internal sealed class OwnReport(
             AwaitsCustomers = customers.AreAwaited,
             Traffic = customers.Traffic(),
             Certificates = certificates.OfPorts(),
+            SeenCertificates = certificates.Seen(),
         };
     }
 

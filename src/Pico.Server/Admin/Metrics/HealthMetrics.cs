@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Pico.Model;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Node;
 
@@ -17,7 +18,13 @@ internal sealed class HealthMetrics
         meter.CreateObservableGauge("pico.certificate.remaining", MeasureCertificates, "s", "Time until the certificate of a port ends; negative afterwards.");
     }
 
-    private IEnumerable<Measurement<double>> MeasureCertificates() => _certificates.OfPorts().Select(own => Remaining(own.Port, own.EndsAt));
+    private IEnumerable<Measurement<double>> MeasureCertificates()
+    {
+        foreach (var own in _certificates.OfPorts())
+            yield return Remaining(own.Port, own.EndsAt);
+        if (ClusterHealth.IngressEnd(_certificates.Seen()) is { } end)
+            yield return Remaining(ClusterHealth.Ingress, end);
+    }
 
     private Measurement<double> Remaining(string port, DateTimeOffset end) =>
         new(Math.Floor((end - _time.GetUtcNow()).TotalSeconds), new KeyValuePair<string, object?>("port", port));

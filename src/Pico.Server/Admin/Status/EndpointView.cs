@@ -1,5 +1,4 @@
 using Pico.Model;
-using Pico.Server.Admin.Fleet;
 using Pico.Server.Upstreams;
 
 namespace Pico.Server.Admin.Status;
