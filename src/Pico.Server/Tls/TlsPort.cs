@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Net.Security;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
@@ -8,6 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Node;
 using Pico.Tunnel.Tls;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Tls;
 
@@ -51,8 +53,13 @@ internal static class TlsPort
             OnConnection = async context =>
             {
                 await queue.WaitAsync(context.CancellationToken);
-                return handshakeOf(context.Connection);
+                // In a storm most of the queue has given up and dialled again. Their handshakes would use the time that the others need.
+                return HasLeft(context.Connection) ? throw new IOException("The client has left.") : handshakeOf(context.Connection);
             },
         });
     }
+
+    // A handshake needs another message of the client, so one that has only half-closed has left too.
+    private static bool HasLeft(ConnectionContext connection) =>
+        connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } && TcpState.HasPeerEnded(socket);
 }

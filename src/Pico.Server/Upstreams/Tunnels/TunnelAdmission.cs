@@ -20,7 +20,8 @@ internal sealed class TunnelAdmission(
     private int _untold;
     private readonly Lock _counting = new();
     private readonly Dictionary<string, int> _byToken = new(StringComparer.Ordinal); // under _counting
-    private readonly HashSet<TunnelRecord> _waiting = []; // under _counting
+    private readonly WaitingTunnels<TunnelRecord> _waiting = new( // under _counting
+        static tunnel => tunnel.Token.Identity, static tunnel => tunnel.Connection is { StreamCount: 0, IsResuming: true });
     private int _count; // under _counting
     private readonly long[] _refusals = new long[(int)TunnelError.HandshakeTimeout + 1]; // by reason
 
@@ -143,8 +144,9 @@ internal sealed class TunnelAdmission(
             var isNodeFull = options.MaxTunnels != 0 && _count >= options.MaxTunnels;
             // Where no token is asked for, all agents have the same.
             var isTokenFull = options.Limits.TunnelsPerToken != 0 && token != VerifiedToken.Anonymous && byToken >= options.Limits.TunnelsPerToken;
+            // The displaced tunnel must end: if it only did not count, its resume would exceed the limit.
             if ((isNodeFull || isTokenFull) && !agent.IsDry)
-                displaced = TakeWaiting(token.Identity) ?? (isTokenFull ? null : TakeWaiting(null));
+                displaced = _waiting.TakeIdle(token.Identity) ?? (isTokenFull ? null : _waiting.TakeIdle(null));
             if (isNodeFull && displaced is null)
                 return Full(Limit.Tunnels, agent, token, $"The node {node.Id} has {options.MaxTunnels} tunnels and takes no more.");
             if (isTokenFull && displaced is null)
@@ -153,16 +155,6 @@ internal sealed class TunnelAdmission(
             _count++;
             return null;
         }
-    }
-
-    // With the lock held. The tunnel must end: if it only did not count, its resume would exceed the limit.
-    private TunnelRecord? TakeWaiting(string? identity)
-    {
-        var idle = _waiting.FirstOrDefault(tunnel =>
-            tunnel.Connection is { StreamCount: 0, IsResuming: true } && (identity is null || tunnel.Token.Identity == identity));
-        if (idle is not null)
-            _waiting.Remove(idle);
-        return idle;
     }
 
     private TunnelEnd Full(Limit limit, TunnelHello agent, VerifiedToken token, string message)
