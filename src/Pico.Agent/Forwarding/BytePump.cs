@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
 
@@ -13,6 +14,7 @@ namespace Pico.Agent.Forwarding;
 /// </code>
 /// (4) The end of one direction is passed on as a half-close; the other lives on.
 /// (5) A reset or failure ends both, on both sides, as a reset: never as an orderly end.
+/// (6) So does a break that no read or write reports, which a <see cref="SocketWatch"/> finds.
 /// </summary>
 /// <param name="buffers">What is received goes there.</param>
 /// <param name="time">The clock.</param>
@@ -25,12 +27,22 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
     /// <summary>How long a stream lingers whose service no longer takes data but ended its own orderly: the peer may still be reading the answer.</summary>
     private static readonly TimeSpan LingerTime = TimeSpan.FromSeconds(5);
 
+    private readonly SocketWatcher _watcher = new(time);
+
     /// <summary>
     /// Never throws; both ends are closed when it returns. Gives the service's failure, if that ended it. With <paramref name="delivered"/> the service's end ends both directions:
     /// the connection carries requests, and serves none after that.
     /// </summary>
     public async Task<Exception?> RunAsync(TunnelStream stream, ServiceConnection service, DeliveredBytes? delivered = null)
     {
+        Exception? unreported = null;
+        using var watch = service.StartWatch(_watcher, cause => // (6)
+        {
+            unreported = cause;
+            delivered?.Break(stream);
+            stream.Abort(StreamError.ServiceReset);
+            service.Abort();
+        });
         var toService = SendToServiceAsync(stream, service, delivered);
         // Each direction may stand still in a wait for the service, which a reset of the stream would not end.
         stream.OnBroken(_ => OnBroken(stream, service, toService), null); // (5)
@@ -43,7 +55,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
             await LingerAsync(stream);
         service.Dispose();
         await stream.DisposeAsync();
-        return end == SendEnd.ResetByPeer ? null : failure;
+        return unreported ?? (end == SendEnd.ResetByPeer ? null : failure);
     }
 
     private enum SendEnd
@@ -98,6 +110,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
                 if (!result.IsCompleted || length < result.Buffer.Length)
                     continue;
                 reading = false;
+                service.Watch?.RecordUse(); // the peer has to acknowledge the end too
                 await service.CompleteSendAsync(); // (4)
                 return SendEnd.Completed;
             }
@@ -185,7 +198,9 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
             return false;
         }
 
-        await stream.WriteAsync(data);
+        var writing = stream.WriteAsync(data);
+        using (service.Watch?.BeginWait(writing.IsCompleted))
+            await writing;
         statistics.CountFromService(data.Length);
         return true;
     }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Net;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
 
@@ -8,6 +9,12 @@ internal abstract class ServiceConnection : IDisposable
 {
     /// <summary>Where it leads; null if that is not known.</summary>
     public virtual EndPoint? RemoteAddress => null;
+
+    /// <summary>Null before <see cref="StartWatch"/>, and for a connection without a socket.</summary>
+    public SocketWatch? Watch { get; protected set; }
+
+    /// <summary>Sets <see cref="Watch"/>, which the caller disposes of.</summary>
+    public virtual SocketWatch? StartWatch(SocketWatcher watcher, Action<Exception> onBroken) => null;
 
     /// <summary>0 is the end. With an empty buffer it waits until something can be read, so that idle connections hold no buffer.</summary>
     public abstract ValueTask<int> ReceiveAsync(Memory<byte> buffer);

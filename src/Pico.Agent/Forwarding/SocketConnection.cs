@@ -32,6 +32,7 @@ internal sealed class SocketConnection : TcpServiceConnection
 
     public override ValueTask CompleteSendAsync()
     {
+        Watch?.RecordHalfClose();
         Socket.Shutdown(SocketShutdown.Send);
         return ValueTask.CompletedTask;
     }

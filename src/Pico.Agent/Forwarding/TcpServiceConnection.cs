@@ -35,17 +35,23 @@ internal abstract class TcpServiceConnection(Socket socket) : ServiceConnection
 
     protected Socket Socket => socket;
 
+    public sealed override SocketWatch StartWatch(SocketWatcher watcher, Action<Exception> onBroken) => Watch = new SocketWatch(watcher, socket, onBroken);
+
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     public sealed override async ValueTask SendAsync(ReadOnlySequence<byte> data)
     {
         _isSending = true;
+        Watch?.RecordUse();
         try
         {
             await SendAllAsync(data);
         }
-        catch (Exception e) when ((e as SocketException ?? e.InnerException) is SocketException { SocketErrorCode: var error } && IsBreak(error))
+        catch (Exception e) when ((e as SocketException ?? e.InnerException) is SocketException { SocketErrorCode: var error })
         {
-            _reset = e;
+            if (IsBreak(error))
+                _reset = e;
+            else
+                Watch?.RecordHalfClose();
             throw;
         }
         finally

@@ -6,6 +6,7 @@ using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Errors;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy;
 
@@ -17,6 +18,7 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
     private readonly ConcurrentDictionary<ConnectionContext, ConnectionWork> _open = new();
     private readonly TaskCompletionSource _empty = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly int _limit = options.MaxConnections == 0 ? int.MaxValue : options.MaxConnections;
+    private readonly SocketWatcher _watcher = new(time);
     private int _count;
     private volatile bool _draining;
 
@@ -38,6 +40,7 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
             }
 
             var work = new ConnectionWork(connection);
+            using var watch = work.Watch = Watch(connection, work);
             connection.Features.Set(work);
             _open.TryAdd(connection, work);
             if (_draining)
@@ -87,6 +90,10 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
         ProblemResponse.WriteHttp11(connection.Transport.Output, error, headOnly: false, close: true, time.GetUtcNow());
         await connection.Transport.Output.FlushAsync(CancellationToken.None); // a client that has ended its side still reads
     }
+
+    private SocketWatch? Watch(ConnectionContext connection, ConnectionWork work) => connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket }
+        ? new SocketWatch(_watcher, socket, cause => work.Cut($"The client is gone: {cause.Message}"))
+        : null;
 
     private static void RequestClose(ConnectionContext connection) =>
         connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();

@@ -37,7 +37,15 @@ internal sealed class SocketClient(ConnectionContext connection, Socket socket, 
     public override ValueTask WriteAsync(ReadOnlySequence<byte> data) => socket.SendAllAsync(data);
 
     /// <inheritdoc/>
-    public override void CompleteOutput() => socket.Shutdown(SocketShutdown.Send);
+    public override void CompleteOutput()
+    {
+        Watch?.RecordHalfClose();
+        Watch?.RecordUse(); // the peer has to acknowledge the end too
+        socket.Shutdown(SocketShutdown.Send);
+    }
+
+    /// <inheritdoc/>
+    public override SocketWatch? Watch { get; } = connection.Features.Get<ConnectionWork>()?.Watch;
 
     /// <inheritdoc/>
     public override Task WhenTakenAsync(Task writing) => TcpState.WhenTakenAsync(socket, writing, time);
@@ -46,7 +54,7 @@ internal sealed class SocketClient(ConnectionContext connection, Socket socket, 
     public override StreamError Error => _error;
 
     /// <inheritdoc/>
-    /// <remarks>Only a cut by this node is reported.</remarks>
+    /// <remarks>Only a cut by this node is reported. <see cref="Watch"/> cuts a connection that it finds broken.</remarks>
     public override void OnBroken(Action<object?> callback, object? state) => connection.Features.Get<ConnectionWork>()?.OnCut(() =>
     {
         _error = StreamError.Cancelled;

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Net.Security;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Tcp;
 
@@ -34,6 +35,9 @@ internal sealed class TlsClient(SocketClient socket, SslStream tls) : SpliceEnd
 
     /// <inheritdoc/>
     public override void Abort(StreamError error) => socket.Abort(error);
+
+    /// <inheritdoc/>
+    public override SocketWatch? Watch => socket.Watch;
 
     /// <inheritdoc/>
     public override StreamError Error => socket.Error;

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Tunnel.Splicing;
 
@@ -21,6 +22,9 @@ public abstract class SpliceEnd
 
     /// <summary>Completes when <paramref name="writing"/> has ended, or earlier when the peer has taken nothing for too long, if this side can tell.</summary>
     public virtual Task WhenTakenAsync(Task writing) => writing;
+
+    /// <summary>Notices a break of this side's TCP connection that no read or write reports. Null if this side is no TCP connection.</summary>
+    public virtual SocketWatch? Watch => null;
 
     /// <summary>Why this side broke, if it can tell without being read or written; else <see cref="StreamError.None"/>.</summary>
     public virtual StreamError Error => StreamError.None;

@@ -67,6 +67,7 @@ public sealed class StreamSplice
     private async Task PumpAsync(SpliceEnd from, SpliceEnd to)
     {
         var inUse = from; // the end that an exception comes from
+        var (source, target) = (from.Watch, to.Watch);
         try
         {
             while (true)
@@ -80,7 +81,10 @@ public sealed class StreamSplice
                         var piece = rest.Slice(0, Math.Min(rest.Length, _idleTimeout > TimeSpan.Zero ? MaxPiece : TunnelStream.FullPiece));
                         _bytes?.Begin(from == _a, piece.FirstSpan);
                         inUse = to;
-                        await to.WriteAsync(piece);
+                        target?.RecordUse();
+                        var writing = to.WriteAsync(piece);
+                        using (source?.BeginWait(writing.IsCompleted))
+                            await writing;
                         NoteBytes();
                         _bytes?.Add(from == _a, piece.Length);
                         rest = rest.Slice(piece.End);

@@ -7,18 +7,23 @@ namespace Pico.Tunnel.Transports;
 /// <summary>
 /// Reads TCP state that socket calls do not expose: whether a half-closed peer is still connected, and how many bytes it has acknowledged. Uses
 /// Linux's <c>struct tcp_info</c> (include/uapi/linux/tcp.h), whose leading fields never change.
+/// gVisor answers at full length, but leaves the counters at zero. Such a kernel tells the state, and nothing else.
 /// </summary>
 public static class TcpState
 {
     private const int TcpLevel = 6;
     private const int TcpInfo = 11;
     private const byte Closed = 7;
+    private const byte ClosedByPeer = 8;
 
+    private const int ProbesAt = 3;
     private const int UnacknowledgedAt = 24;
     private const int SinceLastSentAt = 44;
+    private const int SinceLastAcknowledgedAt = 56;
     private const int RoundTripAt = 68;
     private const int RetransmissionsAt = 100;
     private const int AcknowledgedAt = 120;
+    private const int SegmentsReceivedAt = 140;
     private const int NotSentAt = 144;
     private const int Size = 148;
 
@@ -33,6 +38,9 @@ public static class TcpState
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxStandstill = TimeSpan.FromSeconds(30);
 
+    /// <summary>Where the kernel does not tell, a slow peer cannot be told from one that stands still.</summary>
+    private static readonly TimeSpan MaxUnobservedWait = TimeSpan.FromMinutes(5);
+
     /// <summary>True if the connection is over in both directions: it was reset, or the peer does not answer any more.</summary>
     public static bool IsOver(Socket socket)
     {
@@ -42,12 +50,20 @@ public static class TcpState
         return TryRead(socket, info) ? info[0] == Closed : !socket.Connected;
     }
 
+    /// <summary>True if the peer will send nothing more: it has closed or reset the connection. False if the kernel does not tell.</summary>
+    public static bool HasPeerEnded(Socket socket)
+    {
+        ArgumentNullException.ThrowIfNull(socket);
+        Span<byte> info = stackalloc byte[Size];
+        return TryRead(socket, info) && info[0] is Closed or ClosedByPeer;
+    }
+
     /// <summary>True if the peer's kernel has all that was sent, or if the connection is over; also if the kernel does not tell.</summary>
     public static bool HasTakenAll(Socket socket)
     {
         ArgumentNullException.ThrowIfNull(socket);
         Span<byte> info = stackalloc byte[Size];
-        return !TryRead(socket, info) || info[0] == Closed || IsAllAcknowledged(info);
+        return !TryReadCounters(socket, info) || info[0] == Closed || IsAllAcknowledged(info);
     }
 
     /// <summary>
@@ -58,26 +74,30 @@ public static class TcpState
     {
         ArgumentNullException.ThrowIfNull(socket);
         Span<byte> info = stackalloc byte[Size];
-        return TryRead(socket, info) && IsAllAcknowledged(info) && BinaryPrimitives.ReadUInt32LittleEndian(info[SinceLastSentAt..]) >= RestMilliseconds;
+        return TryReadCounters(socket, info) && IsAllAcknowledged(info) && BinaryPrimitives.ReadUInt32LittleEndian(info[SinceLastSentAt..]) >= RestMilliseconds;
     }
 
     /// <summary>
     /// Polls until <paramref name="sending"/> has ended and <see cref="HasTakenAll"/> is true, or the peer stops making progress. Call it before a
-    /// reset, which discards data in transit. If the kernel reports no TCP state, waits only for <paramref name="sending"/>, without a time limit.
+    /// reset, which discards data in transit. If the kernel does not tell, waits for <paramref name="sending"/>, and then for a second.
     /// </summary>
     public static async Task WhenTakenAsync(Socket socket, Task sending, TimeProvider time)
     {
         ArgumentNullException.ThrowIfNull(sending);
         ArgumentNullException.ThrowIfNull(time);
         var (since, taken) = (time.GetTimestamp(), 0L);
+        var isObserved = TryGetAcknowledged(socket, out _, out _);
         for (var pause = FirstPause; !sending.IsCompleted || !HasTakenAll(socket); pause = pause < MaxPause ? 2 * pause : MaxPause)
         {
-            if (!TryGetAcknowledged(socket, out var bytes, out _) || bytes > taken)
+            if (TryGetAcknowledged(socket, out var bytes, out _) && bytes > taken)
                 (since, taken) = (time.GetTimestamp(), bytes);
-            else if (time.GetElapsedTime(since) > MaxStandstill)
+            else if (time.GetElapsedTime(since) > (isObserved ? MaxStandstill : MaxUnobservedWait))
                 return;
             await Task.Delay(pause, time);
         }
+
+        if (!isObserved && !IsOver(socket))
+            await Task.Delay(MaxPause, time);
     }
 
     /// <summary>
@@ -87,7 +107,7 @@ public static class TcpState
     {
         ArgumentNullException.ThrowIfNull(socket);
         Span<byte> info = stackalloc byte[Size];
-        var good = TryRead(socket, info);
+        var good = TryReadCounters(socket, info);
         bytes = good ? BinaryPrimitives.ReadInt64LittleEndian(info[AcknowledgedAt..]) : 0;
         isOver = good && info[0] == Closed;
         return good;
@@ -97,13 +117,48 @@ public static class TcpState
     internal static TcpSample? Sample(Socket socket)
     {
         Span<byte> info = stackalloc byte[DeliveryRateAt + sizeof(long)];
-        return !TryRead(socket, info) ? null : new TcpSample(
+        return !TryReadCounters(socket, info) ? null : new TcpSample(
             BinaryPrimitives.ReadInt64LittleEndian(info[DeliveryRateAt..]),
             BinaryPrimitives.ReadUInt32LittleEndian(info[DataSegmentsAt..]),
             BinaryPrimitives.ReadUInt32LittleEndian(info[RetransmissionsAt..]),
             BinaryPrimitives.ReadUInt32LittleEndian(info[RoundTripAt..]),
             BinaryPrimitives.ReadUInt32LittleEndian(info[PathRoundTripAt..]));
     }
+
+    /// <summary>Null if the kernel does not tell.</summary>
+    internal static TcpDelivery? ReadDelivery(Socket socket)
+    {
+        Span<byte> info = stackalloc byte[Size];
+        return !TryReadCounters(socket, info) ? null : new TcpDelivery(
+            IsPending: info[0] != Closed && !IsAllAcknowledged(info),
+            TimeSpan.FromMilliseconds(BinaryPrimitives.ReadUInt32LittleEndian(info[SinceLastAcknowledgedAt..])),
+            BinaryPrimitives.ReadUInt32LittleEndian(info[RetransmissionsAt..]),
+            info[ProbesAt]);
+    }
+
+    /// <summary>As <see cref="IsOver"/>, but an open socket counts as connected if the kernel does not tell.</summary>
+    internal static bool IsKnownToBeOver(Socket socket)
+    {
+        Span<byte> info = stackalloc byte[Size];
+        return TryRead(socket, info) ? info[0] == Closed : socket.SafeHandle.IsClosed;
+    }
+
+    /// <summary>Takes the error that ended the connection. No read or write gets it afterwards.</summary>
+    internal static SocketError TakeError(Socket socket)
+    {
+        try
+        {
+            return (SocketError)(int)socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!;
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            return SocketError.Success;
+        }
+    }
+
+    /// <summary>False if the counters of <paramref name="info"/> are only pretended: every connection has received the segments of its handshake.</summary>
+    internal static bool HasCounters(ReadOnlySpan<byte> info) =>
+        BinaryPrimitives.ReadUInt32LittleEndian(info[SegmentsReceivedAt..]) != 0 || BinaryPrimitives.ReadInt64LittleEndian(info[AcknowledgedAt..]) != 0;
 
     /// <summary>Reads one of TCP's socket options. False unless it fills <paramref name="value"/>.</summary>
     internal static bool TryRead(Socket socket, int option, Span<byte> value)
@@ -122,4 +177,6 @@ public static class TcpState
         BinaryPrimitives.ReadInt32LittleEndian(info[UnacknowledgedAt..]) == 0 && BinaryPrimitives.ReadInt32LittleEndian(info[NotSentAt..]) == 0;
 
     private static bool TryRead(Socket socket, Span<byte> info) => TryRead(socket, TcpInfo, info);
+
+    private static bool TryReadCounters(Socket socket, Span<byte> info) => TryRead(socket, info) && HasCounters(info);
 }

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Connections;
 using Pico.Options;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Connections;
 
@@ -23,6 +24,9 @@ internal sealed class ConnectionWork(ConnectionContext connection)
 
     /// <summary>Raised when it closes, and when <see cref="EndsByItself"/> may have become false.</summary>
     public ChangeSignal Changed { get; } = new();
+
+    /// <summary>Cuts the connection when its client's host has died, or when it was reset behind a backlog. Null if it has no socket.</summary>
+    public SocketWatch? Watch { get; set; }
 
     /// <summary>Its first bytes have come.</summary>
     public void NoteHttp() => _speaksHttp = true;

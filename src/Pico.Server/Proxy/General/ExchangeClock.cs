@@ -11,7 +11,7 @@ namespace Pico.Server.Proxy.General;
 ///   body sent, no answer   ResponseHeadTimeout
 ///   response being read    IdleTimeout, begun anew by every piece in either direction
 ///   response over          the same, for what is left of the body; 30 s in all, and 5 s for the service to take a piece
-///   upgraded               StreamIdleTimeout, the same
+///   upgraded               StreamIdleTimeout, the same; at most 30 s once the stream has broken
 /// </code>
 /// </summary>
 internal sealed class ExchangeClock : IDisposable
@@ -102,6 +102,16 @@ internal sealed class ExchangeClock : IDisposable
 
     /// <summary>The exchange became a stream of bytes.</summary>
     public void Upgraded() => Expect(Policy.IdleTimeout ?? _options.StreamIdleTimeout, unlessAnswered: false);
+
+    /// <summary>The upgraded stream has broken. The client gets what came before, unless it stands still.</summary>
+    public void StreamBroke()
+    {
+        lock (_changing)
+        {
+            if (_timeout <= TimeSpan.Zero || _timeout > MostAfterAnswer)
+                Expect(MostAfterAnswer, unlessAnswered: false);
+        }
+    }
 
     /// <summary>Something moved.</summary>
     public void Touch()

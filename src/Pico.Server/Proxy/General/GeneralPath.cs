@@ -56,6 +56,8 @@ internal sealed partial class GeneralPath(
         var isLong = IsLong(context);
         work?.Begin(isLong);
         using var permission = error == ProxyError.None ? admission.Watch(context, access.Streams) : null;
+        // Kestrel reports neither its writes nor its pauses, so the whole request is watched. HTTP/2 is always read, and has its own pings.
+        using var watched = HttpProtocol.IsHttp2(context.Request.Protocol) ? null : work?.Watch?.BeginWait();
         var result = error == ProxyError.None ? await ForwardAsync(context, admission, watch) : new ForwardResult(error, token.Reason ?? "", Case: problem);
         work?.End(isLong);
         permit.Exit();

@@ -14,6 +14,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
     private const int LastRequestTicks = 1;
 
     private readonly Http1Timeouts _timeouts;
+    private readonly SocketWatch? _socketWatch;
     private long _acknowledged; // by the client's kernel, when last asked
 
     private volatile bool _closing;
@@ -120,7 +121,9 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
         }
 
         // The client has only half-closed. No event reports when it has read the rest, so poll.
-        _timeouts.Renew(Http1Timeouts.MaxLingerTicks);
+        // Where the kernel shows no progress, a slow client keeps the longer time of the wait so far.
+        if (_connection.Features.Get<IConnectionSocketFeature>() is not { Socket: var socket } || TcpState.TryGetAcknowledged(socket, out _, out _))
+            _timeouts.Renew(Http1Timeouts.MaxLingerTicks);
         _timeouts.LookIn(1);
     }
 
@@ -151,6 +154,18 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
         // The transport sends inline, so the kernel knows of the last flush already.
         await new ClientTail(_connection, _path.Options.IdleTimeout, _path.Heartbeat.Time).FlushedTakenAsync();
         _connection.Abort(new ConnectionAbortedException(reason));
+    }
+
+    /// <summary>
+    /// The stream of an upgraded connection has broken. Without an idle time-out, a client that does not read would else keep its connection for ever.
+    /// </summary>
+    private async Task EndStandstillAsync(Task relaying)
+    {
+        if (relaying.IsCompleted || _connection.Features.Get<IConnectionSocketFeature>() is not { Socket: var socket })
+            return;
+        await TcpState.WhenTakenAsync(socket, relaying, _path.Heartbeat.Time);
+        if (!relaying.IsCompleted)
+            _connection.Abort(new ConnectionAbortedException("The client did not take what its service sent before it broke."));
     }
 
     /// <summary>
@@ -205,6 +220,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
 
     private ValueTask<FlushResult> FlushAsync()
     {
+        _socketWatch?.RecordUse();
         var flush = _output.FlushAsync();
         _waitsForReader = !flush.IsCompleted;
         return flush;

@@ -125,7 +125,10 @@ internal sealed partial class Http1Connection
         var error = ProxyError.None;
         try
         {
-            await new UpgradedRelay(_connection.Transport, _stream!, _watch, () => _timeouts.Wait(Waiting.Exchange, UpgradedIdleTicks)).RunAsync();
+            var relay = new UpgradedRelay(_connection.Transport, _socketWatch, _stream!, _watch, () => _timeouts.Wait(Waiting.Exchange, UpgradedIdleTicks));
+            var relaying = relay.RunAsync();
+            _stream!.OnBroken(task => _ = EndStandstillAsync((Task)task!), relaying);
+            await relaying;
         }
         catch (Exception exception) when (exception.IsConnectionEnd())
         {

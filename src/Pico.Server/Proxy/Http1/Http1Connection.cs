@@ -70,7 +70,8 @@ internal sealed partial class Http1Connection
         var client = new IntakeClient((connection.RemoteEndPoint as IPEndPoint)?.Address, _client?.Proxies, hop) { Port = connection.Features.Get<PortOptions>() };
         _intake = new RequestIntake(path.Access, path.Endpoints, new ForwardedTrail(hop), fields, path.Options.MaxRequestHeadSize, _watch, client);
         _relay = new ResponseRelay(_output, fields, path.Options.MaxResponseHeadSize, _watch);
-        _pump = new RequestBodyPump(_input, _intake, this);
+        _socketWatch = connection.Features.Get<ConnectionWork>()?.Watch;
+        _pump = new RequestBodyPump(_input, _intake, this, _socketWatch);
     }
 
     /// <summary>Serves the connection. Returns false if the next request needs the general path; that request is left unconsumed.</summary>

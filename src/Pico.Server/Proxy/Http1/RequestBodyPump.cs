@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using Pico.Server.Errors;
 using Pico.Server.Proxy.Connections;
 using Pico.Tunnel;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Http1;
 
@@ -23,7 +24,7 @@ internal interface IBodyObserver
 /// Sends what did not fit behind the head of a request's body, while the response is already read. When the service takes no more, what still
 /// comes is thrown away, so that the client gets to reading the response.
 /// </summary>
-internal sealed class RequestBodyPump(PipeReader input, RequestIntake intake, IBodyObserver observer)
+internal sealed class RequestBodyPump(PipeReader input, RequestIntake intake, IBodyObserver observer, SocketWatch? socket)
 {
     private volatile bool _discards; // from some point on
     private volatile bool _stops;
@@ -143,11 +144,13 @@ internal sealed class RequestBodyPump(PipeReader input, RequestIntake intake, IB
     }
 
     /// <summary>False if the service takes no more. That is no error of its own: the response, or its absence, tells.</summary>
-    private static async ValueTask<bool> TrySendAsync(TunnelStream stream, ReadOnlySequence<byte> bytes)
+    private async ValueTask<bool> TrySendAsync(TunnelStream stream, ReadOnlySequence<byte> bytes)
     {
         try
         {
-            await stream.WriteAsync(bytes);
+            var writing = stream.WriteAsync(bytes);
+            using (socket?.BeginWait(writing.IsCompleted))
+                await writing;
             return true;
         }
         catch (StreamException)

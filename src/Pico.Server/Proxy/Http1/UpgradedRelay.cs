@@ -4,6 +4,7 @@ using Pico.Server.Observing;
 using Pico.Server.Proxy.Connections;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Http1;
 
@@ -11,7 +12,7 @@ namespace Pico.Server.Proxy.Http1;
 /// Passes bytes both ways after a 101. The client's half-close is passed on. The service's ends the connection, since a client's connection cannot
 /// be half-closed from here; what the service sent before arrives.
 /// </summary>
-internal sealed class UpgradedRelay(IDuplexPipe client, TunnelStream stream, RequestWatch watch, Action onProgress)
+internal sealed class UpgradedRelay(IDuplexPipe client, SocketWatch? socket, TunnelStream stream, RequestWatch watch, Action onProgress)
 {
     private volatile bool _stops;
     private volatile bool _clientBroke;
@@ -31,6 +32,7 @@ internal sealed class UpgradedRelay(IDuplexPipe client, TunnelStream stream, Req
                 watch.AddOut(piece.Length);
                 var isLast = read.IsCompleted && piece.Length == read.Buffer.Length;
                 stream.Input.AdvanceTo(piece.End);
+                socket?.RecordUse();
                 var flush = await client.Output.FlushAsync();
                 if (flush.IsCompleted)
                     throw new IOException("The client is gone.");
@@ -60,7 +62,12 @@ internal sealed class UpgradedRelay(IDuplexPipe client, TunnelStream stream, Req
             {
                 var read = await client.Input.ReadAsync();
                 if (!read.Buffer.IsEmpty)
-                    await stream.WriteAsync(read.Buffer);
+                {
+                    var writing = stream.WriteAsync(read.Buffer);
+                    using (socket?.BeginWait(writing.IsCompleted))
+                        await writing;
+                }
+
                 watch.AddIn(read.Buffer.Length);
                 client.Input.AdvanceTo(read.Buffer.End);
                 if (read.IsCompleted)

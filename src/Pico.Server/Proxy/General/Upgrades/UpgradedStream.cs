@@ -42,7 +42,13 @@ internal static class UpgradedStream
         var sending = SendAsync(client, stream, clock, watch);
         try
         {
-            await ReceiveAsync(client, stream, clock, watch); // 2
+            var receiving = ReceiveAsync(client, stream, clock, watch);
+            // A write to a client that does not read would not notice the break.
+            var broken = new TaskCompletionSource();
+            stream.OnBroken(static state => ((TaskCompletionSource)state!).SetResult(), broken);
+            if (await Task.WhenAny(receiving, broken.Task) != receiving)
+                clock.StreamBroke();
+            await receiving; // 2
         }
         catch (Exception exception)
         {
@@ -90,7 +96,12 @@ internal static class UpgradedStream
             var result = await stream.Input.ReadAsync(clock.Token);
             clock.Touch();
             foreach (var segment in result.Buffer)
+            {
                 await client.WriteAsync(segment, clock.Token);
+                if (!result.Buffer.IsSingleSegment)
+                    clock.Touch();
+            }
+
             if (!result.Buffer.IsEmpty)
                 await client.FlushAsync(clock.Token);
             watch?.AddOut(result.Buffer.Length);

@@ -1,0 +1,118 @@
+using System.Net.Sockets;
+
+namespace Pico.Tunnel.Transports;
+
+/// <summary>
+/// Notices the two ends of a TCP connection that neither a read, a write nor <see cref="TcpKeepAlive"/> reports in time:
+/// (1) The peer's host dies with data in flight. Keep-alive rests then, and the kernel retransmits for a quarter of an hour.
+/// (2) The connection breaks while nobody reads it, because its reader waits for the other side to take earlier bytes.
+/// The owner reports its writes and these waits. The kernel is asked only for a while after them, so an idle connection costs nothing.
+/// Where the kernel does not tell, the watch never fires.
+/// </summary>
+/// <param name="watcher">Polls it.</param>
+/// <param name="socket">The connection.</param>
+/// <param name="onBroken">Has to end the connection and its stream. Called at most once, on the thread pool, with the cause.</param>
+public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exception> onBroken) : IDisposable
+{
+    private const int Idle = 0;  // the watcher does not have it
+    private const int Quiet = 1; // not used since the last poll
+    private const int Used = 2;
+
+    private int _state;
+    private int _waitsBegun;
+    private int _waitsEnded;
+    private volatile bool _mayEndInOrder;
+    private volatile bool _isEnded;
+
+    // Only the watcher uses these.
+    private int _waitsAtLastPoll;
+    private PeerSilence _silence;
+
+    internal bool IsEnded => _isEnded;
+
+    /// <summary>To be called before each write. It costs one comparison, but for the first call after a poll.</summary>
+    public void RecordUse()
+    {
+        if (Volatile.Read(ref _state) != Used && Interlocked.Exchange(ref _state, Used) == Idle)
+            watcher.Add(this);
+    }
+
+    /// <summary>
+    /// Says that nobody reads the connection until the result is disposed of. Does nothing if <paramref name="isCompleted"/>: the reader does not have to wait.
+    /// </summary>
+    public ReaderWait BeginWait(bool isCompleted = false)
+    {
+        if (isCompleted)
+            return default;
+        Interlocked.Increment(ref _waitsBegun);
+        RecordUse();
+        return new ReaderWait(this);
+    }
+
+    /// <summary>
+    /// Says that this side has half-closed, or has learnt that the peer did. The connection can then be over without a break, with bytes still to be read.
+    /// </summary>
+    public void RecordHalfClose() => _mayEndInOrder = true;
+
+    /// <summary>Stops watching.</summary>
+    public void Dispose()
+    {
+        _isEnded = true;
+        watcher.Remove(this);
+    }
+
+    /// <summary>Asks the kernel. False if there is nothing to watch until the next use.</summary>
+    internal bool Poll(TimeSpan now)
+    {
+        var wasUsed = Interlocked.Exchange(ref _state, Quiet) == Used;
+        var begun = Volatile.Read(ref _waitsBegun);
+        var isWaiting = begun != Volatile.Read(ref _waitsEnded);
+        // What the peer sent before it broke is passed on for as long as the other side takes it.
+        var standsStill = isWaiting && begun == _waitsAtLastPoll;
+        _waitsAtLastPoll = begun;
+
+        var delivery = TcpState.ReadDelivery(socket);
+        if (_silence.Record(delivery ?? default, now)) // 1
+            Fire(new TimeoutException($"the peer's host has acknowledged nothing for {PeerSilence.Limit.TotalSeconds:0} s"));
+        else if (standsStill && FindBreak() is { } error) // 2
+            Fire(new SocketException((int)error));
+        return wasUsed || isWaiting || delivery is { IsPending: true };
+    }
+
+    /// <summary>False if it was used since <see cref="Poll"/>.</summary>
+    internal bool TryBecomeIdle() => Interlocked.CompareExchange(ref _state, Idle, Quiet) == Quiet;
+
+    private SocketError? FindBreak()
+    {
+        if (!TcpState.IsKnownToBeOver(socket))
+            return null;
+        var error = TcpState.TakeError(socket);
+        // EPIPE: the peer had ended its side in order, and refused only what came later. Its own bytes are whole.
+        if (error == SocketError.Shutdown)
+            RecordHalfClose();
+        else if (error != SocketError.Success)
+            return error;
+        // The kernel names an error only once, and a read or write may have taken it.
+        return _mayEndInOrder ? null : SocketError.ConnectionReset;
+    }
+
+    private void Fire(Exception cause)
+    {
+        if (_isEnded)
+            return;
+        Dispose();
+        ThreadPool.UnsafeQueueUserWorkItem(onBroken, cause, preferLocal: false);
+    }
+
+    /// <summary>A time in which nobody reads the connection.</summary>
+    /// <param name="watch">Null if there was no wait.</param>
+    public readonly struct ReaderWait(SocketWatch? watch) : IDisposable
+    {
+        /// <summary>The reader goes on.</summary>
+        public void Dispose()
+        {
+            if (watch is not null)
+                Interlocked.Increment(ref watch._waitsEnded);
+        }
+    }
+}
