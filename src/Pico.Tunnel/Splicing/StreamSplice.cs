@@ -1,4 +1,5 @@
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Tunnel.Splicing;
 
@@ -142,9 +143,19 @@ public sealed class StreamSplice
     /// <summary>Without an idle time-out, a client that takes nothing would else keep its connection for ever, though nobody serves it any more.</summary>
     private async Task EndStandstillAsync()
     {
-        await _a.WhenTakenAsync(_back);
+        await (_a is TunnelStreamEnd ? WhenWritesStopAsync() : _a.WhenTakenAsync(_back));
         if (!_back.IsCompleted)
             Fail(StreamError.IdleTimeout);
+    }
+
+    /// <summary>For a client behind <c>forward</c> or another node. No kernel here knows what it takes, but the writes to it show that.</summary>
+    private async Task WhenWritesStopAsync()
+    {
+        for (var seen = long.MinValue; !_back.IsCompleted && seen != Volatile.Read(ref _lastBytes);)
+        {
+            seen = Volatile.Read(ref _lastBytes);
+            await _back.WaitAsync(TcpState.MaxStandstill, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     /// <summary>A service may end its output and break after that, while the rest is still being passed on: nobody else ends the client's direction then.</summary>

@@ -36,7 +36,9 @@ public static class TcpState
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MaxStandstill = TimeSpan.FromSeconds(30);
+
+    /// <summary>How long a client may take nothing of what its service sent before it broke.</summary>
+    internal static readonly TimeSpan MaxStandstill = TimeSpan.FromSeconds(30);
 
     /// <summary>Where the kernel does not tell, a slow peer cannot be told from one that stands still.</summary>
     private static readonly TimeSpan MaxUnobservedWait = TimeSpan.FromMinutes(5);
