@@ -34,6 +34,8 @@ internal sealed record Credentials(string Folder)
 
     private string TokenKey => Path.Combine(Folder, "token.pub");
 
+    private string SigningKey => Path.Combine(Folder, "token.key");
+
     /// <summary>Writes new ones into <paramref name="folder"/>.</summary>
     public static Credentials Create(string folder, TimeProvider time)
     {
@@ -49,6 +51,15 @@ internal sealed record Credentials(string Folder)
         var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
         policy.CustomTrustStore.ImportFromPemFile(Certificate);
         return new SocketsHttpHandler { UseProxy = false, SslOptions = { CertificateChainPolicy = policy } };
+    }
+
+    /// <summary>A token of <paramref name="subject"/> that may register every endpoint.</summary>
+    public string Mint(string subject, DateTimeOffset now)
+    {
+        using var key = ECDsa.Create();
+        key.ImportFromPem(File.ReadAllText(SigningKey));
+        var signed = Encode("""{"alg":"ES256","typ":"JWT"}""") + "." + Encode($$"""{"sub":"{{subject}}","exp":{{now.AddDays(90).ToUnixTimeSeconds()}}}""");
+        return $"{signed}.{Base64Url.EncodeToString(key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256))}";
     }
 
     private static string Encode(string json) => Base64Url.EncodeToString(Encoding.ASCII.GetBytes(json));
@@ -69,8 +80,8 @@ internal sealed record Credentials(string Folder)
     private void WriteToken(DateTimeOffset now)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var signed = Encode("""{"alg":"ES256","typ":"JWT"}""") + "." + Encode($$"""{"sub":"bench","exp":{{now.AddDays(90).ToUnixTimeSeconds()}}}""");
-        File.WriteAllText(Token, $"{signed}.{Base64Url.EncodeToString(key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256))}");
+        File.WriteAllText(SigningKey, key.ExportPkcs8PrivateKeyPem());
+        File.WriteAllText(Token, Mint("bench", now));
         File.WriteAllText(TokenKey, key.ExportSubjectPublicKeyInfoPem());
     }
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Runtime.Versioning;
 using Pico.Benchmarks;
+using Pico.Benchmarks.Scale.Fleet;
 using Pico.Benchmarks.Scale.Processes;
 using Pico.Benchmarks.Verbs;
 using Spectre.Console;
@@ -13,6 +14,7 @@ var root = new RootCommand("Measures Pico beside nginx. Writes artifacts/bench.j
     AgentsVerb.Create(),
     AllocVerb.Create(),
     ApplicationVerb.Create(),
+    DatabaseService.CreateVerb(),
     DistanceVerb.Create(),
     EchoVerb.Create(),
     ForwarderVerb.Create(),

@@ -1,3 +1,4 @@
+using Pico.Benchmarks.Scale.Fleet;
 using Pico.Benchmarks.Targets;
 
 namespace Pico.Benchmarks.Scale;
@@ -8,7 +9,11 @@ namespace Pico.Benchmarks.Scale;
 /// <param name="Sizes">How much of everything.</param>
 /// <param name="Time">The clock.</param>
 /// <param name="Say">Shows progress.</param>
-internal sealed record ScaleContext(Workspace Workspace, PicoExecutables Pico, ScaleSizes Sizes, TimeProvider Time, Action<string> Say);
+internal sealed record ScaleContext(Workspace Workspace, PicoExecutables Pico, ScaleSizes Sizes, TimeProvider Time, Action<string> Say)
+{
+    /// <summary>The names of the parts and cases that run.</summary>
+    public IReadOnlyList<string> Chosen { get; init; } = [];
+}
 
 /// <summary>How much of everything.</summary>
 internal sealed record ScaleSizes
@@ -17,7 +22,19 @@ internal sealed record ScaleSizes
     public static ScaleSizes Full { get; } = new();
 
     /// <summary>To see that it works: the figures are rough, since what a process has anyway counts more.</summary>
-    public static ScaleSizes Quick { get; } = new() { Tunnels = 500, Streams = 500, Endpoints = 5_000, Peers = 10, KeysPerPeer = 1_000, Idle = TimeSpan.FromSeconds(12) };
+    public static ScaleSizes Quick { get; } = new()
+    {
+        Tunnels = 500,
+        Streams = 500,
+        Endpoints = 5_000,
+        Peers = 10,
+        KeysPerPeer = 1_000,
+        Idle = TimeSpan.FromSeconds(12),
+        Fleet = FleetSizes.Small,
+    };
+
+    /// <summary>The standing fleet.</summary>
+    public FleetSizes Fleet { get; init; } = new();
 
     /// <summary>Agents with a tunnel each.</summary>
     public int Tunnels { get; init; } = 10_000;

@@ -1,3 +1,4 @@
+using Pico.Benchmarks.Scale.Fleet;
 using Pico.Benchmarks.Scale.Parts;
 using Pico.Benchmarks.Scale.Reports;
 
@@ -18,5 +19,9 @@ internal sealed record ScalePart(string Name, Func<ScaleContext, CancellationTok
         new("growth", GrowthPart.RunAsync),
         new("routes", GrowthPart.RunWithEndpointsAsync),
         new("gossip", GossipPart.RunAsync),
+        new(FleetPart.Name, FleetPart.RunAsync) { Cases = [.. FleetPart.CaseNames] },
     ];
+
+    /// <summary>Further names for <c>--only</c>, each of which runs a piece of the part.</summary>
+    public IReadOnlyList<string> Cases { get; init; } = [];
 }

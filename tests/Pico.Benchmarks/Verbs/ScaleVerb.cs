@@ -10,7 +10,7 @@ namespace Pico.Benchmarks.Verbs;
 /// <summary>Pico at the size that users need: `make bench-scale`. Each part starts the processes that it needs, and ends them.</summary>
 internal static class ScaleVerb
 {
-    private static readonly Option<string[]> Only = CommonOptions.Names("--only", "Parts", ScalePart.All.Select(part => part.Name));
+    private static readonly Option<string[]> Only = CommonOptions.Names("--only", "Parts", ScalePart.All.SelectMany(part => part.Cases.Prepend(part.Name)));
     private static readonly Option<bool> Quick = new("--quick") { Description = "Small numbers, to see that it works." };
     private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write the parts' sections of docs/benchmarks.md, as a run without options does." };
 
@@ -30,18 +30,20 @@ internal static class ScaleVerb
         using var workspace = new Workspace();
         var pico = await Publisher.PublishAsync(workspace, parsed.GetValue(CommonOptions.PicoServer), parsed.GetValue(CommonOptions.PicoAgent), Console.WriteLine, cancellation);
         var names = parsed.GetValue(Only) is { Length: > 0 } given ? given : [.. ScalePart.All.Select(part => part.Name)];
-        foreach (var part in ScalePart.All.Where(part => names.Contains(part.Name)))
+        var missed = 0;
+        foreach (var part in ScalePart.All.Where(part => names.Contains(part.Name) || part.Cases.Any(names.Contains)))
         {
             var start = time.GetTimestamp();
             void Say(string text) => Console.WriteLine($"{part.Name} {time.GetElapsedTime(start):mm\\:ss}  {text}");
             var sizes = parsed.GetValue(Quick) ? ScaleSizes.Quick : ScaleSizes.Full;
-            var result = await part.RunAsync(new ScaleContext(workspace, pico, sizes, time, Say), cancellation);
+            var result = await part.RunAsync(new ScaleContext(workspace, pico, sizes, time, Say) { Chosen = names }, cancellation);
+            missed += result.Figures.Count(figure => figure.IsMissed);
             ScaleReport.Print(AnsiConsole.Console, result);
             // The command line begins with the verb.
             if ((parsed.GetValue(WriteDocs) || parsed.Tokens.Count == 1) && result.Summary is { } summary)
                 PageSections.Write(workspace, part.Name, summary, parsed, time);
         }
 
-        return 0;
+        return missed == 0 ? 0 : throw new BenchmarkException($"Goals that were missed: {missed}.");
     }
 }

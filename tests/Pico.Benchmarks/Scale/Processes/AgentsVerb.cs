@@ -34,16 +34,20 @@ internal static class AgentsVerb
         var endpoints = new Argument<int>("endpoints");
         var perSecond = new Argument<int>("per-second");
         var credentials = new Argument<string>("credentials");
-        var command = new Command(Name, "Many agents in one process.") { servers, service, first, count, tunnels, endpoints, perSecond, credentials };
+        var database = new Argument<string>("database");
+        var command = new Command(Name, "Many agents in one process.") { servers, service, first, count, tunnels, endpoints, perSecond, credentials, database };
         command.Hidden = true;
         command.SetAction((parsed, cancellation) => RunAsync(
             parsed.GetValue(servers)!.Split(','), parsed.GetValue(service)!, parsed.GetValue(first), parsed.GetValue(count), parsed.GetValue(tunnels),
-            parsed.GetValue(endpoints), parsed.GetValue(perSecond), new Credentials(parsed.GetValue(credentials)!), cancellation));
+            parsed.GetValue(endpoints), parsed.GetValue(perSecond), new Credentials(parsed.GetValue(credentials)!), parsed.GetValue(database)!, cancellation));
         return command;
     }
 
     /// <summary>The endpoint of a number.</summary>
     public static string EndpointId(int number) => "scale-" + number.ToString("D6", CultureInfo.InvariantCulture);
+
+    /// <summary>The TCP endpoint of the agent with that number, if it has one.</summary>
+    public static string DatabaseId(int number) => "db-" + number.ToString("D6", CultureInfo.InvariantCulture);
 
     /// <summary>Starts such a process.</summary>
     /// <param name="herd">What it is to do.</param>
@@ -58,7 +62,7 @@ internal static class AgentsVerb
         return new ManagedProcess(
             $"agents from {first}", Path.Combine(AppContext.BaseDirectory, "Pico.Benchmarks"),
             [Name, string.Join(',', herd.Servers), herd.Service, Text(first), Text(count), Text(herd.Tunnels), Text(herd.EndpointsPerAgent), Text(perSecond),
-                context.Workspace.Credentials.Folder], context.Time, AsTheProgram,
+                context.Workspace.Credentials.Folder, herd.Database], context.Time, AsTheProgram,
             onLine: line =>
             {
                 if (line.StartsWith(Said, StringComparison.Ordinal))
@@ -67,7 +71,7 @@ internal static class AgentsVerb
     }
 
     private static async Task<int> RunAsync(
-        string[] servers, string service, int first, int count, int tunnels, int endpoints, int perSecond, Credentials credentials,
+        string[] servers, string service, int first, int count, int tunnels, int endpoints, int perSecond, Credentials credentials, string database,
         CancellationToken cancellation)
     {
         var ready = 0;
@@ -88,6 +92,12 @@ internal static class AgentsVerb
         async Task ServeAsync(int from)
         {
             var options = Options(servers, service, from, tunnels, endpoints, credentials);
+            if (database.Length > 0)
+            {
+                options.Endpoints = [.. options.Endpoints, .. EndpointSpecParser.Parse([$"{DatabaseId(from)}/tcp://{database}"], new List<string>())];
+                options.Token = credentials.Mint(options.Name, TimeProvider.System.GetUtcNow());
+            }
+
             await using var agent = new PicoAgent(options, NullLoggerFactory.Instance, TimeProvider.System);
             var serving = agent.RunAsync(cancellation);
             await agent.WhenReady;

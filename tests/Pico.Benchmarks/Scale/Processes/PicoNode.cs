@@ -35,6 +35,9 @@ internal sealed class PicoNode : IAsyncDisposable
 
     public NodePorts Ports { get; }
 
+    /// <summary>Another one after <see cref="RestartAsync"/>.</summary>
+    public int ProcessId => _process.Id;
+
     /// <summary>Where agents connect to.</summary>
     public string TunnelUrl => $"wss://127.0.0.1:{Ports.Upstream}";
 
@@ -73,6 +76,10 @@ internal sealed class PicoNode : IAsyncDisposable
     /// <summary>The sum of a metric's series; 0 if there is none.</summary>
     public async Task<double> ReadMetricAsync(string name, CancellationToken cancellation) =>
         MetricsPage.Sum(await _client.GetStringAsync("/metrics", cancellation), name) ?? 0;
+
+    /// <summary>True if an agent of that name has a tunnel to this node.</summary>
+    public async Task<bool> HasTunnelOfAsync(string agent, CancellationToken cancellation) =>
+        (await _client.GetStringAsync("/status/tunnels?limit=1000", cancellation)).Contains($"\"{agent}\"", StringComparison.Ordinal);
 
     /// <summary>Waits until a metric has at least that value; throws with what it had if that takes longer than <paramref name="patience"/>.</summary>
     public async Task WaitForMetricAsync(string name, double value, TimeSpan patience, CancellationToken cancellation)

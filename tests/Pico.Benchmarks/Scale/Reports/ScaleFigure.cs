@@ -6,12 +6,18 @@ namespace Pico.Benchmarks.Scale.Reports;
 /// <param name="Goal">What it has to be, and whether it is; empty if there is no such bound.</param>
 internal sealed record ScaleFigure(string What, string Value, string Goal = "")
 {
+    /// <summary>True if it is not what it has to be.</summary>
+    public bool IsMissed { get; init; }
+
     /// <summary>A figure that has to be at most <paramref name="required"/>, and is meant to be at most <paramref name="aimed"/>.</summary>
     public static ScaleFigure AtMost(string what, double value, double required, double? aimed, string format, string unit)
     {
         string Text(double number) => number.ToString(format, System.Globalization.CultureInfo.InvariantCulture) + unit;
         var bounds = aimed is { } aim ? $"at most {Text(required)}, aimed at {Text(aim)}" : $"at most {Text(required)}";
-        return new ScaleFigure(what, Text(value), $"{bounds}: {(value > required ? "missed" : value <= aimed ? "met, the aim too" : "met")}");
+        return new ScaleFigure(what, Text(value), $"{bounds}: {(value > required ? "missed" : value <= aimed ? "met, the aim too" : "met")}")
+        {
+            IsMissed = value > required,
+        };
     }
 }
 

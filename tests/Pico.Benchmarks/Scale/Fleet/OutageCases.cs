@@ -1,0 +1,95 @@
+using Pico.Benchmarks.Scale.Processes;
+using Pico.Benchmarks.Scale.Reports;
+
+namespace Pico.Benchmarks.Scale.Fleet;
+
+/// <summary>What happens to all agents at once: the balancer crashes, or all nodes do.</summary>
+internal static class OutageCases
+{
+    private const int BusyAgents = 10;
+    private const int RequestsPerSecond = 100;
+    private const int PieceOfTransfer = 32 * 1024;
+
+    /// <summary>HAProxy is killed and stays away for a while. No session may end.</summary>
+    public static async Task<IReadOnlyList<ScaleFigure>> RunBalancerAsync(StandingFleet fleet, CancellationToken cancellationToken)
+    {
+        (int Seconds, bool IsHeld)[] outages = fleet.Sizes.IsWhole ? [(2, false), (20, false), (2, true), (20, true)] : [(2, true), (20, true)];
+        var time = fleet.Context.Time;
+        FleetSession[] idle = [.. fleet.PoolSessions, .. fleet.OtherSessions];
+        List<ScaleFigure> figures = [];
+        foreach (var (seconds, isHeld) in outages)
+        {
+            var what = $"HAProxy away for {seconds} s{Held(isHeld)}";
+            fleet.Context.Say(what);
+            var endedBefore = idle.Count(session => session.HasEnded);
+            var busy = await fleet.OpenAsync([.. Enumerable.Range(0, BusyAgents).Select(AgentsVerb.DatabaseId)], each: 1, cancellationToken);
+            var over = new TaskCompletionSource();
+            var transfers = Task.WhenAll(busy.Select(session => TransferAsync(session, over.Task, time, cancellationToken)));
+            await using var requests = new EndpointLoad(fleet.Nodes[1], BusyAgents, RequestsPerSecond, time);
+            TimeSpan resumed;
+            using (Hold(fleet, isHeld))
+            {
+                await Task.Delay(TimeSpan.FromSeconds(1), time, cancellationToken);
+                await fleet.KillBalancerAsync();
+                await Task.Delay(TimeSpan.FromSeconds(seconds), time, cancellationToken);
+                fleet.StartBalancer();
+                var start = time.GetTimestamp();
+                await fleet.WaitForAsync("pico_tunnels_resuming", waiting => waiting == 0, cancellationToken);
+                resumed = time.GetElapsedTime(start);
+            }
+
+            over.SetResult();
+            await transfers;
+            var ended = await FleetSession.CountEndedAsync([.. idle, .. busy], cancellationToken) - endedBefore;
+            Array.ForEach(busy, session => session.Dispose());
+            figures.Add(ScaleFigure.AtMost($"{what}: sessions that ended, of {idle.Length + busy.Length - endedBefore:N0}", ended, 0, null, "N0", ""));
+            figures.Add(new($"{what}: from its return until no tunnel waits", $"{resumed.TotalSeconds:N0} s"));
+            figures.Add(new($"{what}: requests that failed", $"{requests.Failed:N0} of {requests.Sent:N0}"));
+        }
+
+        return figures;
+    }
+
+    /// <summary>All nodes are killed and started. Every agent has to come back by itself.</summary>
+    public static async Task<IReadOnlyList<ScaleFigure>> RunCrashAsync(StandingFleet fleet, CancellationToken cancellationToken)
+    {
+        var time = fleet.Context.Time;
+        List<ScaleFigure> figures = [];
+        foreach (var isHeld in fleet.Sizes.IsWhole ? [false, true] : new[] { true })
+        {
+            var what = $"all nodes killed{Held(isHeld)}";
+            fleet.Context.Say(what);
+            await Task.WhenAll(fleet.Nodes.Select(node => node.KillAsync().AsTask()));
+            fleet.CloseSessions();
+            var start = time.GetTimestamp();
+            var starting = Task.WhenAll(fleet.Nodes.Select(node => node.RestartAsync(cancellationToken)));
+            using var limit = Hold(fleet, isHeld);
+            await starting;
+            var tunnels = await fleet.WaitForAsync("pico_tunnels", count => count >= fleet.Tunnels, cancellationToken);
+            figures.Add(ScaleFigure.AtMost($"{what}: missing tunnels, of {fleet.Tunnels:N0}", Math.Max(0, fleet.Tunnels - tunnels), 0, null, "N0", ""));
+            if (tunnels < fleet.Tunnels)
+                continue;
+            FleetSession[] sessions =
+                [.. await fleet.OpenToEachAgentAsync(each: 1, cancellationToken), .. await fleet.OpenAsync([StandingFleet.Pool], each: 1, cancellationToken)];
+            figures.Add(new($"{what}: until every agent has served a session", $"{time.GetElapsedTime(start).TotalSeconds:N0} s"));
+            Array.ForEach(sessions, session => session.Dispose());
+        }
+
+        return figures;
+    }
+
+    private static string Held(bool isHeld) => isHeld ? $", one node at {StandingFleet.HeldCores} cores" : "";
+
+    private static CpuLimit? Hold(StandingFleet fleet, bool isHeld) => isHeld ? new(fleet.Nodes[0].ProcessId, StandingFleet.HeldCores, fleet.Context.Time) : null;
+
+    private static async Task TransferAsync(FleetSession session, Task over, TimeProvider time, CancellationToken cancellationToken)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        while (!over.IsCompleted && !session.HasEnded)
+        {
+            deadline.CancelAfter(TimeSpan.FromMinutes(3));
+            await session.CheckAsync(PieceOfTransfer, deadline.Token);
+            await Task.Delay(TimeSpan.FromMilliseconds(200), time, cancellationToken);
+        }
+    }
+}

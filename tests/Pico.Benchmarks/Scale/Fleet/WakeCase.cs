@@ -1,0 +1,66 @@
+using Pico.Benchmarks.Processes;
+using Pico.Benchmarks.Scale.Reports;
+
+namespace Pico.Benchmarks.Scale.Fleet;
+
+/// <summary>Idle sessions send at once, and nobody reads: first the large pool, then all others too. The bounds are those of docs/operations.md.</summary>
+internal static class WakeCase
+{
+    private const int KiB = 1024;
+    private const double MiB = 1024 * KiB;
+
+    // Received data, data kept for resuming, and reads.
+    private const double AgentMiB = 20 + 20 + 4;
+    private const double AgentKiBPerStream = 32 + 4;
+    private const double TunnelMiB = 64;
+    private const double LinkMiB = 256;
+    private const double ResumingMiB = 256;
+    private const double NodeKiBPerStream = 32 + 64;
+
+    private static readonly TimeSpan MaxFlood = TimeSpan.FromSeconds(30);
+
+    public static async Task<IReadOnlyList<ScaleFigure>> RunAsync(StandingFleet fleet, CancellationToken cancellationToken)
+    {
+        int[] processes = [fleet.PoolAgent.Id, .. fleet.Nodes.Select(node => node.ProcessId)];
+        var before = Array.ConvertAll(processes, id => ProcessUsage.Read(id).ResidentBytes);
+        var grown = new double[processes.Length];
+        var (pool, all, links) = (fleet.PoolSessions.Count, fleet.PoolSessions.Count + fleet.OtherSessions.Count, fleet.Nodes.Count - 1);
+
+        fleet.Context.Say("the large pool wakes");
+        await FloodAsync(fleet.PoolSessions, int.MaxValue);
+        var besidePool = grown[1..].Max();
+        fleet.Context.Say("all other sessions wake");
+        await FloodAsync(fleet.OtherSessions, 128 * KiB);
+
+        var tunnels = (await Task.WhenAll(fleet.Nodes.Select(node => node.ReadMetricAsync("pico_tunnels", cancellationToken)))).Max();
+        return
+        [
+            Growth($"{pool:N0} sessions wake: growth of their agent", grown[0], AgentMiB + (pool * AgentKiBPerStream / KiB)),
+            Growth($"{pool:N0} sessions wake: most growth of a node", besidePool, NodeBound(1, pool)),
+            Growth($"all {all:N0} sessions wake: most growth of a node", grown[1..].Max(), NodeBound(tunnels, all)),
+        ];
+
+        double NodeBound(double busyTunnels, int streams) => (busyTunnels * TunnelMiB) + (links * LinkMiB) + ResumingMiB + (streams * NodeKiBPerStream / KiB);
+
+        // Ends when no session has sent anything for two seconds.
+        async Task FloodAsync(IReadOnlyList<FleetSession> sessions, int bytesEach)
+        {
+            var time = fleet.Context.Time;
+            foreach (var session in sessions)
+                _ = session.FloodAsync(bytesEach);
+            var (start, sent) = (time.GetTimestamp(), 0L);
+            for (var still = 0; still < 4 && time.GetElapsedTime(start) < MaxFlood;)
+            {
+                await Task.Delay(TimeSpan.FromMilliseconds(500), time, cancellationToken);
+                for (var i = 0; i < processes.Length; i++)
+                    grown[i] = Math.Max(grown[i], (ProcessUsage.Read(processes[i]).ResidentBytes - before[i]) / MiB);
+                var now = sessions.Sum(session => session.Flooded);
+                (still, sent) = (now == sent ? still + 1 : 0, now);
+            }
+
+            fleet.Context.Say($"they have sent {sent / MiB:N0} MiB");
+        }
+    }
+
+    private static ScaleFigure Growth(string what, double value, double bound) => ScaleFigure.AtMost(what, value, bound, null, "N0", " MiB");
+}
