@@ -17,6 +17,10 @@ internal static class WakeCase
     private const double ResumingMiB = 256;
     private const double NodeKiBPerStream = 32 + 64;
 
+    // What each session sends at most. The kernel holds most of it, and has about 2 GiB for all sockets of the machine.
+    private const int PoolBytes = 768 * KiB;
+    private const int OtherBytes = 64 * KiB;
+
     private static readonly TimeSpan MaxFlood = TimeSpan.FromSeconds(30);
 
     public static async Task<IReadOnlyList<ScaleFigure>> RunAsync(StandingFleet fleet, CancellationToken cancellationToken)
@@ -25,20 +29,24 @@ internal static class WakeCase
         var before = Array.ConvertAll(processes, id => ProcessUsage.Read(id).ResidentBytes);
         var grown = new double[processes.Length];
         var (pool, all, links) = (fleet.PoolSessions.Count, fleet.PoolSessions.Count + fleet.OtherSessions.Count, fleet.Nodes.Count - 1);
+        var tunnels = (await Task.WhenAll(fleet.Nodes.Select(node => node.ReadMetricAsync("pico_tunnels", cancellationToken)))).Max();
 
         fleet.Context.Say("the large pool wakes");
-        await FloodAsync(fleet.PoolSessions, int.MaxValue);
+        var waitsBefore = await ReadWaitsAsync();
+        await FloodAsync(fleet.PoolSessions, PoolBytes);
+        fleet.Context.Say($"streams had to wait for window {await ReadWaitsAsync() - waitsBefore:N0} times");
         var besidePool = grown[1..].Max();
         fleet.Context.Say("all other sessions wake");
-        await FloodAsync(fleet.OtherSessions, 128 * KiB);
+        await FloodAsync(fleet.OtherSessions, OtherBytes);
 
-        var tunnels = (await Task.WhenAll(fleet.Nodes.Select(node => node.ReadMetricAsync("pico_tunnels", cancellationToken)))).Max();
         return
         [
             Growth($"{pool:N0} sessions wake: growth of their agent", grown[0], AgentMiB + (pool * AgentKiBPerStream / KiB)),
             Growth($"{pool:N0} sessions wake: most growth of a node", besidePool, NodeBound(1, pool)),
             Growth($"all {all:N0} sessions wake: most growth of a node", grown[1..].Max(), NodeBound(tunnels, all)),
         ];
+
+        Task<double> ReadWaitsAsync() => fleet.WaitForAsync("pico_tunnel_window_waits_total", _ => true, cancellationToken);
 
         double NodeBound(double busyTunnels, int streams) => (busyTunnels * TunnelMiB) + (links * LinkMiB) + ResumingMiB + (streams * NodeKiBPerStream / KiB);
 
