@@ -36,6 +36,7 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
     private const double DelayGrowth = 2.5;
 
     private static readonly TimeSpan FirstDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DelayAfterRefusal = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LongestDelay = TimeSpan.FromSeconds(10);
 
     /// <summary>Longer than a node keeps a handshake in its queue.</summary>
@@ -85,6 +86,9 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
                 told = told is null || (attempt!.IsConnected && !isSilence) ? e : told;
                 if (!attempt!.IsConnected)
                     _tried = Math.Max(_tried, ways);
+                // This was no queue, and the address may be back any moment.
+                if (mode == DialMode.Resume && !isSilence)
+                    _repeatDelay = DelayAfterRefusal;
                 var hasWaitedLong = isSilence && attempt.IsConnected && mode != DialMode.Brief;
                 var waitsForOthers = attempt.IsConnected ? race.Count > 0 && !hasWaitedLong : IsAnyConnected;
                 if (HasUntried)

@@ -6,4 +6,8 @@ namespace Pico.Agent.Dialing;
 /// <param name="Stream">Its bytes, above TLS.</param>
 /// <param name="Remote">Where it leads, for logs.</param>
 /// <param name="Line">Its socket.</param>
-internal readonly record struct ServerConnection(Stream Stream, string Remote, ILine Line);
+internal readonly record struct ServerConnection(Stream Stream, string Remote, ILine Line)
+{
+    /// <summary>When the certificate that the far end has shown expires; null without TLS.</summary>
+    public DateTimeOffset? CertificateEnd { get; init; }
+}

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Options.Net;
@@ -61,15 +62,24 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
                 onAnswer?.Invoke();
             }
 
+            DateTimeOffset? certificateEnd = null;
             if (server.Scheme == "wss")
-                stream = new BatchedTls(await TlsClient.AuthenticateAsync(new RecordStream(stream), server.IdnHost, tls, TlsAdvice.Server, cancellationToken));
+                (stream, certificateEnd) = await SecureAsync(stream, server, cancellationToken);
             onAnswer?.Invoke();
-            return new ServerConnection(stream, remote, line);
+            return new ServerConnection(stream, remote, line) { CertificateEnd = certificateEnd };
         }
         catch
         {
             await stream.DisposeAsync();
             throw;
         }
+    }
+
+    private async Task<(Stream Stream, DateTimeOffset? CertificateEnd)> SecureAsync(Stream stream, Uri server, CancellationToken cancellationToken)
+    {
+        var secure = await TlsClient.AuthenticateAsync(new RecordStream(stream), server.IdnHost, tls, TlsAdvice.Server, cancellationToken);
+        // Once it was asked for, the stream no longer disposes of it.
+        using var certificate = secure.RemoteCertificate as X509Certificate2;
+        return (new BatchedTls(secure), certificate?.NotAfter.ToUniversalTime());
     }
 }

@@ -133,9 +133,10 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
         Stream? stream = null;
         try
         {
-            (stream, var remote, var line) = await connector.OpenAsync(socket, target.Server, target.Proxy, OnAnswer, either.Token);
-            await WebSocketUpgrade.UpgradeAsync(stream, target.Server, path, credential.Token, either.Token);
-            return new WebSocketTransport(stream, isClient: true, remote) { Line = line };
+            var connection = await connector.OpenAsync(socket, target.Server, target.Proxy, OnAnswer, either.Token);
+            stream = connection.Stream;
+            await WebSocketUpgrade.UpgradeAsync(stream, target.Server, path, credential.Token, either.Token, connection.CertificateEnd);
+            return new WebSocketTransport(stream, isClient: true, connection.Remote) { Line = connection.Line };
         }
         catch (Exception e)
         {

@@ -18,7 +18,9 @@ internal static class WebSocketUpgrade
     private const string AcceptSuffix = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 
     /// <summary>Throws <see cref="TunnelException"/> when the server answers with anything but the upgrade that was asked for.</summary>
-    public static async Task UpgradeAsync(Stream stream, Uri server, string path, string token, CancellationToken cancellationToken)
+    /// <remarks>It tells the node <paramref name="certificateEnd"/>, since only agents see the certificate of an ingress.</remarks>
+    public static async Task UpgradeAsync(
+        Stream stream, Uri server, string path, string token, CancellationToken cancellationToken, DateTimeOffset? certificateEnd = null)
     {
         var key = NewKey();
         var request = new StringBuilder()
@@ -27,6 +29,7 @@ internal static class WebSocketUpgrade
             .Append("Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n")
             .Append(CultureInfo.InvariantCulture, $"Sec-WebSocket-Key: {key}\r\nSec-WebSocket-Protocol: {SubProtocol}\r\n")
             .Append(token.Length > 0 ? $"Authorization: Bearer {token}\r\n" : "")
+            .Append(certificateEnd is { } end ? string.Create(CultureInfo.InvariantCulture, $"Pico-Certificate-End: {end.ToUnixTimeSeconds()}\r\n") : "")
             .Append("\r\n");
         await stream.WriteAsync(Encoding.ASCII.GetBytes(request.ToString()), cancellationToken);
         await stream.FlushAsync(cancellationToken);

@@ -32,7 +32,7 @@ internal sealed class ResumeTries(TimeSpan maxDelay, Func<double> random)
     private static readonly TimeSpan HastyPause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
 
-    /// <summary>A refusal that another node could contradict counts when it is repeated after this time.</summary>
+    /// <summary>A credential counts as gone when it is refused for so long.</summary>
     private static readonly TimeSpan DoubtFor = TimeSpan.FromSeconds(5);
 
     /// <summary>A node that passes the HELLO on says within 2 s if it cannot.</summary>
@@ -40,6 +40,7 @@ internal sealed class ResumeTries(TimeSpan maxDelay, Func<double> random)
 
     private int _failures;
     private int _unanswered;
+    private bool _isUnknown;
     private TimeSpan? _refusedAt;
 
     /// <summary>How many addresses the next dial skips. Every second one begins at the tunnel's own, which most likely leads to its node.</summary>
@@ -55,13 +56,15 @@ internal sealed class ResumeTries(TimeSpan maxDelay, Func<double> random)
     public ResumeVerdict Judge(TunnelError error, bool? isAtOwnServer, TimeSpan elapsed)
     {
         _failures++;
+        // Another node may know a new credential already.
+        var isRefused = error is TunnelError.Unauthorized or TunnelError.TokenExpired;
+        _refusedAt = isRefused ? _refusedAt ?? elapsed : null;
+        _isUnknown = error == TunnelError.UnknownTunnel;
         switch (error)
         {
-            case TunnelError.UnknownTunnel when isAtOwnServer == true:
-                return ResumeVerdict.GiveUp;
-            // Another server may belong to another cluster, and another node may know a new credential already.
-            case TunnelError.UnknownTunnel or TunnelError.Unauthorized or TunnelError.TokenExpired:
-                _refusedAt ??= elapsed;
+            case TunnelError.UnknownTunnel: // another server may belong to another cluster
+                return isAtOwnServer == true ? ResumeVerdict.GiveUp : ResumeVerdict.Replace;
+            case var _ when isRefused:
                 return elapsed - _refusedAt >= DoubtFor ? ResumeVerdict.GiveUp : ResumeVerdict.Replace;
             case var _ when isAtOwnServer is null:
                 return ResumeVerdict.TryAgain;
@@ -72,10 +75,14 @@ internal sealed class ResumeTries(TimeSpan maxDelay, Func<double> random)
         }
     }
 
-    /// <summary>The pause before the next try, <paramref name="elapsed"/> after the break. It is random, so that a fleet's tries spread.</summary>
-    public TimeSpan Pause(TimeSpan elapsed)
+    /// <summary>The pause before the next try. It is random, so that a fleet's tries spread.</summary>
+    /// <param name="elapsed">The time since the break.</param>
+    /// <param name="isSpare">The tunnel is replaced and has no streams, so only its last bytes may be left to save.</param>
+    public TimeSpan Pause(TimeSpan elapsed, bool isSpare)
     {
-        var bound = Math.Min(FirstPause.Ticks << Math.Clamp(_failures - 1, 0, 8), (elapsed < HastyFor ? HastyPause : LongestPause).Ticks);
+        // Each try that reaches a node costs it a handshake.
+        var longest = isSpare || _isUnknown ? maxDelay : elapsed < HastyFor ? HastyPause : LongestPause;
+        var bound = Math.Min(FirstPause.Ticks << Math.Clamp(_failures - 1, 0, 8), longest.Ticks);
         return TimeSpan.FromTicks(Math.Min(bound, maxDelay.Ticks)) * ((1 + random()) / 2);
     }
 }

@@ -33,7 +33,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
 
     private readonly TaskCompletionSource<TunnelEnd> _displaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _stopping = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly ChangeSignal _heard = new();
+    private readonly ChangeSignal _lineChanged = new();
     private readonly RepeatedMessage _failure = new(time);
     private DialWay _home = way; // where the tunnel's own node last answered
     private int _requests;
@@ -69,13 +69,14 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
     }
 
     /// <summary>The node answers again, so a dial that still hangs is not needed.</summary>
-    public void OnHeard() => _heard.Raise();
+    public void OnHeard() => _lineChanged.Raise();
 
     /// <summary>The tunnel has no connection.</summary>
     public void OnConnectionLost(string reason)
     {
         (_problem, _lost) = (reason, new Moment(time.GetTimestamp()));
         LogLost(tunnel.Remote.Id, reason);
+        _lineChanged.Raise();
         Changed?.Invoke();
         Request();
     }
@@ -134,10 +135,19 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
 
             if (verdict != ResumeVerdict.TryAgain) // 4
                 _displaced.TrySetResult(new TunnelEnd(TunnelError.NodeUnreachable, failure.Message));
-            var pause = tries.Pause(time.GetElapsedTime(began));
+            if (verdict == ResumeVerdict.GiveUp)
+                await WhileOnlySilentAsync(over);
+            var pause = tries.Pause(time.GetElapsedTime(began), isSpare: Displaced.IsCompleted && tunnel.StreamCount == 0);
             Report(error, failure.Message.TrimEnd('.'), pause);
             await Task.Delay(pause, time, over);
         }
+    }
+
+    /// <summary>No dial can help, but the old connection may still come back.</summary>
+    private async Task WhileOnlySilentAsync(CancellationToken over)
+    {
+        for (var changed = _lineChanged.Next; tunnel is { IsSilent: true, IsResuming: false } && !_stopping.Task.IsCompleted; changed = _lineChanged.Next)
+            await Task.WhenAny(changed, _stopping.Task).WaitAsync(over);
     }
 
     private void Report(TunnelError error, string reason, TimeSpan pause)
@@ -180,9 +190,9 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
         using var abandon = CancellationTokenSource.CreateLinkedTokenSource(over);
         var dialing = dialer.RedialAsync(_home, skipped, abandon.Token);
         // The signal is taken before the state is read, so that none is missed.
-        for (var heard = _heard.Next; !dialing.IsCompleted && tunnel.IsSilent; heard = _heard.Next)
+        for (var changed = _lineChanged.Next; !dialing.IsCompleted && tunnel.IsSilent; changed = _lineChanged.Next)
         {
-            if (await Task.WhenAny(dialing, heard, _stopping.Task) != _stopping.Task)
+            if (await Task.WhenAny(dialing, changed, _stopping.Task) != _stopping.Task)
                 continue;
             await ((Task)dialing).WaitAsync(BriefBreak, time, over).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             break;

@@ -20,6 +20,7 @@ internal sealed partial class TunnelSet(
     private readonly List<TunnelSession> _sessions = [];
     private readonly List<Task> _finishing = [];
     private CancellationToken _over; // the agent stops, and waits for no stream any more
+    private bool _hasDialed;
 
     /// <summary>Every tunnel that lives.</summary>
     public TunnelSession[] Sessions
@@ -86,6 +87,9 @@ internal sealed partial class TunnelSet(
             finishing = [.. _finishing];
         await Task.WhenAll(finishing);
     }
+
+    /// <summary>How a slot's next dial waits. Only the agent's first is brief, so that whoever has started it soon reads what is wrong.</summary>
+    public DialMode TakeDialMode() => Interlocked.Exchange(ref _hasDialed, true) ? DialMode.Patient : DialMode.Brief;
 
     /// <summary>Dials and handshakes; the session registers from then on. Throws <see cref="TunnelException"/>.</summary>
     public async Task<(TunnelSession Session, bool IsDuplicate)> ConnectAsync(

@@ -123,10 +123,9 @@ internal sealed partial class TunnelSlot
             // One that found no other node keeps serving, but not with a token that is replaced: then the same node will do.
             var isMoving = _leaving is { IsMoving: true, IsOutdated: false };
             _tried = await _set.ReadCredentialAsync(stop);
-            // Whoever has just started the agent shall soon read what is wrong.
-            var mode = FirstTry.IsCompleted ? DialMode.Patient : DialMode.Brief;
             var connected = await _set.ConnectAsync(
-                _tried, mode, acceptsDuplicate: !isMoving && _duplicates >= DuplicatesBeforeAcceptance, isMoving: isMoving && _full < FullBeforeAcceptance, stop);
+                _tried, _set.TakeDialMode(),
+                acceptsDuplicate: !isMoving && _duplicates >= DuplicatesBeforeAcceptance, isMoving: isMoving && _full < FullBeforeAcceptance, stop);
             (_duplicates, _full) = (0, 0);
             return connected;
         }

@@ -53,6 +53,22 @@ public sealed class DialRoundTests
     }
 
     [Fact(Timeout = 60_000)]
+    public async Task Resume_WhoseFirstDialHangsWhileOthersAreRefused_DialsTwiceASecond()
+    {
+        var round = RunAsync("a", DialMode.Resume);
+        await NextAsync();
+        await _clock.ElapseAsync(Second);
+
+        for (var refusals = 0; refusals < 5; refusals++)
+        {
+            (await NextAsync()).Result.SetException(new TunnelException(TunnelError.Draining, "HTTP 503"));
+            await _clock.ElapseAsync(0.5 * Second);
+        }
+
+        Assert.Equal((await NextAsync()).Upgrade(), await round);
+    }
+
+    [Fact(Timeout = 60_000)]
     public async Task NewTunnel_WhoseDialHangs_TriesTheOtherAddressSoon_AndBothAgainAfterTheTimeOut()
     {
         var round = RunAsync("ab", DialMode.Patient);

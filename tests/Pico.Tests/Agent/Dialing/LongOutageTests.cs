@@ -58,7 +58,7 @@ public sealed class LongOutageTests
     [InlineData(TunnelError.HandshakeTimeout, true, "TryAgain TryAgain Replace")]
     [InlineData(TunnelError.NodeUnreachable, true, "Replace Replace Replace")]
     [InlineData(TunnelError.UnknownTunnel, true, "GiveUp GiveUp GiveUp")]
-    [InlineData(TunnelError.UnknownTunnel, false, "Replace Replace GiveUp")]
+    [InlineData(TunnelError.UnknownTunnel, false, "Replace Replace Replace")]
     [InlineData(TunnelError.Unauthorized, null, "Replace Replace GiveUp")]
     public void Tries_ThatFailAfterOneMinuteAndFourAndSixtySecondsLater_AreJudgedByWhatANodeSays(TunnelError error, bool? isAtOwnServer, string expected)
     {
@@ -68,5 +68,16 @@ public sealed class LongOutageTests
         var verdicts = times.Select(seconds => tries.Judge(error, isAtOwnServer, TimeSpan.FromSeconds(seconds)));
 
         Assert.Equal(expected, string.Join(' ', verdicts));
+    }
+
+    [Fact]
+    public void Credential_ThatIsRefusedTwiceWithAnOutageBetween_IsNotGone()
+    {
+        var tries = new ResumeTries(TimeSpan.FromSeconds(5), () => 0.5);
+
+        tries.Judge(TunnelError.Unauthorized, null, TimeSpan.FromSeconds(1));
+        tries.Judge(TunnelError.TransportLost, null, TimeSpan.FromSeconds(30));
+
+        Assert.Equal(ResumeVerdict.Replace, tries.Judge(TunnelError.Unauthorized, null, TimeSpan.FromSeconds(60)));
     }
 }
