@@ -123,10 +123,11 @@ public sealed partial class TunnelConnection
 
         _receiver.Restart();
         _options.ResumeTable?.CountBreak();
-        if (_resumable.WasHeard)
+        var wasAbandoned = _resumable.WasAbandoned;
+        if (!wasAbandoned)
             _wait = null;
         var isRelayGone = failure is StreamException { Error: StreamError.Draining or StreamError.TunnelLost };
-        if (!_resumable.TryTakeConnection() && await WaitForResumeAsync(_resumable, lost, isRelayGone) is { } end)
+        if (!_resumable.TryTakeConnection() && await WaitForResumeAsync(_resumable, lost, isRelayGone, wasAbandoned) is { } end)
             return end;
         (_timedOut, _writtenAtBreak) = (null, null);
         _options.ResumeTable?.CountResume();
@@ -135,14 +136,14 @@ public sealed partial class TunnelConnection
         return null;
     }
 
-    private async Task<TunnelEnd?> WaitForResumeAsync(ResumableTransport resumable, TunnelEnd lost, bool isRelayGone) // 1
+    private async Task<TunnelEnd?> WaitForResumeAsync(ResumableTransport resumable, TunnelEnd lost, bool isRelayGone, bool wasAbandoned) // 1
     {
         var table = _isClient ? null : _options.ResumeTable;
         if (table?.TryBeginWait() == false)
             return lost with { Message = $"{lost.Message}, and too many tunnels wait for a connection" };
         try
         {
-            var wait = _wait = table is null ? null : PlanWait(table, isRelayGone);
+            var wait = _wait = table is null ? null : PlanWait(table, isRelayGone, wasAbandoned);
             RecordWritten(resumable);
             // An agent tries for as long as its node may wait.
             await using var deadline = new ResumeDeadline(resumable, () => wait is null ? _resumption!.Timeout : table!.LengthOf(wait), _time); // 4
@@ -159,7 +160,7 @@ public sealed partial class TunnelConnection
     }
 
     /// <summary>The facts by which a node decides how long it waits.</summary>
-    private ResumeWait PlanWait(ResumeTable table, bool isRelayGone)
+    private ResumeWait PlanWait(ResumeTable table, bool isRelayGone, bool wasAbandoned)
     {
         var now = _time.GetElapsedTime(0);
         // An agent that gave up on its resuming HELLO has closed that connection. That is the earlier loss still, and no crash.
@@ -176,6 +177,7 @@ public sealed partial class TunnelConnection
                 HasStream = Streams.All.Any(static stream => stream.Phase == StreamPhase.Open),
                 WasSilent = _timedOut is not null || _silence.HasMissedProbe || unanswered >= SilenceWatch.ResumeAfter || earlier is { IsLong: true },
                 IsRelayGone = isRelayGone,
+                WasAbandoned = wasAbandoned,
             };
         }
     }

@@ -20,6 +20,11 @@ internal sealed class LossHistory
     /// <summary>An outage hits at least one in so many agents.</summary>
     private const int OneAgentIn = 10;
 
+    /// <summary>Fewer resumes are chance, and no sign of a queue. A crashed agent's clients shall not wait for them.</summary>
+    private const int MinResumes = 3;
+
+    private static readonly TimeSpan ResumesKeptFor = TimeSpan.FromSeconds(30);
+
     private readonly Queue<ConnectionLoss> _losses = new();
     private readonly Dictionary<string, int> _agents = new(StringComparer.Ordinal); // the number of each one's losses
     private readonly Dictionary<string, int> _credentials = new(StringComparer.Ordinal);
@@ -46,14 +51,15 @@ internal sealed class LossHistory
     public void RecordResume(ConnectionLoss loss, TimeSpan now)
     {
         _resumes.Add((loss.At, now));
-        _resumes.RemoveRange(0, _resumes.FindIndex(resume => now - resume.ResumedAt <= Extension));
+        _resumes.RemoveRange(0, _resumes.FindIndex(resume => now - resume.ResumedAt <= ResumesKeptFor));
     }
 
     /// <summary>Until when other tunnels' resumes extend the wait after <paramref name="loss"/>; null if none does.</summary>
     public TimeSpan? FindExtension(ConnectionLoss loss)
     {
-        var index = _resumes.FindLastIndex(resume => (resume.LostAt - loss.At).Duration() <= Together);
-        return index < 0 ? null : _resumes[index].ResumedAt + Extension;
+        var resumes = Enumerable.Range(1, _resumes.Count).Select(back => _resumes[^back]);
+        var latest = resumes.Where(resume => (resume.LostAt - loss.At).Duration() <= Together).Take(MinResumes).ToList();
+        return latest.Count < MinResumes ? null : latest[0].ResumedAt + Extension;
     }
 
     /// <summary>Changes the number that <paramref name="counts"/> has for <paramref name="key"/>. It holds no zeros.</summary>

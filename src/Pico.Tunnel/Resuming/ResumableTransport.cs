@@ -52,8 +52,8 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
     /// <summary>On the reader: true if <see cref="MaxFruitless"/> connections in a row have delivered nothing.</summary>
     public bool IsFruitless => _fruitless >= MaxFruitless;
 
-    /// <summary>On the reader: true if anything has come on the connection that it took last. If not, the peer may never have used it.</summary>
-    public bool WasHeard { get; private set; }
+    /// <summary>On the reader: true if it has taken a connection after the first, and nothing has come on that. The peer may never have used it.</summary>
+    public bool WasAbandoned { get; private set; }
 
     /// <summary>Why a write failed, if that has ended the last connection. The reader then sees only this side's own abort.</summary>
     public Exception? SendFailure => _sendFailure;
@@ -154,7 +154,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
         lock (_lock)
         {
             var isNew = _resumes != _resumesTaken;
-            (_reading, _resumesTaken, WasHeard) = (_current, _resumes, false);
+            (_reading, _resumesTaken, WasAbandoned) = (_current, _resumes, isNew);
             return isNew;
         }
     }
@@ -197,7 +197,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
             _records.Read(received.Slice(skip, _unwrapped), out var framing, out payload);
             _unwrapped -= framing + payload;
             _hasSignOfLife |= payload == 0;
-            WasHeard = true;
+            WasAbandoned = false;
             skip += framing;
             _isLast |= _records.HasEnded;
             var acknowledged = RecordHeader.Widen(_records.Acknowledged, _acknowledged);

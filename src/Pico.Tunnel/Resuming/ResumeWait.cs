@@ -6,7 +6,8 @@ namespace Pico.Tunnel.Resuming;
 /// How long a node keeps a tunnel without a connection. Pure: told the time.
 /// <code>
 ///   1 the line was silent                                 the long time
-///   2 a relaying node went away, or many agents were cut  the long time, if the agent says that it tries for so long
+///   2 a relaying node went away, many agents were cut,    the long time, if the agent says that it tries for so long
+///     or the agent gave up on a resuming HELLO
 ///   3 a lone close, which may be a crash                  until the agent's next probe is 3 s overdue, and at least the least time,
 ///   4                                                     and longer while tunnels that were cut together with it resume
 /// </code>
@@ -37,8 +38,11 @@ internal sealed record ResumeWait(ConnectionLoss Loss, TimeSpan Timeout, TimeSpa
     /// <summary>The connection led through a node that drains, or whose link is lost.</summary>
     public bool IsRelayGone { get; init; }
 
+    /// <summary>The connection brought a resuming HELLO and nothing else. So the agent lives and dials, but did not get the answer in time.</summary>
+    public bool WasAbandoned { get; init; }
+
     /// <summary>True if the agent is not to blame.</summary>
-    public bool IsLong => WasSilent || (KeepsTrying && (HasMissedOwnProbe || IsRelayGone || Loss.IsPartOfOutage)); // 1, 2
+    public bool IsLong => WasSilent || (KeepsTrying && (HasMissedOwnProbe || IsRelayGone || WasAbandoned || Loss.IsPartOfOutage)); // 1, 2
 
     private bool KeepsTrying => ProbeInterval > TimeSpan.Zero;
 

@@ -69,12 +69,14 @@ public sealed class ResumeWaitTests
     }
 
     [Fact]
-    public void Resumes_OfTunnelsThatWereCutAtOtherTimes_ExtendNoWait()
+    public void Resumes_OfFewTunnels_OrOfThoseCutAtOtherTimes_ExtendNoWait()
     {
         var (history, crashed) = (new LossHistory(), Loss(0, 0, 100));
 
         history.RecordResume(Loss(1, 1, 90), Seconds(104));
         history.RecordResume(Loss(2, 2, 103), Seconds(104));
+        history.RecordResume(Loss(3, 3, 101), Seconds(104));
+        history.RecordResume(Loss(4, 4, 101), Seconds(104));
 
         Assert.Null(history.FindExtension(crashed));
     }
@@ -101,12 +103,16 @@ public sealed class ResumeWaitTests
     {
         var table = new ResumeTable(Long, maxWaiting: 10);
         await using var waiting = await CutAsync(table, "shared", Seconds(5));
+        await using var first = await CutAsync(table, "shared", Seconds(5));
+        await using var second = await CutAsync(table, "shared", Seconds(5));
         await using var early = await CutAsync(table, "shared", Seconds(5));
         await using var late = await CutAsync(table, "shared", Seconds(5));
 
-        await ResumeAtAsync(early, 4, resumes: 1);
+        await ResumeAtAsync(first, 2, resumes: 1);
+        await ResumeAtAsync(second, 3, resumes: 2);
+        await ResumeAtAsync(early, 4, resumes: 3);
         waiting.Clock.Advance(Seconds(8));
-        await ResumeAtAsync(late, 8, resumes: 2);
+        await ResumeAtAsync(late, 8, resumes: 4);
         waiting.Clock.Advance(Seconds(4.9));
         Assert.True(waiting.Server.IsResuming);
         waiting.Clock.Advance(Seconds(0.1));
@@ -122,19 +128,15 @@ public sealed class ResumeWaitTests
     }
 
     [Fact(Timeout = 180_000)]
-    public async Task Tunnel_WhoseAgentGivesUpOnAResumingHello_KeepsItsLongWait()
+    public async Task Tunnel_WhoseAgentGivesUpOnAResumingHello_WaitsForTheLongTime()
     {
-        var table = new ResumeTable(Long, maxWaiting: 10);
-        await using var first = await CutAsync(table, "first", Seconds(5));
-        await using var second = await CutAsync(table, "second", Seconds(5));
-        await using var third = await CutAsync(table, "third", Long);
-        third.Clock.Advance(Seconds(30));
+        await using var pair = await CreateIdleAsync(new Wire());
         var abandoned = new Wire();
 
-        await table.ResumeAsync(new Handshake(abandoned.Server, third.Options, third.Clock), third.Client.Remote.Resumption!, isRelayed: false, Cancel);
+        await pair.Table.ResumeAsync(new Handshake(abandoned.Server, pair.Options, pair.Clock), pair.Client.Remote.Resumption!, isRelayed: false, Cancel);
         abandoned.Cut();
 
-        Assert.Equal(Long, await third.ServerOwner.Lost.Reader.ReadAsync(Cancel));
+        Assert.Equal(Long, await pair.ServerOwner.Lost.Reader.ReadAsync(Cancel));
     }
 
     [Theory(Timeout = 180_000)]
