@@ -92,6 +92,24 @@ groups:
           summary: 'A certificate ({{ $labels.port }}) has ended'
           description: 'New connections fail. An agent that loses its connection stays out.'
           runbook_url: 'runbook.md#picocertificateended'
+      - alert: PicoListBroken
+        expr: >-
+          max by (job, list) (pico_list_broken) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A node cannot put all of {{ $labels.list }} in force'
+          description: 'Somebody may have no access who should, or keep access who should not. `pico status` names the node and the mistake.'
+          runbook_url: 'runbook.md#picolistbroken'
+      - alert: PicoListsDiffer
+        expr: >-
+          min by (job, list) (pico_list_digest) != max by (job, list) (pico_list_digest)
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The nodes have different versions of {{ $labels.list }}'
+          description: 'A withdrawal of access may not hold at every node. `pico status` names the nodes.'
+          runbook_url: 'runbook.md#picolistsdiffer'
       - alert: PicoEndpointDown
         expr: >-
           sum by (job, endpoint) (rate(pico_requests_total{endpoint!="", status=~"5.."}[5m])) / sum by (job, endpoint) (rate(pico_requests_total{endpoint!=""}[5m])) > 0.5

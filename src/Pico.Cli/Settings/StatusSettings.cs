@@ -64,6 +64,9 @@ internal sealed class StatusSettings
             "cause", Words(HealthCauses.OfCustomers.Select(cause => JsonNamingPolicy.SnakeCaseLower.ConvertName($"{cause}"))), s => s.Cause,
             (s, v) => s.Cause = v, "Only customers that have this cause or warning.")
         .Add(
+            "selector", OptionTypes.AnyText, s => s.Selector, (s, v) => s.Selector = v,
+            "Only customers whose records have these labels: KEY=VALUE, KEY!=VALUE, KEY or !KEY, with commas between.")
+        .Add(
             "sort", OptionTypes.Choice<string>([.. "id state rate errors latency name since traffic version".Split(' ').Select(word => (word, word))]),
             s => s.Sort, (s, v) => s.Sort = v,
             "Order of the list; with id, trouble comes first. Endpoints: state, rate, errors or latency, the worst or highest first. "
@@ -95,6 +98,8 @@ internal sealed class StatusSettings
     public string Customer { get; set; } = "";
 
     public string Cause { get; set; } = "";
+
+    public string Selector { get; set; } = "";
 
     public string Level { get; set; } = "";
 

@@ -36,6 +36,7 @@ internal static class FleetColumns
         new("ERR/S", c => ConsoleText.Figure(c.ErrorsPerSecond)) { IsNumber = true, IsWide = true },
         new("SINCE", c => ConsoleText.Time(c.Since)) { IsWide = true },
         new("SECRET EXPIRES", c => ConsoleText.Time(c.ExpiresAt)) { IsWide = true },
+        new("LABELS", Labels) { IsWide = true },
         new("REASON", c => c.Reason ?? (c.Warnings is [var first, ..] ? first.Reason : "")) { Least = 30 },
     ];
 
@@ -99,6 +100,9 @@ internal static class FleetColumns
     ];
 
     private static string Age(DateTimeOffset now, DateTimeOffset? since) => since is { } known ? ConsoleText.Age(now - known) : "";
+
+    public static string Labels(CustomerStatus customer) =>
+        string.Join(',', customer.Labels?.Select(static label => $"{label.Key}={label.Value}").Order(StringComparer.Ordinal).ToArray() ?? []);
 
     // A server before 0.3.0 gives only the endpoints' states, and counts no traffic.
     private static int CountReady(CustomerStatus customer) => customer.ReadyEndpoints ?? customer.Endpoints.Count(e => e.State != EndpointState.Offline);

@@ -16,6 +16,7 @@ internal sealed class StatusQuery(StatusSettings settings)
     [
         ("search", s => s.Search), ("zone", s => s.Zone), ("protocol", s => s.Protocol), ("state", s => s.State), ("holder", s => s.Holder), ("endpoint", s => s.Endpoint),
         ("sort", s => s.Sort == "id" ? "" : s.Sort), ("customer", s => s.Customer), ("level", s => s.Level), ("cause", s => s.Cause),
+        ("selector", s => s.Selector),
     ];
 
     /// <summary>The path of the section.</summary>
@@ -45,7 +46,7 @@ internal sealed class StatusQuery(StatusSettings settings)
         StatusSection.Nodes => ["search", "zone"],
         StatusSection.Endpoints or StatusSection.Upstreams => ["search", "protocol", "state", "holder", "sort"],
         StatusSection.Tunnels => ["search", "zone", "endpoint"],
-        StatusSection.Customers => ["search", "state", "cause", "sort"],
+        StatusSection.Customers => ["search", "state", "cause", "selector", "sort"],
         StatusSection.Agents => ["search", "customer", "zone", "endpoint"],
         StatusSection.Events => ["search", "customer", "level"],
         _ => [],

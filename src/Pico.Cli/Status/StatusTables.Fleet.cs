@@ -42,6 +42,7 @@ internal sealed partial class StatusTables
         Facts(
         [
             ("customer", customer.Name),
+            ("labels", FleetColumns.Labels(customer)),
             ("state", customer.State),
             ("since", ConsoleText.Time(customer.Since)),
             ("reason", customer.Reason ?? ""),

@@ -51,6 +51,8 @@ internal static class AdminServices
             .AddSingleton<AgentHistory>()
             .AddSingleton<OwnCustomers>()
             .AddSingleton<OwnCertificates>()
+            .AddSingleton<OwnLists>()
+            .AddSingleton<OwnSetup>()
             .AddSingleton<OwnReport>()
             .AddSingleton<PeerSurvey>()
             .AddSingleton<PeerReports>()

@@ -65,7 +65,11 @@ public sealed class MonitoredDeployment : IAsyncLifetime
             {apiVersion: pico.dev/v1alpha1, kind: PicoCustomer, metadata: {name: twin},
               spec: {credentials: [{sha256: '{{CustomerSecret.Hash(secret)}}'}], endpoints: [{name: web}] } }
             """);
-        string[] neglect = [.. EndingCertificate.Options(_folder, "proxy", days: -1), .. EndingCertificate.Options(_folder, "upstream", days: 5)];
+        string[] neglect =
+        [
+            .. EndingCertificate.Options(_folder, "proxy", days: -1), .. EndingCertificate.Options(_folder, "upstream", days: 5),
+            "--upstream.auth.revoked-file", _folder.Write("revoked", "only-here\n"),
+        ];
         var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         var nodes = hosts.Select((host, i) => Keep(ServerProcess.Launch(
             ServerAddresses.Of(host, proxy, upstream, admin),
@@ -92,6 +96,8 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         foreach (var server in new[] { nodes[0].Upstream, Keep(new OtherAddress(nodes[0].Upstream)).Url })
             Keep(Agent(Ports.Free(), server, $"twin-web/http://127.0.0.1:{web.Port}", "--connections", "1", "--token", secret));
 
+        await WaitForAsync("the fourth node has read its list", $"pico_node_info{{instance=\"{hosts[3]}:{admin}\"}}");
+        File.Delete(_folder.File("revoked"));
         _traffic = new TroubledTraffic(new(nodes, new IPEndPoint(IPAddress.Loopback, gossip), new IPEndPoint(IPAddress.Loopback, tls), $"127.0.0.1:{webhook}"));
         _traffic.Start();
         Pages = [new(nodes[0].Admin, "/metrics"), new($"http://127.0.0.1:{agents[0]}/metrics"), new($"http://127.0.0.1:{controllers[0]}/metrics")];

@@ -49,7 +49,21 @@ public sealed class FindingCustomersTests(Browser browser, ITestOutputHelper out
         await page.ShowsAsync($"#customers tbody tr:last-child:nth-child({OldAgents}):has-text('old agent')", Patience);
         await ListsAsync(page, fleet, old, "--cause", "old_agent");
         await PictureAsync(page, "old");
+
+        await page.Page.SelectOptionAsync("#customer-cause", "");
+        await page.Page.SelectOptionAsync("#customer-sort", "name");
+        await SelectAsync(page, "group=harbor");
+        await ListsAsync(page, fleet, [Fleet.NameOf(19)], "--selector", "group=harbor", "--sort", "name");
+        page.Expected = "400";
+        await SelectAsync(page, "group in (harbor)");
+        await page.ShowsAsync("#customers .empty:has-text('KEY=VALUE')", Patience);
         page.AssertIsClean();
+    }
+
+    private static async Task SelectAsync(StatusPage page, string selector)
+    {
+        await page.Page.FillAsync("#customer-selector", selector);
+        await page.Page.PressAsync("#customer-selector", "Enter");
     }
 
     private static async Task ListsAsync(StatusPage page, Fleet fleet, string[] first, params string[] options)

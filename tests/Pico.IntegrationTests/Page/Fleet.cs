@@ -71,7 +71,7 @@ internal sealed class Fleet : IAsyncDisposable
     private static string Document(KeyValuePair<string, string> customer) => $$"""
         apiVersion: pico.dev/v1alpha1
         kind: PicoCustomer
-        metadata: {name: {{customer.Key}}}
+        metadata: {name: {{customer.Key}}, labels: {group: {{customer.Key.Split('-')[0]}} } }
         spec:
           credentials: [{sha256: "{{CustomerSecret.Hash(customer.Value)}}"}]
           endpoints: [{name: db, protocol: TCP}, {name: web, protocol: HTTP, public: true}]

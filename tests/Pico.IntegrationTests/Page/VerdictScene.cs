@@ -29,8 +29,8 @@ internal sealed class VerdictScene : IAsyncDisposable
 
     public List<ServerProcess> Nodes { get; } = [];
 
-    /// <summary>The revoked list of a node.</summary>
-    public string RevokedFile(int node) => _folder.File($"revoked-{node}");
+    /// <summary>A node's list of revoked clients, which is empty. The nodes' lists of revoked agents differ.</summary>
+    public string ClientsRevokedFile(int node) => _folder.File($"clients-{node}");
 
     /// <summary>The second node's proxy port has TLS with a certificate that ends in 10 days.</summary>
     public async Task StartAsync(Surroundings secondNode, Surroundings controller)
@@ -46,6 +46,7 @@ internal sealed class VerdictScene : IAsyncDisposable
                 .. StatusPageTests.Options($"pico-{i}", i == 0 ? first : Ports.Free(), first), "--cluster.key", key, "--kube-config", kubeConfig,
                 "--proxy.service-ports", "20000-20009", "--proxy.restart-wait", "0", "--upstream.auth.jwks-file", keys,
                 "--upstream.auth.revoked-file", _folder.Write($"revoked-{i}", $"known-at-{i}\n"),
+                "--proxy.auth.jwks-file", keys, "--proxy.open-endpoints", "*", "--proxy.auth.revoked-file", _folder.Write($"clients-{i}", "# nobody\n"),
                 .. i == 1 ? EndingCertificate.Options(_folder, "proxy", days: 10) : [],
             ];
             Nodes.Add(Keep(ServerProcess.Launch(ServerAddresses.Free(options), i == 1 ? secondNode : Surroundings.Here, options)));

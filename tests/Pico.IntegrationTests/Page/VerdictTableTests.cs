@@ -43,6 +43,8 @@ public sealed class VerdictTableTests(Browser browser)
     private static readonly ClusterRow[] Troubles =
     [
         new("certificate", "proxy.tls", "warning", "proxy port at pico-1 ends at", """pico_certificate_remaining_seconds\{[^}]*port="proxy"\} 8\d{5}\s"""),
+        new("file", "proxy.auth.revoked-file", "failed", "At pico-1: ", """pico_list_broken\{[^}]*list="proxy.auth.revoked-file"\} 1\s"""),
+        new("file", "upstream.auth.revoked-file", "differs", "one at pico-0; another at pico-1", """pico_list_digest\{[^}]*list="upstream[^}]*\} [1-9]"""),
     ];
 
     [Fact]
@@ -50,6 +52,7 @@ public sealed class VerdictTableTests(Browser browser)
     {
         await using var scene = new VerdictScene();
         await ArrangeAsync(scene, Surroundings.Here, Surroundings.Here);
+        File.Delete(scene.ClientsRevokedFile(node: 1));
         await using var page = await browser.OpenAsync(scene.Nodes[0].Admin);
 
         await AssertRoutesAsync(scene, node: 0);

@@ -42,6 +42,8 @@ internal sealed record AdminParameter(string Name, string Summary)
         Choices = [.. HealthCauses.OfCustomers.Select(MetricLabel.Of)],
     };
 
+    public static AdminParameter Selector { get; } = new("selector", "Only customers whose records have these labels, such as tier=gold,region!=eu,!trial.");
+
     public static AdminParameter CustomerSort { get; } = new(
         "sort", "What comes first. state (the default): trouble. name: by the alphabet. since: the latest change. traffic: most bytes. version: the oldest.")
     {

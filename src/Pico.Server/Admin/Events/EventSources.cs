@@ -19,6 +19,7 @@ internal sealed class EventSources(EventLog log)
         services.GetRequiredService<Expectations>().Listen();
         services.GetRequiredService<AgentHistory>().Listen();
         services.GetRequiredService<OwnCustomers>().Listen();
+        services.GetRequiredService<OwnLists>().Listen();
         _ = services.GetRequiredService<Inheritance>().RunAsync();
         Listen(services.GetRequiredService<AgentTunnels>());
         Listen(services.GetRequiredService<RouteTable>());

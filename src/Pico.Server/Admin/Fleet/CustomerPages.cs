@@ -15,7 +15,7 @@ internal sealed class CustomerPages(CustomerReporter customers)
     public static IReadOnlyList<AdminParameter> Parameters { get; } =
     [
         AdminParameter.Search, AdminParameter.Customer, AdminParameter.CustomerState, AdminParameter.Cause, AdminParameter.CustomerSort,
-        AdminParameter.Limit, AdminParameter.Continue,
+        AdminParameter.Selector, AdminParameter.Limit, AdminParameter.Continue,
     ];
 
     /// <summary>Gives a page.</summary>
@@ -23,12 +23,14 @@ internal sealed class CustomerPages(CustomerReporter customers)
     {
         var (search, name) = (query.Text(AdminParameter.Search), query.Text(AdminParameter.Customer));
         var (state, cause) = (query.Choice(AdminParameter.CustomerState), query.Choice(AdminParameter.Cause));
+        var labels = new LabelFilter(query.Text(AdminParameter.Selector));
         var sort = query.Choice(AdminParameter.CustomerSort) is { } asked and not "state" ? asked : ByState;
         if (query.TryContinue(out var after) && after.Sort != sort)
             throw new QueryException("continue does not belong to a page of customers in this order.");
 
         var (selection, matching) = (new PageSelection<CustomerStatus>(query.Limit(), after), 0);
-        foreach (var record in cluster.Customers.All.Where(record => name is null || record.Name.Equals(name, StringComparison.OrdinalIgnoreCase)))
+        var named = cluster.Customers.All.Where(record => name is null || record.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+        foreach (var record in named.Where(record => labels.Matches(record.Labels)))
         {
             var customer = customers.Describe(record, cluster);
             if (!HasState(customer, state) || !HasCause(customer, cause) || !HasText(customer, search))

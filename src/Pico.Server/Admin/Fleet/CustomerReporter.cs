@@ -22,6 +22,7 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
         return new CustomerStatus
         {
             Name = record.Name,
+            Labels = record.Labels,
             State = MetricLabel.Of(health.State),
             Cause = NameOf(health.Cause),
             Reason = health.Reason,

@@ -8,6 +8,9 @@ public sealed record CustomerStatus
     /// <summary>The name of its record.</summary>
     public required string Name { get; init; }
 
+    /// <summary>The labels of its record; null from a node before 0.3.0.</summary>
+    public IReadOnlyDictionary<string, string>? Labels { get; init; }
+
     /// <summary><c>connected</c>, <c>degraded</c> (an endpoint has trouble), <c>offline</c> (no endpoint has an agent) or <c>suspended</c>.</summary>
     public required string State { get; init; }
 

@@ -8,7 +8,7 @@ namespace Pico.Server.Admin.Fleet;
 /// <summary>Gathers this node's <see cref="NodeReport"/>.</summary>
 internal sealed class OwnReport(
     NodeReporter nodes, RouteTable routes, EndpointReporter endpoints, OwnCustomers customers, Expectations expectations, AgentHistory history,
-    OwnCertificates certificates)
+    OwnSetup setup)
 {
     /// <summary>The path of the report.</summary>
     public const string Path = "/status/report";
@@ -38,8 +38,9 @@ internal sealed class OwnReport(
             IsReady = self.State == "ready",
             AwaitsCustomers = customers.AreAwaited,
             Traffic = customers.Traffic(),
-            Certificates = certificates.OfPorts(),
-            SeenCertificates = certificates.Seen(),
+            Lists = setup.Lists.Look(),
+            Certificates = setup.Certificates.OfPorts(),
+            SeenCertificates = setup.Certificates.Seen(),
         };
     }
 
@@ -70,3 +71,6 @@ internal sealed class OwnReport(
             !wasServed || refusal?.At > offline.Since ? refusal : null);
     }
 }
+
+/// <summary>What the operator has given this node, and must keep up to date.</summary>
+internal sealed record OwnSetup(OwnLists Lists, OwnCertificates Certificates);

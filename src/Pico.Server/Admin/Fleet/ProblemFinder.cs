@@ -1,12 +1,11 @@
 using Pico.Model;
 using Pico.Server.Admin.Status;
-using Pico.Server.Auth.Customers;
 using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Fleet;
 
 /// <summary>Says what is wrong in the cluster: nodes and files, then the latest losses, then failing endpoints, and last who never connected.</summary>
-internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter endpoints, IPortList ports, CustomerBook book, TimeProvider time)
+internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter endpoints, IPortList ports, TimeProvider time)
 {
     /// <summary>How many problems are named.</summary>
     private const int MaxProblems = 10;
@@ -28,7 +27,7 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
         [
             .. nodes.Select(node => Of(node, cluster)).OfType<ClusterProblem>(),
             .. ClusterHealth.Assess(cluster.Snapshot, time.GetUtcNow()).Select(Of),
-            .. OfConfiguration(),
+            .. OfPorts(),
             .. byUnseen[false],
             .. byUnseen[true].GroupBy(static problem => problem.Kind).SelectMany(Condense),
         ];
@@ -87,15 +86,6 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
         return reason is null ? null : new ClusterProblem("node", node.Id, node.State == "ready" ? "silent" : node.State, reason);
     }
 
-    private IEnumerable<ClusterProblem> OfConfiguration()
-    {
-        if (book.FileError is { } customersError)
-            yield return new ClusterProblem("file", "upstream.auth.customers-file", "failed", customersError);
-        else if (book is { IsEnabled: true, IsKnown: false })
-            yield return new ClusterProblem("file", "customers", "failed", "This node has not read the records, so it admits no customer. Its log says why.");
-        if (ports.FileError is { } portsError)
-            yield return new ClusterProblem("file", "proxy.ports-file", "failed", portsError);
-        foreach (var port in ports.Look().Where(static port => port.State == PortState.Failed))
-            yield return new ClusterProblem("port", port.Options.EndpointId, "failed", $"Port {port.Number} cannot be opened: {port.Error}");
-    }
+    private IEnumerable<ClusterProblem> OfPorts() => ports.Look().Where(static port => port.State == PortState.Failed)
+        .Select(static port => new ClusterProblem("port", port.Options.EndpointId, "failed", $"Port {port.Number} cannot be opened: {port.Error}"));
 }

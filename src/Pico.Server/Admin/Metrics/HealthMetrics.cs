@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using System.Globalization;
 using Pico.Model;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Node;
@@ -8,15 +9,30 @@ namespace Pico.Server.Admin.Metrics;
 /// <summary>This node's lists and certificates. A scrape asks no other node, so the alerts compare the nodes.</summary>
 internal sealed class HealthMetrics
 {
+    private readonly OwnLists _lists;
     private readonly OwnCertificates _certificates;
     private readonly TimeProvider _time;
 
-    public HealthMetrics(IMeterFactory meters, OwnCertificates certificates, TimeProvider time)
+    public HealthMetrics(IMeterFactory meters, OwnLists lists, OwnCertificates certificates, TimeProvider time)
     {
-        (_certificates, _time) = (certificates, time);
+        (_lists, _certificates, _time) = (lists, certificates, time);
         var meter = ServerMeter.Of(meters);
         meter.CreateObservableGauge("pico.certificate.remaining", MeasureCertificates, "s", "Time until the certificate of a port ends; negative afterwards.");
+        meter.CreateObservableGauge("pico.list.broken", MeasureBroken, null, "1 if the node cannot put all of a list in force.");
+        meter.CreateObservableGauge("pico.list.digest", MeasureDigests, null, "A number that is equal at nodes that have the same list; 0 for an empty one.");
     }
+
+    private static KeyValuePair<string, object?> List(string name) => new("list", name);
+
+    // Prometheus keeps 53 bits of a number.
+    private static long NumberOf(string digest) =>
+        long.TryParse(digest.AsSpan(0, Math.Min(digest.Length, 12)), NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var number) ? number : 0;
+
+    private IEnumerable<Measurement<int>> MeasureBroken() =>
+        _lists.Look().Select(static list => new Measurement<int>(list.Error is null ? 0 : 1, List(list.Name)));
+
+    private IEnumerable<Measurement<long>> MeasureDigests() =>
+        _lists.Look().Where(static list => list.Digest is not null).Select(static list => new Measurement<long>(NumberOf(list.Digest!), List(list.Name)));
 
     private IEnumerable<Measurement<double>> MeasureCertificates()
     {

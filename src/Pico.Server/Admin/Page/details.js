@@ -153,6 +153,7 @@ function customerFigures(customer) {
     ["Received", bytes(customer.bytesReceived ?? 0)], ["Sent", bytes(customer.bytesSent ?? 0)], ["Connections", number(customer.connections ?? 0)],
     ["Why", customer.reason && explained(customer.reason), true],
     ...(customer.warnings ?? []).map((warning) => ["Warning", warning.reason, true]),
+    ["Labels", Object.entries(customer.labels ?? {}).map(([key, value]) => `${key}=${value}`).sort().join(", "), true],
     ["Last agent", agents.length === 0 && departure(customer.lastSeen), true],
     ["Last refusal", refusal && (refusal.reason === customer.reason ? from : [...from, ": ", ...explained(refusal.reason)]), true],
     ...customer.problems.map((problem) => ["Wrong in its record", problem, true]),

@@ -71,9 +71,11 @@ function followList() {
   followed = tab || (location.hash ? "" : "customers"); // the likely tab does not wait for the first status
   const list = document.hidden ? null : lists[followed];
   const chosen = (name) => (followed === "customers" ? find(`customer-${name}`).value.trim() : "");
-  const filters = { search: search(), state: chosen("state"), cause: chosen("cause") };
+  const filters = { search: search(), state: chosen("state"), cause: chosen("cause"), selector: chosen("selector") };
   const path = list && pathOf(`status/${followed}`, { ...list.query(), ...filters, sort: chosen("sort"), node: followed === "tunnels" ? node : "" });
-  restart("list", path, (page) => list.update(page, Object.values(filters).some(Boolean)));
+  // The status clears its own problem with each message, so a wrong selector is told in the list.
+  const problem = (refusal) => (refusal.status === 400 ? list.refuse(refusal.message) : refuse(refusal));
+  restart("list", path, (page) => list.update(page, Object.values(filters).some(Boolean)), { problem });
 }
 
 function followEvents() {
@@ -192,7 +194,7 @@ find("search").addEventListener("input", () => {
   clearTimeout(typing);
   typing = setTimeout(followLists, patience);
 });
-for (const id of ["state", "protocol", "customer-state", "customer-cause", "customer-sort"])
+for (const id of ["state", "protocol", "customer-state", "customer-cause", "customer-selector", "customer-sort"])
   find(id).addEventListener("change", followLists);
 for (const name of tabs) {
   find(`tab-${name}`).addEventListener("click", () => chooseTab(name));

@@ -54,6 +54,12 @@ export class PagedTable {
     this.#pager.update(page.items.length, pageSize, page.matching ?? page.total, page.continue);
   }
 
+  /** Shows why the server gives no list. */
+  refuse(text) {
+    this.update({ items: [], total: 0, continue: null }, true);
+    setText(this.#empty, text);
+  }
+
   /** Ages grow although the server has nothing new to say. */
   redraw() {
     if (this.#page)

@@ -100,6 +100,7 @@ public sealed class EndpointListTests
         Assert.Equal(EndpointState.Unavailable, State());
 
         first.OpenSucceeded();
+        Assert.Equal(EndpointState.Healthy, State()); // a tunnel that closes, as in a roll, is no trouble
         second.Open = true;
         Count("a", 4, 502);
         Assert.Equal(EndpointState.Failing, State());

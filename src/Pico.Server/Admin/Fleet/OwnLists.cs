@@ -1,0 +1,49 @@
+using Pico.Model;
+using Pico.Server.Admin.Status;
+using Pico.Server.Auth;
+using Pico.Server.Auth.Customers;
+
+namespace Pico.Server.Admin.Fleet;
+
+/// <summary>The lists that this node obeys: what is wrong in them, and digests by which other nodes compare theirs. Any thread.</summary>
+internal sealed class OwnLists(CustomerBook customers, AuthGates gates, AuthSettings settings, IPortList ports, TimeProvider time)
+{
+    private readonly DigestHistory _customers = new(time);
+
+    // A node without a list has the digest of an empty one, since it admits whom the others have revoked.
+    private readonly (string Name, RevokedList List, DigestHistory History)[] _revoked =
+    [
+        ("upstream.auth.revoked-file", gates.Upstream.Revoked, new(time)),
+        ("proxy.auth.revoked-file", gates.Proxy.Revoked, new(time)),
+        ("admin.auth.revoked-file", gates.Admin.Revoked, new(time)),
+    ];
+
+    private bool AwaitsCustomers => customers is { IsEnabled: true, IsKnown: false };
+
+    /// <summary>Begins to listen, once, before the server starts.</summary>
+    public void Listen()
+    {
+        customers.Changed += () => _customers.Record(customers.List.Digest);
+        if (!AwaitsCustomers)
+            _customers.Record(customers.List.Digest);
+        foreach (var (_, list, history) in _revoked)
+        {
+            list.Changed += () => history.Record(list.Digest);
+            history.Record(list.Digest);
+        }
+    }
+
+    /// <summary>All lists at this moment.</summary>
+    public IReadOnlyList<ListState> Look()
+    {
+        var name = settings.Upstream.CustomersFile.Length > 0 ? "upstream.auth.customers-file" : "customers";
+        return
+        [
+            AwaitsCustomers
+                ? new(name, customers.FileError ?? "The node has not read the records, so it admits no customer. Its log says why.")
+                : new(name, customers.FileError, customers.List.Digest, _customers.Earlier()),
+            .. _revoked.Select(static each => new ListState(each.Name, each.List.FileError, each.List.Digest, each.History.Earlier())),
+            new("proxy.ports-file", ports.FileError),
+        ];
+    }
+}
