@@ -38,9 +38,8 @@ internal static class EndpointFileParser
         TextReader yaml, string file, IReadOnlyDictionary<string, string> labels, ICollection<string> errors) =>
         Read(yaml.ReadToEnd(), file, labels, errors)?.Specs;
 
-    /// <summary>The entries of a file that has mistakes: those that are right, and all as they were written. Null if it is no YAML, or has no list.</summary>
-    public static (List<EndpointSpec> Right, List<WrittenEndpoint> Written)? ParseEntries(string text) =>
-        Read(text, "", null, []) is { Written: { } written } reader ? (reader.Specs, written) : null;
+    /// <summary>The entries of a file that has mistakes, as they were written. Null if it is no YAML, or has no list.</summary>
+    public static List<WrittenEndpoint>? ParseEntries(string text) => Read(text, "", null, [])?.Written;
 
     private static Reader? Read(string text, string file, IReadOnlyDictionary<string, string>? labels, ICollection<string> errors)
     {

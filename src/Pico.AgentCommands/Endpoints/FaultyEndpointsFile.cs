@@ -4,7 +4,7 @@ namespace Pico.AgentCommands.Endpoints;
 
 /// <summary>
 /// What an endpoints file with a mistake means for a running agent: all that narrows access holds, so that no slip cancels a withdrawal.
-/// Nothing is added and no <c>until</c> or <c>access</c> is eased, since the mistake may be a limit in the wrong place. It is pure.
+/// Nothing is added, moved or eased, since the mistake may be a limit in the wrong place. It is pure.
 /// </summary>
 internal static class FaultyEndpointsFile
 {
@@ -12,17 +12,16 @@ internal static class FaultyEndpointsFile
     public static IReadOnlyList<EndpointSpec> Apply(string text, IReadOnlyList<EndpointSpec> served)
     {
         var whole = EndpointFileParser.ParseEntries(text);
-        var (right, written) = whole ?? ReadItemsAlone(text);
+        var written = WrittenEndpoint.MendHyphens(whole ?? ReadItemsAlone(text));
         // Only a list that is empty, or names some endpoint, says which ones have left.
-        if (whole is not { Written: [] } && written.TrueForAll(entry => entry.Id is null))
+        if (whole is not [] && written.TrueForAll(entry => entry.Id is null))
             return served;
 
         var left = new List<EndpointSpec>();
         foreach (var before in served)
         {
             var entries = written.FindAll(entry => entry.IsFor(before.Id));
-            var start = right.Find(spec => spec.Id == before.Id) is { } now ? WrittenEndpoint.Within(now, before.Until, before.Policy.Access) : before;
-            if (entries.Count > 0 && entries.Aggregate((EndpointSpec?)start, (spec, entry) => spec is null ? null : entry.Narrow(spec)) is { } narrowed)
+            if (entries.Count > 0 && entries.Aggregate((EndpointSpec?)before, (spec, entry) => spec is null ? null : entry.Narrow(spec)) is { } narrowed)
                 left.Add(narrowed);
         }
 
@@ -30,18 +29,8 @@ internal static class FaultyEndpointsFile
     }
 
     // One open quote makes the whole text no YAML, but each other item of the list still is.
-    private static (List<EndpointSpec> Right, List<WrittenEndpoint> Written) ReadItemsAlone(string text)
-    {
-        var (right, written) = (new List<EndpointSpec>(), new List<WrittenEndpoint>());
-        foreach (var lines in SplitIntoItems(text))
-        {
-            var item = EndpointFileParser.ParseEntries($"endpoints:\n{string.Join('\n', lines)}\n");
-            right.AddRange(item?.Right ?? []);
-            written.AddRange(item?.Written ?? [WrittenEndpoint.OfLines(lines)]);
-        }
-
-        return (right, written);
-    }
+    private static IEnumerable<WrittenEndpoint> ReadItemsAlone(string text) => SplitIntoItems(text).SelectMany(
+        lines => EndpointFileParser.ParseEntries($"endpoints:\n{string.Join('\n', lines)}\n") ?? [WrittenEndpoint.OfLines(lines)]);
 
     private static List<List<string>> SplitIntoItems(string text)
     {

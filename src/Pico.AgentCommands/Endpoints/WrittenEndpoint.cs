@@ -15,6 +15,8 @@ internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> 
     private static readonly char[] Marks = [' ', '\t', '"', '\'', '[', ']', '{', '}'];
     private static readonly SearchValues<char> Separators = SearchValues.Create(" \t\"'[]{},:/=");
 
+    private IReadOnlyList<(string Key, string Value)> Values => values;
+
     /// <summary>Its ID; null if it has none that is valid.</summary>
     public string? Id { get; } = values.Where(v => v.Key == "id").Select(v => EndpointId.TryNormalize(v.Value, out var id) ? id : null).FirstOrDefault();
 
@@ -35,6 +37,25 @@ internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> 
         return isText ? OfText(bare[0]) : new([.. bare.Select(line => Cut(line, ':')).Select(pair => (pair.Key.Trim(Marks), pair.Value.Trim(Marks)))]);
     }
 
+    /// <summary>Undoes slips of the hyphen: an entry without ID and address belongs to the one before it, and a second <c>id</c> begins a new one.</summary>
+    public static List<WrittenEndpoint> MendHyphens(IEnumerable<WrittenEndpoint> entries)
+    {
+        var groups = new List<List<(string Key, string Value)>>();
+        foreach (var entry in entries)
+        {
+            if (groups.Count == 0 || entry.Values.Any(pair => pair.Key is "id" or "address"))
+                groups.Add([]);
+            foreach (var pair in entry.Values)
+            {
+                if (pair.Key == "id" && groups[^1].Exists(other => other.Key == "id"))
+                    groups.Add([]);
+                groups[^1].Add(pair);
+            }
+        }
+
+        return groups.ConvertAll(group => new WrittenEndpoint(group));
+    }
+
     /// <summary>True if it is the entry of the endpoint <paramref name="id"/>. One without an ID may be meant for any that it mentions.</summary>
     public bool IsFor(string id) => Id is null ? values.Any(pair => Mentions($"{pair.Key} {pair.Value}", id)) : Id == id;
 
@@ -42,10 +63,10 @@ internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> 
     /// <paramref name="spec"/> within the limits that this entry sets. Null if it is not to be served:
     /// a limit cannot be read, or the entry leads elsewhere. Any other mistake changes nothing.
     /// </summary>
-    public EndpointSpec? Narrow(EndpointSpec spec) => values.Aggregate((EndpointSpec?)spec, (left, pair) => left is null ? null : Narrow(left, pair.Key, pair.Value));
+    public EndpointSpec? Narrow(EndpointSpec spec) =>
+        values.Aggregate((EndpointSpec?)spec, (left, pair) => left is null ? null : Narrow(left, pair.Key, pair.Value));
 
-    /// <summary><paramref name="spec"/> with no later end and no wider access than these.</summary>
-    public static EndpointSpec Within(EndpointSpec spec, DateTimeOffset? until, AccessRule access) => spec with
+    private static EndpointSpec Within(EndpointSpec spec, DateTimeOffset? until, AccessRule access) => spec with
     {
         Until = spec.Until is null || until < spec.Until ? until : spec.Until,
         Policy = access.Restricts ? spec.Policy with { Access = spec.Policy.Access.Restricts ? spec.Policy.Access.And(access) : access } : spec.Policy,
@@ -55,15 +76,19 @@ internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> 
     {
         "until" => Timestamp.TryParse(value, out var until) ? Within(spec, until, AccessRule.OfPort) : null,
         "access" => AccessRule.TryParse(value, out var access) ? Within(spec, null, access) : null,
-        "allow" when spec.Allow is { } known => AllowList.Parse(value, out _) switch
-        {
-            { } list when !known.IsNarrowedBy(list) => spec,
-            { } list when !list.IsNarrowedBy(known) => spec with { Allow = list },
-            _ => null,
-        },
+        "allow" when spec.Allow is { } known =>
+            AllowList.Parse(value, out _) is { } list && Common(known, list) is { } both ? spec with { Allow = both } : null,
         "address" => ServiceAddress.TryParse(value, out var address) is null && LeadsElsewhere(address!, spec) ? null : spec,
         _ => !AgentSettings.EndpointKeys.Contains(key) && Limits.Contains(Spelling.Nearest(key, AgentSettings.EndpointKeys)) ? null : spec,
     };
+
+    // The rules of each that the other covers; null if there are none.
+    private static AllowList? Common(AllowList known, AllowList list)
+    {
+        return known.IsNarrowedBy(list) ? AllowList.Parse(string.Join('+', Covered(known, list).Union(Covered(list, known))), out _) : known;
+
+        static IEnumerable<string> Covered(AllowList one, AllowList other) => one.Rules.Except(one.RulesBeyond(other).Select(rule => $"{rule}"));
+    }
 
     private static bool LeadsElsewhere(ServiceAddress address, EndpointSpec spec) =>
         !address.Host.Equals(spec.Host, StringComparison.OrdinalIgnoreCase) || (address.Port > 0 && address.Port != spec.Port);

@@ -29,6 +29,9 @@ internal readonly record struct Change(Effect Effect, string Text)
 /// <summary>Compares the configuration that is installed with a new one. It is pure, and shows no secret. What may widen access counts as widening.</summary>
 internal static class ConfigChanges
 {
+    /// <summary>The change of a secret, which each new invitation brings.</summary>
+    public static Change NewToken { get; } = new(Effect.Changes, "token is replaced");
+
     /// <summary>All differences. The endpoints of an endpoints file must be among the settings' own.</summary>
     public static List<Change> Compare(AgentSettings before, AgentSettings after, DateTimeOffset now)
     {

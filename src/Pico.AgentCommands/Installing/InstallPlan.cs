@@ -24,27 +24,33 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
         if (!File.Exists(agent.Unit))
             return null;
 
-        // Whoever edits the installed file and installs that, changes the one that the service has read.
+        // The installed file may have edits that the service has not read. A limit of either must not be lost unseen.
         string[] files = Array.FindAll([agent.Config, agent.ConfigInForce], File.Exists);
-        var path = Array.Find(files, file => !File.ReadAllBytes(file).AsSpan().SequenceEqual(config));
-        var changes = new List<Change>();
-        if (path is not null && OptionsFile.Read(AgentSettings.Definitions, path, out var mistakes) is var installed && mistakes.Count == 0)
-            changes.AddRange(Compare(installed, settings, time));
-        else if (path is not null || files.Length == 0)
-            changes.Add(new(Effect.Widens, $"{agent.Config} is missing or has a mistake, so any of its limits may be lost"));
+        var others = Array.FindAll(files, file => !File.ReadAllBytes(file).AsSpan().SequenceEqual(config));
+        var unknown = new Change(Effect.Widens, $"{agent.Config} is missing or has a mistake, so any of its limits may be lost");
+        List<Change> changes = files.Length == 0 ? [unknown] : [];
+        foreach (var file in others)
+        {
+            var installed = OptionsFile.Read(AgentSettings.Definitions, file, out var mistakes);
+            changes = [.. changes.Union(mistakes.Count == 0 ? Compare(installed, settings, time) : [unknown])];
+        }
 
         if (!await Machine.TrySystemctlAsync($"is-active {agent.Service}"))
             changes.Add(new(Effect.Widens, $"{agent.Service} is stopped, and starts again"));
         else if (!await Machine.TrySystemctlAsync($"is-enabled {agent.Service}"))
             changes.Add(new(Effect.Widens, $"{agent.Service} starts at each boot again"));
-        return new(changes, path is null ? null : await File.ReadAllBytesAsync(path));
+        return new(changes, others is [var path, ..] ? await File.ReadAllBytesAsync(path) : null);
     }
 
     /// <summary>
     /// True if the failures of the check are no reason to keep the earlier agent. A narrower file ends access, which must not wait for any
-    /// service or server. And a service that is down is no fault of a file that stays the same.
+    /// service or server. And a service that is down is no fault of a file that, beside narrowing, at most has a new secret.
     /// </summary>
-    public bool Outweighs(CheckReport report) => OnlyNarrows || (Changes.Count == 0 && report.Failed.All(step => step == CheckStep.Service));
+    public bool Outweighs(CheckReport report)
+    {
+        var leavesServicesAlone = Changes.All(change => change.Effect == Effect.Narrows || change == ConfigChanges.NewToken);
+        return OnlyNarrows || (leavesServicesAlone && report.Failed.All(step => step == CheckStep.Service));
+    }
 
     /// <summary>Prints the changes. False if access would widen, and that is not wanted.</summary>
     public async Task<bool> ConfirmAsync(InstalledAgent agent, IfWider ifWider, VerbContext context)

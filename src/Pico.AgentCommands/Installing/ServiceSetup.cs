@@ -71,6 +71,9 @@ internal sealed class ServiceSetup(InstalledAgent agent, TimeProvider time)
     /// <summary>Ends all connections at once, stops the agent, and keeps it from starting at boot. Throws <see cref="IOException"/> if that fails.</summary>
     public async Task EndAccessAsync()
     {
+        // First, since this command may run in a session through the agent, and end with it. The last step says if it has failed.
+        await Machine.TrySystemctlAsync($"disable --no-reload {agent.Service}");
+
         // The stop sends SIGTERM, and keeps systemd from starting the agent again. Agents of every release end at a second signal.
         // That one is another, since the kernel makes one of two equal signals that wait.
         await Machine.SystemctlAsync($"stop --no-block {agent.Service}");

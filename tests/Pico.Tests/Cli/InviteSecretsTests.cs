@@ -39,7 +39,7 @@ public sealed class InviteSecretsTests : IDisposable
         Assert.Null(NewSecret.Find(config) ?? NewSecret.FindProblem(secret, installed, config));
         _folder.Write("acme.yaml", Encoding.UTF8.GetString(NewSecret.Replace(config, installed.Agent.Token, secret)));
         var changes = ConfigChanges.Compare(installed, OptionsFile.Read(AgentSettings.Definitions, file, out _), DateTimeOffset.UnixEpoch);
-        Assert.Equal([new(Effect.Changes, "token is replaced")], changes);
+        Assert.Equal([ConfigChanges.NewToken], changes);
     }
 
     [Theory]

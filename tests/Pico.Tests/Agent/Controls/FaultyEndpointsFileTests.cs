@@ -38,6 +38,9 @@ public sealed class FaultyEndpointsFileTests : IDisposable
     [InlineData($"{Db}{Db}{Until}", "db/tcp://db:1?until=2001-01-01T00:00:00Z")]
     [InlineData("- db/tcp://db:1?access=token&colour=red\n", "db/tcp://db:1?access=token")]
     [InlineData("- idd: db\n  address: tcp://db:1\n", "db/tcp://db:1")]
+    [InlineData($"{Db}- until: 2001-01-01T00:00Z\n", "db/tcp://db:1?until=2001-01-01T00:00:00Z")]
+    [InlineData("  id: db\n  address: tcp://db:1\n", "db/tcp://db:1")]
+    [InlineData("- id: db\n  address: tcp://other:1\noops: 1\n", null)]
     [InlineData($"{Db}  untl: 2001-01-01T00:00Z\n", null)]
     [InlineData($"{Db}  until: tomorrow\n", null)]
     [InlineData("- id: db\n  address: tcp://other:1\n  colour: red\n", null)]
@@ -48,6 +51,16 @@ public sealed class FaultyEndpointsFileTests : IDisposable
         Edit(file, $"endpoints:\n{Web}{entry}");
 
         Assert.Equal(expected, file.Endpoints.FirstOrDefault(e => e.Id == "db")?.ToString());
+    }
+
+    [Fact]
+    public void List_InAFileWithASlip_LosesRules_ButGainsNone()
+    {
+        var file = Open();
+
+        Edit(file, $"endpoints:\n{Net}  - 10.0.0.0/8:22\n{Until.TrimStart()}");
+
+        Assert.Equal("net/proxy://?allow=a.corp:1", $"{file.Endpoints.Single()}");
     }
 
     [Fact]
