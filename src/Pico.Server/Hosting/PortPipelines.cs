@@ -6,6 +6,7 @@ using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Proxy;
+using Pico.Server.Proxy.Connections;
 
 namespace Pico.Server.Hosting;
 
@@ -68,7 +69,9 @@ internal static class PortPipelines
     public static void UseAgentConnections(this ListenOptions listening)
     {
         var connections = listening.ApplicationServices.GetRequiredService<AgentConnections>();
-        listening.Use(next => connection => connections.OnConnectionAsync(connection, next));
+        var balancers = listening.ApplicationServices.GetRequiredService<AgentBalancers>();
+        Func<ConnectionContext, Task<bool>>? readAddress = balancers.Header is null ? null : balancers.ReadHeaderAsync;
+        listening.Use(next => connection => connections.OnConnectionAsync(connection, next, readAddress));
     }
 
     /// <summary>Knows whose connection it is, and bounds how many one client has. Behind the PROXY protocol.</summary>

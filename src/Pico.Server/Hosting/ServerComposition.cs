@@ -95,7 +95,10 @@ internal static class ServerComposition
             proxy.UseGeneralPath();
         });
         app.On(ServerPort.Endpoint, port => port.UseGeneralPath());
-        app.On(ServerPort.Upstream, upstream => upstream.Use(app.Services.GetRequiredService<OwnCertificates>().ObserveAsync).UseTunnels());
+        app.On(ServerPort.Upstream, upstream => upstream
+            .Use(app.Services.GetRequiredService<AgentBalancers>().InvokeAsync)
+            .Use(app.Services.GetRequiredService<OwnCertificates>().ObserveAsync)
+            .UseTunnels());
         app.On(ServerPort.Admin, admin => admin.UseAdmin());
         app.Services.StartHousekeeping();
         return app;
@@ -117,6 +120,7 @@ internal static class ServerComposition
         .AddSingleton(options)
         .AddSingleton(options.Proxy)
         .AddSingleton(options.Upstream)
+        .AddSingleton<AgentBalancers>()
         .AddSingleton(options.Admin)
         .AddSingleton(listeners)
         .AddSingleton(options.CreateIdentity())

@@ -19,7 +19,10 @@ internal sealed class AgentConnections(UpstreamLimits options, LimitMetrics metr
     private int _count;
 
     /// <summary>Serves the connection by <paramref name="next"/>, or lets it be closed.</summary>
-    public async Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next)
+    /// <param name="connection">The new connection.</param>
+    /// <param name="next">Serves it.</param>
+    /// <param name="readAddress">Behind a balancer: finds out whose connection it is, once it is counted among all. False closes it.</param>
+    public async Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next, Func<ConnectionContext, Task<bool>>? readAddress = null)
     {
         try
         {
@@ -29,6 +32,8 @@ internal sealed class AgentConnections(UpstreamLimits options, LimitMetrics metr
                 return;
             }
 
+            if (readAddress is not null && !await readAddress(connection))
+                return;
             var key = connection.RemoteEndPoint is IPEndPoint { Address: var address } ? new ClientKey(address) : default;
             var load = _addresses.Rent(key);
             if (load is not null && !load.Connections.TryEnter(IsInReserve(connection) ? Math.Min(_handshakesPerClient, HandshakesInReserve) : _handshakesPerClient))

@@ -6,6 +6,7 @@ using Pico.Server.Limits;
 using Pico.Server.Observing;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Access;
+using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Tunnel.Protocol;
@@ -132,7 +133,8 @@ internal sealed partial class TcpRelay(
         watch?.BeginConnectionSpan(endpoint.EndpointId, "tcp " + endpoint.EndpointId, caller.Address);
         var pass = ClientPass.Of(policy, caller.Entrance == TcpEntrance.OwnPort);
         var destination = new Destination(endpoint, pass, AgentKeys.OfAddress(policy.Session, endpoint, caller.SureAddress));
-        var result = await connector.ConnectRawAsync(destination, caller.Peer, watch?.Context ?? default, waitOver, cancellationToken);
+        var client = ForwardedClient.AsCaller(caller.Peer, caller.Address);
+        var result = await connector.ConnectRawAsync(destination, client, watch?.Context ?? default, waitOver, cancellationToken);
         endpoint.Traffic.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, status: 0, result.Error);
         if (result.IsConnected)
         {

@@ -15,6 +15,12 @@ internal static class UpstreamDefinitions
             "upstream.bind-addr", OptionTypes.Address, o => o.BindAddress, (o, v) => o.BindAddress = v,
             "Where agents connect. Expose it only to agents.")
         .Add(
+            "upstream.trusted-proxies", OptionTypes.List(OptionTypes.Network), o => o.TrustedProxies, (o, v) => o.TrustedProxies = v,
+            "Networks whose X-Forwarded-For or Forwarded header names an agent's address, for status and logs.")
+        .Add(
+            "upstream.proxy-protocol", OptionTypes.Switch, o => o.ProxyProtocol, (o, v) => o.ProxyProtocol = v,
+            "Connections from upstream.trusted-proxies, or all if there are none, begin with a PROXY protocol header (version 1 or 2).")
+        .Add(
             "upstream.max-tunnels", OptionTypes.Number(0, int.MaxValue), o => o.MaxTunnels, (o, v) => o.MaxTunnels = v,
             "Maximum tunnels. Further agents must try another node. 0: no limit.")
         .Add(

@@ -12,6 +12,12 @@ public sealed class UpstreamOptions
     /// <summary><c>upstream.bind-addr</c>.</summary>
     public string BindAddress { get; set; } = ":8001";
 
+    /// <summary><c>upstream.trusted-proxies</c>.</summary>
+    public IReadOnlyList<string> TrustedProxies { get; set; } = [];
+
+    /// <summary><c>upstream.proxy-protocol</c>.</summary>
+    public bool ProxyProtocol { get; set; }
+
     /// <summary><c>upstream.max-tunnels</c>.</summary>
     public int MaxTunnels { get; set; } = 10_000;
 

@@ -28,6 +28,8 @@ internal static class ProxyPort
     /// <summary>For the admin port: skips the header of a balancer's health check, if the PROXY protocol is switched on. Comes before TLS.</summary>
     public static void SkipProxyHeader(this ListenOptions listening)
     {
+        if (listening.ApplicationServices.GetRequiredService<AgentBalancers>().Header is { } ofAgents)
+            listening.Use(next => connection => ofAgents.SkipHeaderAsync(connection, next));
         if (!listening.ApplicationServices.GetRequiredService<ProxyOptions>().ProxyProtocol)
             return;
         var proxyProtocol = listening.ApplicationServices.GetRequiredService<ProxyProtocolMiddleware>();

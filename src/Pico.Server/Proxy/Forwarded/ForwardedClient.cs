@@ -28,6 +28,9 @@ internal static class ForwardedClient
         return xForwardedFor.IsEmpty || forwarded.IsEmpty || Equals(client, Find([], forwarded, proxies, isStrict: true)) ? client : null;
     }
 
+    /// <summary>The caller that an agent is told of: the client that a trusted proxy has <paramref name="named"/>, with port 0, else the peer.</summary>
+    public static IPEndPoint? AsCaller(IPEndPoint? peer, IPAddress? named) => named is null || named.Equals(peer?.Address) ? peer : new(named, 0);
+
     private static IPAddress? Find(ReadOnlySpan<byte> xForwardedFor, ReadOnlySpan<byte> forwarded, TrustedNetworks proxies, bool isStrict)
     {
         var list = xForwardedFor.IsEmpty ? forwarded : xForwardedFor;

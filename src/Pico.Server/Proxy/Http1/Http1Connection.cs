@@ -109,7 +109,8 @@ internal sealed partial class Http1Connection
                     var trace = _watch.BeginUpstream(_intake.Endpoint!.EndpointId);
                     if (!TryRentOwn(repeats, out var found))
                     {
-                        var client = _intake.Request.IsLong ? _connection.RemoteEndPoint as IPEndPoint : null;
+                        var named = _intake.Request.IsLong && _client?.Proxies is { } proxies ? _intake.FindClient(proxies) : null;
+                        var client = _intake.Request.IsLong ? ForwardedClient.AsCaller(_connection.RemoteEndPoint as IPEndPoint, named) : null;
                         var destination = new Destination(_intake.Endpoint!, _intake.Pass, _intake.Rewrite?.Session?.Wanted ?? 0);
                         found = await _path.Connector.ConnectAsync(destination, repeats ? StreamReuse.None : Reuse(), client, trace, _leaving.Token); // 2
                     }

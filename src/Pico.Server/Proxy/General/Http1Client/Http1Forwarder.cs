@@ -7,9 +7,11 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
 using Pico.Options.Endpoints;
 using Pico.Server.Errors;
+using Pico.Server.Limits;
 using Pico.Server.Observing;
 using Pico.Server.Observing.Tracing;
 using Pico.Server.Proxy.Errors;
+using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.General.Upgrades;
 using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Proxy.Wire;
@@ -201,6 +203,7 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
         return false;
     }
 
-    private static IPEndPoint? ClientAddress(HttpContext context) =>
-        context.Connection.RemoteIpAddress is { } address ? new IPEndPoint(address, context.Connection.RemotePort) : null;
+    private static IPEndPoint? ClientAddress(HttpContext context) => ForwardedClient.AsCaller(
+        context.Connection.RemoteIpAddress is { } address ? new IPEndPoint(address, context.Connection.RemotePort) : null,
+        context.Features.Get<ConnectionClient>()?.Proxies is { } proxies ? ContextObservation.FindClient(context, proxies) : null);
 }

@@ -1,0 +1,51 @@
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+using Pico.Server.Node;
+using Pico.Server.Proxy.Connections.ProxyProtocol;
+using Pico.Server.Proxy.General;
+using Pico.Server.Upstreams;
+
+namespace Pico.Server.Proxy.Connections;
+
+/// <summary>
+/// The balancers in front of the upstream port. It puts an agent's own address in the place of theirs, before status, logs and limits read it.
+/// They have a list of their own, since agents often come by another way than clients.
+/// </summary>
+internal sealed partial class AgentBalancers
+{
+    private readonly TrustedNetworks _trusted;
+
+    /// <summary>Reads <c>upstream.trusted-proxies</c>, and warns of a network that may be mistyped.</summary>
+    public AgentBalancers(UpstreamOptions options, ProxyOptions proxy, TimeProvider time, ILogger<ProxyProtocolMiddleware> logger)
+    {
+        _trusted = new TrustedNetworks(options.TrustedProxies);
+        foreach (var doubt in _trusted.Doubts)
+            LogMistyped(logger, doubt);
+        Header = options.ProxyProtocol ? new ProxyProtocolMiddleware(proxy, _trusted, time, logger) : null;
+    }
+
+    /// <summary>Reads the PROXY protocol's header; null if that is switched off.</summary>
+    public ProxyProtocolMiddleware? Header { get; }
+
+    /// <summary>Gives <paramref name="connection"/> the address that its header names. False if it lacks the header, and was aborted.</summary>
+    public async Task<bool> ReadHeaderAsync(ConnectionContext connection)
+    {
+        var isRead = false;
+        await Header!.OnConnectionAsync(connection, _ => Task.FromResult(isRead = true));
+        return isRead;
+    }
+
+    /// <summary>Request middleware: believes <c>X-Forwarded-For</c> or <c>Forwarded</c> from a trusted proxy. They name no port, so that becomes 0.</summary>
+    public Task InvokeAsync(HttpContext context, RequestDelegate next)
+    {
+        // A balancer that sends the PROXY protocol passes on the headers that the agent wrote.
+        var isFromProxy = context.Features.Get<ProxySender>() is null && _trusted.Contains(context.Connection.RemoteIpAddress);
+        if (isFromProxy && ContextObservation.FindClient(context, _trusted) is { } agent)
+            (context.Connection.RemoteIpAddress, context.Connection.RemotePort) = (agent, 0);
+        return next(context);
+    }
+
+    [LoggerMessage(2139, LogLevel.Warning, "upstream.trusted-proxies may be mistyped. {Doubt}.")]
+    private static partial void LogMistyped(ILogger logger, string doubt);
+}
