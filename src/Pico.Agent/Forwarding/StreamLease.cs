@@ -17,7 +17,7 @@ internal sealed class StreamLease : IDisposable
     private bool _isDisposed;
     private volatile bool _hasEnded;
 
-    /// <summary>Begins to follow <paramref name="lease"/>. If that has ended already, the stream is left alone, so that it can be refused with the reason.</summary>
+    /// <summary>Follows <paramref name="lease"/>. If that has ended already, the stream is left alone, so that it can be refused with the reason.</summary>
     public StreamLease(TunnelStream stream, Lease lease)
     {
         (_stream, _lease) = (stream, lease);

@@ -34,7 +34,7 @@ internal sealed class AgentPages(
     /// <summary>Null if there is no such page.</summary>
     public Task<LocalResponse?> AnswerAsync(LocalRequest request, CancellationToken cancellationToken) => AnswerAsync(request, null, cancellationToken);
 
-    /// <summary>The same on the status socket. Only it gets the digest of the configuration, with which anybody could try guesses at a proxy's password.</summary>
+    /// <summary>The same on the status socket. Only it gets the digest of the configuration, with which one could guess at a proxy's password.</summary>
     public Task<LocalResponse?> AnswerOwnerAsync(LocalRequest request, CancellationToken cancellationToken) =>
         AnswerAsync(request, options.Config, cancellationToken);
 

@@ -56,7 +56,7 @@ internal static class CheckAgentVerb
         }
     }
 
-    /// <summary>Says whether the agent that runs has read this file. A copy that is yet to be installed may well differ; the agent's own file must not.</summary>
+    /// <summary>Says whether the running agent has read this file. A copy that is yet to be installed may well differ; the agent's own file must not.</summary>
     private static async Task CompareWithRunningAsync(string file, AgentSettings settings, CheckReport report, VerbContext context)
     {
         var installed = InstalledAgent.OfFile(file) is { } named && File.Exists(named.Unit) ? named : null;

@@ -23,7 +23,8 @@ internal enum Effect
 internal readonly record struct Change(Effect Effect, string Text)
 {
     /// <summary>As <c>install</c> prints it.</summary>
-    public override string ToString() => $"{(Effect == Effect.Widens ? "WIDENS" : Effect == Effect.Narrows ? "narrows" : "changes"),-9}{PrintableText.Of(Text)}";
+    public override string ToString() =>
+        $"{(Effect == Effect.Widens ? "WIDENS" : Effect == Effect.Narrows ? "narrows" : "changes"),-9}{PrintableText.Of(Text)}";
 }
 
 /// <summary>Compares the configuration that is installed with a new one. It is pure, and shows no secret. What may widen access counts as widening.</summary>

@@ -41,7 +41,8 @@ internal static class InstallVerb
         },
         () => InstallSettings.Definitions,
         (settings, context) => OperatingSystem.IsLinux() ? RunAsync(settings, context) : Task.FromResult(context.Fail(Machine.NoSystemd)))
-        .Argument("file", OptionTypes.ExistingFile, s => s.File, (s, v) => s.File = v, "The agent's configuration, or a new secret. Its name becomes the service's.");
+        .Argument(
+            "file", OptionTypes.ExistingFile, s => s.File, (s, v) => s.File = v, "The agent's configuration, or a new secret. Its name becomes the service's.");
 
     [SupportedOSPlatform("linux")]
     private static async Task<int> RunAsync(InstallSettings install, VerbContext context)

@@ -4,7 +4,7 @@ using Pico.Options.Files;
 
 namespace Pico.AgentCommands.Installing;
 
-/// <summary>A file that holds only a secret, as <c>pico invite --new-secret</c> writes it. Installing it changes the <c>token</c>, and no other letter.</summary>
+/// <summary>A file with only a secret, as <c>pico invite --new-secret</c> writes it. Installing it changes the <c>token</c>, and nothing else.</summary>
 internal static class NewSecret
 {
     /// <summary>The secret in <paramref name="file"/>; null if the file is something else. It may be damaged.</summary>

@@ -22,7 +22,8 @@ internal sealed class ServiceSetup(InstalledAgent agent, TimeProvider time)
 
     /// <summary>
     /// Writes the files and a copy of this program, starts the agent anew, and waits until <paramref name="isStarted"/> holds.
-    /// It keeps the <paramref name="previous"/> configuration, if there is one. If anything fails, it puts back what was there before, and throws <see cref="IOException"/>.
+    /// It keeps the <paramref name="previous"/> configuration, if there is one.
+    /// If anything fails, it puts back what was there before, and throws <see cref="IOException"/>.
     /// </summary>
     public async Task<AgentState> InstallAsync(byte[] config, byte[]? previous, string unit, bool wantsBbr, Predicate<AgentState> isStarted)
     {

@@ -27,7 +27,7 @@ internal static class InviteVerb
             [
                 ("In Kubernetes", $"{Acme} web/localhost:4000 --server wss://agents.example.com --out acme.yaml | kubectl apply -f -"),
                 ("Without Kubernetes", $"{Acme} --server wss://agents.example.com >> customers.yaml"),
-                ("A new secret, in acme.token", "kubectl -n pico get picocustomer acme -o yaml | pico invite acme --record - --new-secret | kubectl apply -f -"),
+                ("A new secret, in acme.token", "kubectl -n pico get pcu acme -o yaml | pico invite acme --record - --new-secret | kubectl apply -f -"),
                 ("The server has a private certificate", $"{Acme} --server wss://agents.example.com --ca-file ca.pem"),
                 ("The customer makes the secret, and runs Docker Compose", $"{Acme} --server wss://agents.example.com --own-secret --for compose"),
                 ("Add the hash that the customer has sent", "pico invite acme --record acme-record.yaml --sha256 \"$HASH\""),

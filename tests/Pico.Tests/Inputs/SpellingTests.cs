@@ -26,7 +26,8 @@ public sealed class SpellingTests
         var random = new Random(seed);
         for (var round = 0; round < 1000; round++)
         {
-            var time = DateTimeOffset.UnixEpoch.AddTicks(random.NextInt64(TimeSpan.TicksPerDay * 100_000)).ToOffset(TimeSpan.FromMinutes(random.Next(-720, 840)));
+            var zone = TimeSpan.FromMinutes(random.Next(-720, 840));
+            var time = DateTimeOffset.UnixEpoch.AddTicks(random.NextInt64(TimeSpan.TicksPerDay * 100_000)).ToOffset(zone);
             var text = time.ToString("o", CultureInfo.InvariantCulture);
             Assert.True(Timestamp.TryParse(text, out var read) && read == time, $"PICO_TEST_SEED={seed}: {text}");
             Assert.False(Timestamp.TryParse(text[..random.Next(text.Length - 6)], out _), $"PICO_TEST_SEED={seed}: a part of {text}");

@@ -12,7 +12,8 @@ public sealed class FaultyEndpointsFileTests : IDisposable
     private const string Until = "  until: 2001-01-01T00:00Z\n";
     private const string Start = $"endpoints:\n{Db}{Net}  - b.corp:1\n- old/9\n{Web}";
 
-    private static readonly string[] Slips = ["  colour: red\n", "  health: \"open\n", "\thealth: tcp\n", "  health-interval: soon\n", " health: [\n", "oops: 1\n"];
+    private static readonly string[] Slips =
+        ["  colour: red\n", "  health: \"open\n", "\thealth: tcp\n", "  health-interval: soon\n", " health: [\n", "oops: 1\n"];
 
     private readonly TestFolder _folder = new();
 

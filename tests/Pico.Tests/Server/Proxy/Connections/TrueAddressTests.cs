@@ -24,7 +24,7 @@ public sealed class TrueAddressTests
     {
         await using var server = await TestServer.StartAsync(
             o => (o.Upstream.TrustedProxies, o.Upstream.ProxyProtocol) = (trusted.Split(','), header != ""));
-        using var balancer = new TestService { Serve = socket => BalanceAsync(socket, server.Server.UpstreamAddress, header) };
+        using var balancer = new Pico.Tests.Agent.TestService { Serve = socket => BalanceAsync(socket, server.Server.UpstreamAddress, header) };
 
         await using var agent = new RunningAgent(Options(new IPEndPoint(IPAddress.Loopback, balancer.Port), "web/1"));
 
@@ -53,7 +53,7 @@ public sealed class TrueAddressTests
     public async Task Caller_OfAWebSocket_IsRecordedAsATrustedBalancerNamesIt(string trusted, string expected)
     {
         using var folder = new TestFolder();
-        using var service = new TestService();
+        using var service = new Pico.Tests.Agent.TestService();
         await using var server = await TestServer.StartAsync(o => o.Proxy.TrustedProxies = [trusted]);
         var options = Options(server.Server.UpstreamAddress, $"web/127.0.0.1:{service.Port}");
         options.ConnectionLog = folder.File("log");
@@ -61,7 +61,8 @@ public sealed class TrueAddressTests
         {
             await agent.Agent.WhenReady.WaitAsync(Soon);
             using var client = await SendAsync(
-                server.Server.ProxyAddress, $"GET / HTTP/1.1\r\nHost: a\r\nx-pico-endpoint: web\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n{ForwardedFor}\r\n");
+                server.Server.ProxyAddress,
+                $"GET / HTTP/1.1\r\nHost: a\r\nx-pico-endpoint: web\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n{ForwardedFor}\r\n");
             using var socket = await service.Connections.Reader.ReadAsync(Soon);
         }
 
