@@ -11,7 +11,7 @@ internal sealed class LossHistory
     /// <summary>Losses within this time may have one cause.</summary>
     public static readonly TimeSpan Together = TimeSpan.FromSeconds(2);
 
-    /// <summary>After a resume, the tunnels that were cut together with it wait this much longer. Their agents may stand in the same queue.</summary>
+    /// <summary>After a resume, the tunnels that were cut together with it wait at least this much longer: they may stand in the same queue.</summary>
     public static readonly TimeSpan Extension = TimeSpan.FromSeconds(5);
 
     /// <summary>Fewer credentials may be one customer's, whose machines fail together.</summary>
@@ -23,7 +23,7 @@ internal sealed class LossHistory
     /// <summary>Fewer resumes are chance, and no sign of a queue. A crashed agent's clients shall not wait for them.</summary>
     private const int MinResumes = 3;
 
-    private static readonly TimeSpan ResumesKeptFor = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ResumesKeptFor = TimeSpan.FromMinutes(1);
 
     private readonly Queue<ConnectionLoss> _losses = new();
     private readonly Dictionary<string, int> _agents = new(StringComparer.Ordinal); // the number of each one's losses
@@ -59,7 +59,11 @@ internal sealed class LossHistory
     {
         var resumes = Enumerable.Range(1, _resumes.Count).Select(back => _resumes[^back]);
         var latest = resumes.Where(resume => (resume.LostAt - loss.At).Duration() <= Together).Take(MinResumes).ToList();
-        return latest.Count < MinResumes ? null : latest[0].ResumedAt + Extension;
+        if (latest.Count < MinResumes)
+            return null;
+        // The longer the queue has lasted, the more rarely its last agents try.
+        var waited = latest[0].ResumedAt - latest[0].LostAt;
+        return latest[0].ResumedAt + (waited > Extension ? waited : Extension);
     }
 
     /// <summary>Changes the number that <paramref name="counts"/> has for <paramref name="key"/>. It holds no zeros.</summary>

@@ -99,7 +99,7 @@ public sealed class ResumeWaitTests
     }
 
     [Fact(Timeout = 180_000)]
-    public async Task Tunnel_WaitsOnWhileThoseCutWithItResume_AndEndsFiveSecondsAfterTheLast()
+    public async Task Tunnel_WaitsOnWhileThoseCutWithItResume_AndThenAsLongAgainAsTheLastTook()
     {
         var table = new ResumeTable(Long, maxWaiting: 10);
         await using var waiting = await CutAsync(table, "shared", Seconds(5));
@@ -113,11 +113,11 @@ public sealed class ResumeWaitTests
         await ResumeAtAsync(early, 4, resumes: 3);
         waiting.Clock.Advance(Seconds(8));
         await ResumeAtAsync(late, 8, resumes: 4);
-        waiting.Clock.Advance(Seconds(4.9));
+        waiting.Clock.Advance(Seconds(7.9));
         Assert.True(waiting.Server.IsResuming);
         waiting.Clock.Advance(Seconds(0.1));
 
-        Assert.Contains("not resumed within 13 s", (await waiting.Server.Completion.WaitAsync(Cancel)).Message, StringComparison.Ordinal);
+        Assert.Contains("not resumed within 16 s", (await waiting.Server.Completion.WaitAsync(Cancel)).Message, StringComparison.Ordinal);
 
         async Task ResumeAtAsync(ResumablePair pair, int seconds, int resumes)
         {
