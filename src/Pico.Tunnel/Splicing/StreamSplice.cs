@@ -148,13 +148,13 @@ public sealed class StreamSplice
             Fail(StreamError.IdleTimeout);
     }
 
-    /// <summary>For a client behind <c>forward</c> or another node. No kernel here knows what it takes, but the writes to it show that.</summary>
+    /// <summary>For a client behind <c>forward</c> or another node. Only credit shows here that it reads, and that of a slow one comes minutes apart.</summary>
     private async Task WhenWritesStopAsync()
     {
         for (var seen = long.MinValue; !_back.IsCompleted && seen != Volatile.Read(ref _lastBytes);)
         {
             seen = Volatile.Read(ref _lastBytes);
-            await _back.WaitAsync(TcpState.MaxStandstill, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _back.WaitAsync(TcpState.MaxUnobservedWait, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -38,10 +38,10 @@ public static class TcpState
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a client may take nothing of what its service sent before it broke.</summary>
-    internal static readonly TimeSpan MaxStandstill = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxStandstill = TimeSpan.FromSeconds(30);
 
     /// <summary>Where the kernel does not tell, a slow peer cannot be told from one that stands still.</summary>
-    private static readonly TimeSpan MaxUnobservedWait = TimeSpan.FromMinutes(5);
+    internal static readonly TimeSpan MaxUnobservedWait = TimeSpan.FromMinutes(5);
 
     /// <summary>True if the connection is over in both directions: it was reset, or the peer does not answer any more.</summary>
     public static bool IsOver(Socket socket)

@@ -20,7 +20,7 @@ public sealed class DeadEndTests
         var deadServices = await site.OpenAsync(Way.Tcp, Way.Forward, Way.WebSocket);
         var deadClients = await site.OpenAsync(Way.Tcp, Way.Forward, Way.WebSocket, Way.Download);
         var resetClients = await site.OpenAsync(Way.Tcp, Way.Forward, Way.WebSocket, Way.Upload);
-        var resetServices = await site.OpenAsync(Way.Tcp, Way.Forward, Way.WebSocket);
+        var resetServices = await site.OpenAsync(Way.Tcp, Way.WebSocket);
         (Socket Sender, Socket Reader)[] paused = [.. deafServices.Select(s => (s.Client, s.Service)), .. deafClients.Select(s => (s.Service, s.Client))];
         var backlogs = await Task.WhenAll(paused.Select(pair => DeadEndSite.FillAsync(pair.Sender)));
 

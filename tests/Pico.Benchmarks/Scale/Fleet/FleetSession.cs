@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Benchmarks.Scale.Fleet;
 
@@ -19,6 +20,9 @@ internal sealed class FleetSession : IDisposable
 
     /// <summary>True once a check has failed.</summary>
     public bool HasEnded { get; private set; }
+
+    /// <summary>True if the kernel says so. It needs no read or write.</summary>
+    public bool IsReset => TcpState.IsOver(_stream.Socket);
 
     /// <summary>What <see cref="FloodAsync"/> has sent.</summary>
     public long Flooded => Volatile.Read(ref _flooded);

@@ -46,13 +46,16 @@ internal static class TransferCase
         {
             // The machine can only make a transfer slower, so the best try counts.
             var beside = 0.0;
-            for (var tries = 0; tries < MaxTries && beside < sizes.SpeedShare * before; tries++)
+            for (var tries = 0; tries < MaxTries && beside < sizes.SpeedShare * Math.Max(before, sizes.Megabits / 2); tries++)
                 beside = Math.Max(beside, await MeasureAsync(address, mode));
-            var isMet = beside > 0 && beside >= sizes.SpeedShare * before;
+            // Two equally slow transfers show nothing.
+            var isMet = beside >= sizes.SpeedShare * Math.Max(before, sizes.Megabits / 2);
             var goal = $"at least {100 * sizes.SpeedShare:N0} %: {(isMet ? "met" : "missed")}";
             figures.Add(new($"{what}: Mbit/s beside the pool, and alone", $"{beside:N1} of {before:N1}", goal) { IsMissed = !isMet });
         }
 
+        var ended = await FleetSession.CountEndedAsync(pool, cancellationToken);
+        figures.Add(ScaleFigure.AtMost("sessions of that pool that ended", ended, 0, null, "N0", ""));
         Array.ForEach(pool, session => session.Dispose());
         return figures;
 

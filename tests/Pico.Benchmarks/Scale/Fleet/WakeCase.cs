@@ -14,7 +14,7 @@ internal static class WakeCase
     private const double AgentKiBPerStream = 32 + 4;
     private const double TunnelMiB = 64;
     private const double LinkMiB = 256;
-    private const double ResumingMiB = 256;
+    private const double ResumingMiB = 32; // of one tunnel
     private const double NodeKiBPerStream = 32 + 64;
 
     // What each session sends at most. The kernel holds most of it, and has about 2 GiB for all sockets of the machine.
@@ -29,7 +29,7 @@ internal static class WakeCase
         var before = Array.ConvertAll(processes, id => ProcessUsage.Read(id).ResidentBytes);
         var grown = new double[processes.Length];
         var (pool, all, links) = (fleet.PoolSessions.Count, fleet.PoolSessions.Count + fleet.OtherSessions.Count, fleet.Nodes.Count - 1);
-        var tunnels = (await Task.WhenAll(fleet.Nodes.Select(node => node.ReadMetricAsync("pico_tunnels", cancellationToken)))).Max();
+        var endedBefore = CountEnded();
 
         fleet.Context.Say("the large pool wakes");
         var waitsBefore = await ReadWaitsAsync();
@@ -42,13 +42,15 @@ internal static class WakeCase
         return
         [
             Growth($"{pool:N0} sessions wake: growth of their agent", grown[0], AgentMiB + (pool * AgentKiBPerStream / KiB)),
-            Growth($"{pool:N0} sessions wake: most growth of a node", besidePool, NodeBound(1, pool)),
-            Growth($"all {all:N0} sessions wake: most growth of a node", grown[1..].Max(), NodeBound(tunnels, all)),
+            Growth($"{pool:N0} sessions wake: most growth of a node", besidePool, TunnelMiB + (links * LinkMiB) + ResumingMiB + (pool * NodeKiBPerStream / KiB)),
+            // The bounds of hundreds of tunnels add up to more than the sessions send, so this is no goal.
+            new($"all {all:N0} sessions wake: most growth of a node", $"{grown[1..].Max():N0} MiB"),
+            ScaleFigure.AtMost($"all {all:N0} sessions wake: sessions that ended", CountEnded() - endedBefore, 0, null, "N0", ""),
         ];
 
         Task<double> ReadWaitsAsync() => fleet.WaitForAsync("pico_tunnel_window_waits_total", _ => true, cancellationToken);
 
-        double NodeBound(double busyTunnels, int streams) => (busyTunnels * TunnelMiB) + (links * LinkMiB) + ResumingMiB + (streams * NodeKiBPerStream / KiB);
+        int CountEnded() => fleet.PoolSessions.Concat(fleet.OtherSessions).Count(session => session.HasEnded || session.IsReset);
 
         // Ends when no session has sent anything for two seconds.
         async Task FloodAsync(IReadOnlyList<FleetSession> sessions, int bytesEach)
