@@ -10,12 +10,12 @@ public static class AgentWarnings
     public static IReadOnlyList<HealthFinding> Of(CustomerPresence presence) =>
         [.. new[] { FindClones(presence), FindToken(presence), FindOldest(presence) }.OfType<HealthFinding>()];
 
-    // An agent that is being replaced gives up its endpoints, and then is no rival.
+    // An agent that is being replaced gives up its endpoints, and one whose machine has moved falls silent. Neither is a rival.
     private static HealthFinding? FindClones(CustomerPresence presence)
     {
         if (presence.Agents.Count < 2)
             return null;
-        var clones = presence.Agents.Where(static agent => agent.Endpoints.Count > 0)
+        var clones = presence.Agents.Where(static agent => agent is { Endpoints.Count: > 0, IsSilent: false })
             .GroupBy(static agent => (agent.Credential, agent.Name), static agent => agent.Address)
             .Where(static addresses => addresses.Distinct().Count() > 1)
             .MinBy(static addresses => addresses.Key.Name, StringComparer.Ordinal);

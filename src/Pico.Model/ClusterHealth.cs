@@ -32,7 +32,7 @@ public static class ClusterHealth
         ClusterFinding?[] findings =
         [
             .. certificates.Select(port => JudgePort(port, now)),
-            seen is { } end ? Judge(Ingress, "The certificate that agents last saw in front of the nodes", end, now) : null,
+            seen is { } end ? JudgeIngress(end, now) : null,
             .. lists.Select(FindBroken),
             .. lists.Select(FindDifference),
         ];
@@ -40,22 +40,36 @@ public static class ClusterHealth
     }
 
     /// <summary>
-    /// When the certificate in front of the nodes ends; null if no agent has seen one. It is the one that most have seen, since a customer's proxy may
-    /// present its own. Old tunnels still tell of a certificate that was replaced, so a longer one that was seen since then wins.
+    /// When the certificate in front of the nodes ends; null if there is none. It is the one that most have seen, since a customer's proxy may
+    /// present its own. Old tunnels still tell of a certificate that was replaced, so its successor wins once an agent has changed to it.
     /// </summary>
     public static DateTimeOffset? IngressEnd(IEnumerable<SeenCertificate> sightings)
     {
         var all = Join(sightings);
         var common = all.MaxBy(static seen => (seen.Witnesses, seen.SeenAt));
-        return common is null ? null : all.Where(seen => seen.SeenAt >= common.SeenAt).Max(static seen => seen.EndsAt);
+        if (common is null || all.Any(seen => seen.EndsAt == SeenCertificate.Own && seen.Witnesses == common.Witnesses))
+            return null;
+        var successors = all.Where(seen => seen.EndsAt != SeenCertificate.Own && seen.Replaces == common.EndsAt && seen.SeenAt >= common.SeenAt);
+        return successors.Append(common).Max(static seen => seen.EndsAt);
     }
 
     /// <summary>Joins the sightings of each certificate.</summary>
     public static IReadOnlyList<SeenCertificate> Join(IEnumerable<SeenCertificate> sightings) =>
     [
         .. sightings.GroupBy(static seen => seen.EndsAt)
-            .Select(static same => new SeenCertificate(same.Key, same.Max(static seen => seen.SeenAt), same.Sum(static seen => seen.Witnesses))),
+            .Select(static same => new SeenCertificate(same.Key, same.Max(static seen => seen.SeenAt), same.Sum(static seen => seen.Witnesses))
+            {
+                Replaces = same.Max(static seen => seen.Replaces),
+            }),
     ];
+
+    // Many balancers renew without a cut, and then no agent sees the new certificate. So its end is never a certainty.
+    private static ClusterFinding? JudgeIngress(DateTimeOffset end, DateTimeOffset now)
+    {
+        var time = end.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
+        var reason = $"The certificate that agents last saw in front of the nodes is valid until {time}. They see a renewal only when they connect.";
+        return end - now < TimeToRenew ? new(HealthCause.CertificateEnding, Ingress, reason) : null;
+    }
 
     private static ClusterFinding? JudgePort(IGrouping<string, (string Node, string Port, DateTimeOffset EndsAt)> port, DateTimeOffset now)
     {
@@ -87,7 +101,8 @@ public static class ClusterHealth
         if (!kept.Any(digest => known.Exists(other => other.List.Digest != digest && other.List.EarlierDigest != digest)))
             return null;
         var versions = known.GroupBy(static each => each.List.Digest, static each => each.Node).Select(Names).Order(StringComparer.Ordinal);
-        return new(HealthCause.ListDiffers, list.Key, $"The nodes have had different lists for over a minute: one at {string.Join("; another at ", versions)}.");
+        var reason = $"The nodes have had different lists for over a minute: one at {string.Join("; another at ", versions)}.";
+        return new(HealthCause.ListDiffers, list.Key, reason);
     }
 
     private static string Names(IEnumerable<string> nodes) => string.Join(", ", nodes.Order(StringComparer.Ordinal));

@@ -61,6 +61,9 @@ public sealed record CustomerPresence(string Name, IReadOnlyList<PresentAgent> A
 public sealed record PresentAgent(
     string Id, string Name, string Software, string Address, DateTimeOffset ConnectedAt, string Credential, IReadOnlyList<ServedEndpoint> Endpoints)
 {
+    /// <summary>True if none of its tunnels answers. It may be gone, and the nodes still wait for it.</summary>
+    public bool IsSilent { get; init; }
+
     /// <summary>Joins the tunnels of each agent. The newest tunnel gives address and credential.</summary>
     public static IReadOnlyList<PresentAgent> Merge(IEnumerable<PresentAgent> tunnels) =>
     [
@@ -75,6 +78,7 @@ public sealed record PresentAgent(
     public bool Equals(PresentAgent? other) =>
         other is not null
         && (Id, Name, Software, Address, ConnectedAt, Credential) == (other.Id, other.Name, other.Software, other.Address, other.ConnectedAt, other.Credential)
+        && IsSilent == other.IsSilent
         && Endpoints.SequenceEqual(other.Endpoints);
 
     /// <inheritdoc/>
@@ -83,6 +87,7 @@ public sealed record PresentAgent(
     private static PresentAgent Join(IEnumerable<PresentAgent> tunnels) => tunnels.MaxBy(static tunnel => tunnel.ConnectedAt)! with
     {
         ConnectedAt = tunnels.Min(static tunnel => tunnel.ConnectedAt),
+        IsSilent = tunnels.All(static tunnel => tunnel.IsSilent),
         Endpoints =
         [
             .. tunnels.SelectMany(static tunnel => tunnel.Endpoints)

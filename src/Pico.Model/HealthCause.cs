@@ -54,7 +54,7 @@ public enum HealthCause
     /// <summary>A warning: an agent is older than the servers.</summary>
     OldAgent,
 
-    /// <summary>A node cannot put all of a list in force, such as the customers file. This cause and those below concern the cluster, and no customer.</summary>
+    /// <summary>A node cannot put all of a list in force, such as the customers file. This cause and those below concern the whole cluster.</summary>
     ListBroken,
 
     /// <summary>Nodes have had different versions of a list for over a minute.</summary>

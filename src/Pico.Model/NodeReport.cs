@@ -52,7 +52,14 @@ public sealed record PortCertificate(string Port, DateTimeOffset EndsAt);
 /// <param name="EndsAt">The end of its validity.</param>
 /// <param name="SeenAt">When an agent last saw it.</param>
 /// <param name="Witnesses">For how many customers or tokens it is the last one that they saw.</param>
-public sealed record SeenCertificate(DateTimeOffset EndsAt, DateTimeOffset SeenAt, int Witnesses);
+public sealed record SeenCertificate(DateTimeOffset EndsAt, DateTimeOffset SeenAt, int Witnesses)
+{
+    /// <summary>Stands for the end of the upstream port's own certificate, which the node knows better than an old sighting.</summary>
+    public static readonly DateTimeOffset Own = DateTimeOffset.MaxValue;
+
+    /// <summary>The end of the certificate that one of the witnesses saw before this one; null if none saw another.</summary>
+    public DateTimeOffset? Replaces { get; init; }
+}
 
 /// <summary>What the tunnels of one customer's agents have carried since their node started.</summary>
 /// <param name="Name">The customer.</param>

@@ -76,7 +76,8 @@ groups:
           runbook_url: 'runbook.md#picoagentcloned'
       - alert: PicoCertificateEnding
         expr: >-
-          (min by (job, port) (pico_certificate_remaining_seconds{port!="ingress"}) or max by (job, port) (pico_certificate_remaining_seconds{port="ingress"})) < 1209600 > 0
+          min by (job, port) (pico_certificate_remaining_seconds{port!="ingress"}) < 1209600 > 0
+          or max by (job, port) (pico_certificate_remaining_seconds{port="ingress"}) < 1209600
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -85,7 +86,9 @@ groups:
           runbook_url: 'runbook.md#picocertificateending'
       - alert: PicoCertificateEnded
         expr: >-
-          (min by (job, port) (pico_certificate_remaining_seconds{port!="ingress"}) or max by (job, port) (pico_certificate_remaining_seconds{port="ingress"})) <= 0
+          min by (job, port) (pico_certificate_remaining_seconds{port!="ingress"}) <= 0
+          or max by (job, port) (pico_certificate_remaining_seconds{port="ingress"}) <= 0
+          and on (job) sum by (job) (pico_tunnels) < 0.9 * sum by (job) (pico_tunnels offset 1h)
         for: 1m
         labels: {severity: critical}
         annotations:

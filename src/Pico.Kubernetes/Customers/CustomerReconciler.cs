@@ -37,7 +37,8 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
             if (await WriteAsync(client, customer, status, stop)) // 3.
                 Tell(customer, status); // 4.
             var states = (status.Endpoints ?? []).Select(entry => entry.State).ToList();
-            return states.Contains(CustomerFindings.Pending) ? CustomerFacts.TimeToRegister
+            var isPending = states.Contains(CustomerFindings.Pending) || Find(status, RemoteStatus.Connected)?.Reason == CustomerFindings.Pending;
+            return isPending ? CustomerFacts.TimeToRegister
                 : states.Contains(Programming.Refused) ? AfterRefusal
                 : UntilNextExpiry(customer);
         }

@@ -77,7 +77,8 @@ public sealed class MonitoredDeployment : IAsyncLifetime
             ["--node-id", $"node-{i + 1}", "--cluster.bind-addr", $"{host}:{gossip}", "--cluster.key", key, "--upstream.auth.jwks-file", keys, "--proxy.max-request-head-size", "8KiB",
             "--upstream.auth.customers-file", customers,
             "--grace-period", "10m", "--proxy.restart-wait", "0", "--cluster.zone", "here", "--proxy.tls-passthrough-bind-addr", $"{host}:{tls}",
-            .. i < 3 ? new[] { "--cluster.join", $"{hosts[0]}:{gossip}" } : ["--cluster.join", $"127.0.0.5:{gossip}", "--cluster.join-timeout", "1h", .. neglect]]))).ToArray();
+            .. i < 3 ? new[] { "--cluster.join", $"{hosts[0]}:{gossip}" }
+                : ["--cluster.join", $"127.0.0.5:{gossip}", "--cluster.join-timeout", "1h", .. neglect]]))).ToArray();
         await StartControllersAsync(controllers, webhook);
         await WaitForAsync("three nodes are a cluster", "sum(pico_node_ready) == 3 and sum(pico_cluster_peers == 2) == 6");
 
@@ -93,11 +94,6 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         Keep(Agent(agents[2], nodes[2].Upstream, $"obs-web/http://127.0.0.1:{web.Port}", "--connections", "2", "--token", token));
         await WaitForAsync("everything is registered", $"min(pico_agent_registrations{{instance=\"127.0.0.1:{agents[0]}\"}} == 5) and on () sum(pico_tunnels{{instance=\"{hosts[1]}:{admin}\"}}) == 4 and on () sum(pico_tunnels{{instance=\"{hosts[2]}:{admin}\"}}) >= 1");
 
-        foreach (var server in new[] { nodes[0].Upstream, Keep(new OtherAddress(nodes[0].Upstream)).Url })
-            Keep(Agent(Ports.Free(), server, $"twin-web/http://127.0.0.1:{web.Port}", "--connections", "1", "--token", secret));
-
-        await WaitForAsync("the fourth node has read its list", $"pico_node_info{{instance=\"{hosts[3]}:{admin}\"}}");
-        File.Delete(_folder.File("revoked"));
         _traffic = new TroubledTraffic(new(nodes, new IPEndPoint(IPAddress.Loopback, gossip), new IPEndPoint(IPAddress.Loopback, tls), $"127.0.0.1:{webhook}"));
         _traffic.Start();
         Pages = [new(nodes[0].Admin, "/metrics"), new($"http://127.0.0.1:{agents[0]}/metrics"), new($"http://127.0.0.1:{controllers[0]}/metrics")];
@@ -111,6 +107,13 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         _ = HangAsync(nodes[1].Proxy);
         await WaitForAsync("something is under way at the node", $"max_over_time(pico_endpoint_in_flight{{instance=\"{hosts[1]}:{admin}\", endpoint=\"obs-web\"}}[5s]) > 0");
         nodes[1].Process.Signal(Sigterm);
+
+        // These come last: while they start, the cluster would even out the tunnels that are counted above.
+        foreach (var server in new[] { nodes[0].Upstream, Keep(new OtherAddress(nodes[0].Upstream)).Url })
+            Keep(Agent(Ports.Free(), server, $"twin-web/http://127.0.0.1:{web.Port}", "--connections", "1", "--token", secret));
+
+        await WaitForAsync("the fourth node has read its list", $"pico_node_info{{instance=\"{hosts[3]}:{admin}\"}}");
+        File.Delete(_folder.File("revoked"));
     }
 
     public async ValueTask DisposeAsync()

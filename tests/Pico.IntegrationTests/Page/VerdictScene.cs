@@ -10,7 +10,7 @@ using Pico.Tests.Kubernetes;
 
 namespace Pico.IntegrationTests.Page;
 
-/// <summary>Two server processes and a controller process on an API server in memory, with real agents. Each customer has one public entry, <c>web</c>.</summary>
+/// <summary>Two servers and a controller on an API server in memory, with real agents. Each customer has one public entry, <c>web</c>.</summary>
 internal sealed class VerdictScene : IAsyncDisposable
 {
     public const string Records = "/apis/pico.dev/v1alpha1/namespaces/pico/picocustomers/";

@@ -62,7 +62,8 @@ public sealed class VerdictTableTests(Browser browser)
         foreach (var row in Customers)
         {
             var line = page.Page.Locator($"#customers tbody tr:has(a:text-is('{row.Name}'))");
-            await UntilAsync($"(?s)^{row.State} .*({row.OnThePage})", async () => $"{await line.GetAttributeAsync("data-state")} {await line.InnerTextAsync()}");
+            var words = $"(?s)^{row.State} .*({row.OnThePage})";
+            await UntilAsync(words, async () => $"{await line.GetAttributeAsync("data-state")} {await line.InnerTextAsync()}");
         }
 
         // Traffic is no news for the controller.

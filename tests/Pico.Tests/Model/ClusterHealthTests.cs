@@ -35,12 +35,13 @@ public sealed class ClusterHealthTests
     }
 
     [Theory]
-    [InlineData(90, -1, 90)] // it was renewed, and one agent has connected since
-    [InlineData(90, -3, 5)] // a customer's proxy has a longer one
-    [InlineData(1, -1, 5)] // a customer's proxy has a shorter one
-    public void Ingress_HasTheCertificateThatMostSaw_UnlessALongerOneWasSeenSince(int otherDays, int otherSeenHours, int days)
+    [InlineData(90, true, 90)] // it was renewed, and one agent has connected since
+    [InlineData(90, false, 5)] // a customer's proxy has a longer one
+    [InlineData(1, false, 5)] // a customer's proxy has a shorter one
+    public void Ingress_HasTheCertificateThatMostSaw_UntilAnAgentChangesToALongerOne(int otherDays, bool hasChanged, int days)
     {
-        SeenCertificate[] sightings = [new(Now.AddDays(5), Now.AddHours(-2), 40), new(Now.AddDays(otherDays), Now.AddHours(otherSeenHours), 1)];
+        var other = new SeenCertificate(Now.AddDays(otherDays), Now.AddHours(-1), 1) { Replaces = hasChanged ? Now.AddDays(5) : null };
+        SeenCertificate[] sightings = [new(Now.AddDays(5), Now.AddHours(-2), 40), other];
 
         Assert.Equal(Now.AddDays(days), ClusterHealth.IngressEnd(sightings));
         Assert.Equal(days < 14 ? [HealthCause.CertificateEnding] : [], Causes([Node() with { SeenCertificates = sightings }]));
@@ -58,6 +59,21 @@ public sealed class ClusterHealthTests
 
         Assert.Equal(lack is null, reason is null);
         Assert.Contains(lack ?? "", reason ?? "", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Ingress_IsNone_IfMostAgentsOfTheClusterSeeThePortsOwnCertificate() => Assert.Empty(Causes(
+        [Node() with { SeenCertificates = [new(SeenCertificate.Own, Now, 9)] }, Node() with { SeenCertificates = [new(Now.AddDays(-1), Now, 1)] }]));
+
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public void Agent_AtANewAddress_IsAClone_OnlyWhileTheOtherAnswers(bool isOtherSilent, bool isClone)
+    {
+        var agent = new PresentAgent("new", "db1", "test/1", "192.0.2.1", Now, "sha256:0", [new("acme-db", "tcp")]);
+        var presence = CustomerPresence.Merge("acme", [new("acme", [agent, agent with { Id = "old", Address = "192.0.2.2", IsSilent = isOtherSilent }])]);
+
+        Assert.Equal(isClone, AgentWarnings.Of(presence).Any(warning => warning.Cause == HealthCause.ClonedAgent));
     }
 
     private static NodeReport Node() => new("node", 0, 0, [], [], []);

@@ -20,9 +20,6 @@ internal sealed class OwnCertificates(TimeProvider time)
     /// <summary>Customers' proxies can each present their own certificate, and only the most common and the latest matter.</summary>
     private const int MaxReported = 8;
 
-    /// <summary>Stands for the end of the upstream port's own certificate, which the node knows better than an old sighting.</summary>
-    private static readonly DateTimeOffset Own = DateTimeOffset.MaxValue;
-
     private readonly ConcurrentDictionary<string, PortTls> _ports = new();
 
     // By the credential's hash. A sighting outlasts its tunnel, since an ended certificate keeps the agents out.
@@ -35,13 +32,10 @@ internal sealed class OwnCertificates(TimeProvider time)
     public IReadOnlyList<PortCertificate> OfPorts() =>
         [.. _ports.Select(static port => new PortCertificate(port.Key, port.Value.Current.NotAfter)).OrderBy(static own => own.Port, StringComparer.Ordinal)];
 
-    /// <summary>The certificates that agents last saw in front of this node. Its upstream port's own is not among them.</summary>
+    /// <summary>The certificates that agents last saw on their way to this node.</summary>
     public IReadOnlyList<SeenCertificate> Seen()
     {
-        var all = ClusterHealth.Join(_seen.Values.Where(static seen => seen.EndsAt != Own));
-        // Where most see the port's own, there is no ingress, and the others see their proxies'.
-        if (all.Count == 0 || _seen.Values.Count(static seen => seen.EndsAt == Own) >= all.Max(static seen => seen.Witnesses))
-            return [];
+        var all = ClusterHealth.Join(_seen.Values);
         return [.. all.OrderByDescending(static s => s.Witnesses).Take(MaxReported).Union(all.OrderByDescending(static s => s.SeenAt).Take(MaxReported))];
     }
 
@@ -51,13 +45,18 @@ internal sealed class OwnCertificates(TimeProvider time)
         await next(context);
         if (context.Response.StatusCode != StatusCodes.Status101SwitchingProtocols)
             return;
-        var end = ParseEnd(context.Request.Headers[HeaderName]);
-        var witness = CustomerSecret.Hash(context.Request.Headers.Authorization.ToString());
         var own = _ports.GetValueOrDefault(ServerPort.Upstream.Name)?.Current.NotAfter;
-        if (end is { } seen)
-            _seen.Set(witness, new SeenCertificate(seen == own ? Own : seen, time.GetUtcNow(), Witnesses: 1));
-        else
+        // Older agents do not say. They must still outvote the one customer whose proxy presents its own certificate.
+        var reported = ParseEnd(context.Request.Headers[HeaderName]) ?? own;
+        var witness = CustomerSecret.Hash(context.Request.Headers.Authorization.ToString());
+        if (reported is null)
+        {
             _seen.Remove(witness);
+            return;
+        }
+
+        var (end, former) = (reported == own ? SeenCertificate.Own : reported.Value, _seen.Find(witness));
+        _seen.Set(witness, new SeenCertificate(end, time.GetUtcNow(), Witnesses: 1) { Replaces = former?.EndsAt == end ? former.Replaces : former?.EndsAt });
     }
 
     private static DateTimeOffset? ParseEnd(string? text) =>

@@ -71,7 +71,10 @@ internal sealed class OwnCustomers(AgentTunnels tunnels, CustomerBook customers,
         var agent = tunnel.Connection.Remote;
         var served = upstreams.Select(upstream => new ServedEndpoint(upstream.EndpointId, ProtocolNames.Of(upstream.Protocol), history.ServiceOf(upstream)));
         var address = AgentHistory.HostOf(tunnel.Connection.RemoteAddress);
-        return new PresentAgent(agent.Id, agent.Name, agent.Software, address, tunnel.ConnectedAt, tunnel.Token.Fingerprint, [.. served]);
+        return new PresentAgent(agent.Id, agent.Name, agent.Software, address, tunnel.ConnectedAt, tunnel.Token.Fingerprint, [.. served])
+        {
+            IsSilent = tunnel.Connection.IsSilent,
+        };
     }
 
     private void OnAdded(TunnelRecord tunnel)

@@ -4,9 +4,11 @@ import { age, explained, headline, linkTo, tag } from "./parts.js";
 
 const lists = { customer: "customers", endpoint: "endpoints", port: "endpoints" };
 
+const keyOf = ({ kind, name, reason, state }) => `${kind} ${name} ${kind === "port" ? reason : state}`;
+
 /** What is wrong in the cluster, or that nothing is. One node's own view has no such panel. */
 export class Problems {
-  #rows = new KeyedList(find("problem-list"), (problem) => `${problem.kind} ${problem.name} ${problem.kind === "port" ? problem.reason : problem.state}`, rowOf);
+  #rows = new KeyedList(find("problem-list"), keyOf, rowOf);
 
   update({ cluster, totals }) {
     find("problems").hidden = !cluster;
