@@ -2,7 +2,6 @@ using System.Net;
 using Pico.Model;
 using Pico.Options.Customers;
 using Pico.Server.Admin.Events;
-using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
 using Pico.Tunnel.Protocol;
 
