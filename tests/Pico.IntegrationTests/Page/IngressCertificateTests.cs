@@ -65,7 +65,8 @@ public sealed class IngressCertificateTests
     {
         using var node = new TcpClient();
         await using var tls = new SslStream(agent.GetStream());
-        await tls.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificate = certificate, AllowTlsResume = false }, cancellationToken);
+        var context = SslStreamCertificateContext.Create(certificate, additionalCertificates: null, offline: true);
+        await tls.AuthenticateAsServerAsync(new() { ServerCertificateContext = context, AllowTlsResume = false }, cancellationToken);
         await node.ConnectAsync(IPAddress.Loopback, port, cancellationToken);
         await Task.WhenAny(tls.CopyToAsync(node.GetStream(), cancellationToken), node.GetStream().CopyToAsync(tls, cancellationToken));
     }
