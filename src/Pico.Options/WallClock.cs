@@ -4,82 +4,71 @@ namespace Pico.Options;
 
 /// <summary>
 /// Waits for a date. A timer counts elapsed time, so it is late after the clock was set or the machine slept. While anybody waits,
-/// one more timer for all of them compares both clocks each second.
+/// one more timer for all of them compares the clock with the earliest date each second.
 /// </summary>
 public static class WallClock
 {
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LeastJump = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LongestTimer = TimeSpan.FromDays(1);
-    private static readonly ConditionalWeakTable<TimeProvider, JumpWatch> Watches = [];
+    private static readonly ConditionalWeakTable<TimeProvider, Waiters> OfClocks = [];
 
-    /// <summary>Completes when the clock shows <paramref name="date"/>, or within 2 s after it has jumped past that.</summary>
+    /// <summary>Completes when the clock shows <paramref name="date"/>, or within a second after it has jumped past that.</summary>
     public static async Task WaitUntilAsync(DateTimeOffset date, TimeProvider time, CancellationToken cancellationToken)
     {
-        var watch = Watches.GetValue(time, static time => new JumpWatch(time));
-        watch.Enter();
-        try
+        ArgumentNullException.ThrowIfNull(time);
+        var waiters = OfClocks.GetValue(time, static time => new Waiters(time));
+        for (var left = date - time.GetUtcNow(); left > TimeSpan.Zero; left = date - time.GetUtcNow())
         {
-            while (true)
-            {
-                using var either = CancellationTokenSource.CreateLinkedTokenSource(watch.NextJump, cancellationToken);
-                var left = date - time.GetUtcNow();
-                if (left <= TimeSpan.Zero)
-                    return;
-                var delay = left < LongestTimer ? TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds)) : LongestTimer;
-                await Task.Delay(delay, time, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                cancellationToken.ThrowIfCancellationRequested();
-            }
-        }
-        finally
-        {
-            watch.Exit();
+            var delay = left < LongestTimer ? TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds)) : LongestTimer;
+            var waiter = waiters.Add(date);
+            await waiter.Passed.Task.WaitAsync(delay, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            waiters.Remove(waiter);
+            cancellationToken.ThrowIfCancellationRequested();
         }
     }
 
-    [System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and the last waiter ends the timer.")]
-    private sealed class JumpWatch(TimeProvider time)
+    private sealed record Waiter(DateTimeOffset Date, long Number)
+    {
+        public TaskCompletionSource Passed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+
+    private sealed class Waiters(TimeProvider time)
     {
         private readonly Lock _lock = new();
-        private volatile CancellationTokenSource _jumped = new();
-        private ITimer? _timer; // under _lock, like the rest
-        private int _waiters;
-        private (DateTimeOffset Date, long Timestamp) _agreed;
+        private readonly SortedSet<Waiter> _byDate = new(Comparer<Waiter>.Create(static (a, b) => (a.Date, a.Number).CompareTo((b.Date, b.Number))));
+        private ITimer? _timer; // under _lock; there while a waiter is
+        private long _added; // under _lock
 
-        public CancellationToken NextJump => _jumped.Token;
-
-        public void Enter()
+        public Waiter Add(DateTimeOffset date)
         {
             lock (_lock)
             {
-                if (_waiters++ > 0)
-                    return;
-                _agreed = (time.GetUtcNow(), time.GetTimestamp());
-                _timer = time.CreateTimer(_ => Look(), null, LookInterval, LookInterval);
+                var waiter = new Waiter(date, _added++);
+                _byDate.Add(waiter);
+                _timer ??= time.CreateTimer(_ => Look(), null, LookInterval, LookInterval);
+                return waiter;
             }
         }
 
-        public void Exit()
+        public void Remove(Waiter waiter)
         {
             lock (_lock)
             {
-                if (--_waiters == 0)
-                    _timer!.Dispose();
+                if (!_byDate.Remove(waiter) || _byDate.Count > 0)
+                    return;
+                _timer!.Dispose();
+                _timer = null;
             }
         }
 
         private void Look()
         {
-            CancellationTokenSource jumped;
+            var now = time.GetUtcNow();
             lock (_lock)
             {
-                var now = (Date: time.GetUtcNow(), Timestamp: time.GetTimestamp());
-                if ((now.Date - _agreed.Date - time.GetElapsedTime(_agreed.Timestamp, now.Timestamp)).Duration() < LeastJump)
-                    return;
-                (_agreed, jumped, _jumped) = (now, _jumped, new());
+                foreach (var waiter in _byDate.TakeWhile(waiter => waiter.Date <= now))
+                    waiter.Passed.TrySetResult();
             }
-
-            jumped.Cancel();
         }
     }
 }

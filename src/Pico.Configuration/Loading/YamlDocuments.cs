@@ -33,6 +33,9 @@ public static partial class YamlDocuments
     [GeneratedRegex(@"^[ \t]*-{2,}[ \t]*(?=\r?$)", RegexOptions.Multiline)]
     private static partial Regex Dashes();
 
+    [GeneratedRegex(@"\A---.*\n([ \t]*(#.*)?\r?\n)*[ \t]+[^#\s]")]
+    private static partial Regex IndentedStart();
+
     private static List<Part> Split(Part whole, IEnumerable<int> starts)
     {
         var parts = new List<Part>();
@@ -50,6 +53,8 @@ public static partial class YamlDocuments
     private static List<YamlDocument> ReadPart(Part part)
     {
         var documents = Parse(part, out var isInDoubt);
+        if (!part.Text.Contains("metadata", StringComparison.Ordinal) && IndentedStart().IsMatch(part.Text))
+            return documents.ConvertAll(document => document with { IsFragment = true });
         return isInDoubt && ReadJoined(part) is { } separated ? separated : documents;
     }
 
@@ -59,10 +64,11 @@ public static partial class YamlDocuments
         var text = Dashes().Replace(part.Text, "");
         var keys = TopKey().Matches(text);
         var parts = Split(part with { Text = text }, keys.Skip(1).Where(key => key.Value == keys[0].Value).Select(key => key.Index));
-        if (parts.Count == 1)
+        if (parts.Count == 1 || !parts.TrueForAll(one => one.Text.Contains("metadata", StringComparison.Ordinal)))
             return null;
         var mistakes = parts.Skip(1).Select(second => $"line {second.LinesBefore + 1}: {keys[0].Groups["key"]} stands again; a line --- separates documents");
-        return [.. parts.SelectMany(one => Parse(one, out _)), .. mistakes.Select(mistake => new YamlDocument(part.LinesBefore + 1, JsonElement.Parse("null"), mistake))];
+        var empty = new YamlDocument(part.LinesBefore + 1, JsonElement.Parse("null"));
+        return [.. mistakes.Select(mistake => empty with { Mistake = mistake }), .. parts.SelectMany(one => Parse(one, out _))];
     }
 
     private static List<YamlDocument> Parse(Part part, out bool isInDoubt)

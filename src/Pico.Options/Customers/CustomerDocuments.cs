@@ -24,14 +24,19 @@ public static class CustomerDocuments
         var records = new Dictionary<string, (long Line, CustomerRecord Record)>(StringComparer.Ordinal);
         var nameless = new List<YamlDocument>();
         var ofForm = new List<string>();
+        string? last = null;
         foreach (var document in Unpack(documents))
         {
+            var name = NameOf(document.Value) is { } written && CustomerRules.IsName(written) ? written : null;
             if (document is { Mistake: { } mistake, Value.ValueKind: JsonValueKind.Null })
                 ofForm.Add(mistake);
-            else if (NameOf(document.Value) is { } name && CustomerRules.IsName(name))
+            else if (name is not null)
                 records[name] = (document.Line, Join(records.GetValueOrDefault(name).Record, ReadRecord(name, document.Value)));
+            else if (document.IsFragment && last is not null)
+                records[last] = (document.Line, InDoubt(records[last].Record, "a line --- cuts its document in two: remove that line"));
             else
                 nameless.Add(document);
+            last = name;
         }
 
         foreach (var document in nameless)
@@ -90,10 +95,12 @@ public static class CustomerDocuments
         if ($"{Member(document, "apiVersion")}" != CustomerRecord.ApiVersion || $"{Member(document, "kind")}" != CustomerRecord.Kind)
             record = record with { Problems = [.. record.Problems, $"give a document with {Head}"] };
 
-        // Any of these may hide a restriction.
-        var doubts = FindDoubts(document).ToArray();
-        return doubts.Length == 0 ? record : record with { IsSuspended = true, HasUnknownIds = true, Problems = [.. record.Problems, .. doubts] };
+        return FindDoubts(document).Aggregate(record, InDoubt);
     }
+
+    // For a mistake that may hide a restriction.
+    private static CustomerRecord InDoubt(CustomerRecord record, string problem) =>
+        record with { IsSuspended = true, HasUnknownIds = true, Problems = [.. record.Problems, problem] };
 
     private static IEnumerable<string> FindDoubts(JsonElement document)
     {

@@ -6,4 +6,8 @@ namespace Pico.Options.Files;
 /// <param name="Line">The line in which it begins.</param>
 /// <param name="Value">Its content; undefined if it cannot be parsed.</param>
 /// <param name="Mistake">What is wrong with its form, with the line; null if nothing is.</param>
-public readonly record struct YamlDocument(long Line, JsonElement Value, string? Mistake = null);
+public readonly record struct YamlDocument(long Line, JsonElement Value, string? Mistake = null)
+{
+    /// <summary>True if it looks like the rest of the document before it: it begins indented, and has no head of its own.</summary>
+    public bool IsFragment { get; init; }
+}

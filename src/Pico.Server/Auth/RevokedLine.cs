@@ -29,6 +29,9 @@ internal readonly partial record struct RevokedLine(string[] Names, string? Doub
         return new([line], FindDoubt(line));
     }
 
+    /// <summary>The hash in a line of <c>sha256sum</c>; null for any other line.</summary>
+    public static string? FindChecksum(string line) => Checksum().Match(line) is { Success: true } sum ? sum.Value.ToLowerInvariant() : null;
+
     private static string? FindDoubt(string line) =>
         NearHash().IsMatch(line)
             ? $"it looks like a hash or a fingerprint, but is none: give sha256: and {CustomerSecret.FingerprintDigits} or {CustomerSecret.Digits} hexadecimal digits"
@@ -41,6 +44,9 @@ internal readonly partial record struct RevokedLine(string[] Names, string? Doub
 
     [GeneratedRegex(@"(?<![\w-])(?<header>eyJ[\w-]*)\.(?<payload>[\w-]+)\.")]
     private static partial Regex Jwt();
+
+    [GeneratedRegex("^[0-9a-f]{64}(?= [ *].)", RegexOptions.IgnoreCase)]
+    private static partial Regex Checksum();
 
     // As pico token inspect prints them, as text or as JSON.
     [GeneratedRegex("""^(?:(?:subject|token ID) {2,}(?<name>.+)|"(?:subject|tokenId)": *"(?<name>[^"]+)",?)$""")]

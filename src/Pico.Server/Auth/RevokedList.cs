@@ -113,14 +113,23 @@ internal sealed partial class RevokedList : IDisposable
             var warnedOf = new HashSet<string>(StringComparer.Ordinal);
             foreach (var (number, text, line) in _lines)
             {
-                var doubt = _customers.List.Find(text) is null ? line.Doubt
-                    : $"{text} is a customer's name, which revokes only JWTs with that subject: suspend the record, or give its secret's fingerprint";
+                var doubt = line.Doubt ?? FindDoubtByRecords(text);
                 if (doubt is not null && warnedOf.Add(text) && !_warnedOf.Contains(text))
                     LogDoubt(_logger, _prefix, number, doubt);
             }
 
             _warnedOf = warnedOf;
         }
+    }
+
+    private string? FindDoubtByRecords(string line)
+    {
+        if (_customers.List.Find(line) is not null)
+            return $"{line} is a customer's name, which revokes only JWTs with that subject: suspend the record, or give its secret's fingerprint";
+        var isUnknownSum = RevokedLine.FindChecksum(line) is { } hash && _customers.List.HoldersOf(hash).Count == 0;
+        return isUnknownSum && _customers.IsKnown == _customers.IsEnabled
+            ? "no record has this hash, and the sum of a file includes its line end: give the fingerprint that pico token inspect --file prints"
+            : null;
     }
 
     [LoggerMessage(2761, LogLevel.Information, "{Port}: {Count} subjects, token IDs or fingerprints are revoked")]

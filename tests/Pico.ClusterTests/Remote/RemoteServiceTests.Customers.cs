@@ -143,6 +143,7 @@ public sealed partial class RemoteServiceTests
 
         Assert.Equal(cases.Length, refusals.Length);
         Assert.All(cases.Zip(refusals), pair => Assert.Contains(pair.First.Message, pair.Second, StringComparison.Ordinal));
+        Assert.DoesNotContain(Secret, string.Concat(refusals), StringComparison.Ordinal);
     }
 
     // Creates the remote endpoint CUSTOMER-db, and returns a token for it.

@@ -16,6 +16,9 @@ internal sealed partial class RuleNotices
     /// <summary>The endpoint that a notice's stream names. Nodes before 0.3.0 refuse it.</summary>
     public const string EndpointId = ".rules";
 
+    private const int Judged = 200;
+    private const int CannotJudge = 501;
+
     /// <summary>The other node admits clients until the gossip has brought it the rule, and a notice can fail. So a notice is repeated.</summary>
     private static readonly TimeSpan[] Pauses = [TimeSpan.Zero, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(10)];
 
@@ -73,7 +76,10 @@ internal sealed partial class RuleNotices
         try
         {
             foreach (var notice in Notices(rules))
-                await PeerQuestion.AskAsync(peer, notice, _time, CancellationToken.None, EndpointId);
+            {
+                if (await PeerQuestion.AskAsync(peer, notice, _time, CancellationToken.None, EndpointId) is { Status: not Judged and var status })
+                    throw new QuestionException(status, "not_judged", "It has no customers' records and reads no PicoEndpoints: give all nodes the same.");
+            }
         }
         catch (QuestionException exception)
         {
@@ -96,7 +102,7 @@ internal sealed partial class RuleNotices
                     streams.Review(nodeId, rule);
             }
 
-            return new(200, "{}"u8.ToArray());
+            return new(streams.IsEnabled ? Judged : CannotJudge, "{}"u8.ToArray());
         }
     }
 }
