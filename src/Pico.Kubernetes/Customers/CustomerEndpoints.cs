@@ -5,6 +5,7 @@ using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Options.Customers;
+using Pico.Options.Endpoints;
 
 namespace Pico.Kubernetes.Customers;
 
@@ -58,6 +59,7 @@ internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
     {
         var written = customer.Entries[entry.Index];
         var spec = KubeJson.Deserialize<PicoEndpointSpec>(written);
+        spec.Settings = PolicyFields.Names.Where(field => spec.Setting(field) is not null).ToDictionary(field => field, field => spec.Settings![field]);
         (spec.EndpointId, spec.Protocol, spec.Port) = (entry.Id, entry.Protocol, null);
         (spec.Remote, spec.Service) = (new(), KubeJson.Deserialize<RemoteService>(written));
         return new()

@@ -47,7 +47,7 @@ internal sealed partial class ServiceReconciler(KubeClient client, RemoteView vi
         if (await _writer.WriteAsync(ResourceTypes.Services, service, _objects.Service(endpoint, port), RemoteObjects.Patch, stop) is { } refused) // 4.
             return (refused, open);
         var who = wish.From is null ? "Every pod of the cluster may connect" : $"The NetworkPolicy {RemoteObjects.PolicyPrefix}{name} admits only spec.service.from";
-        var rule = endpoint.Spec.Access is null ? "without a token" : "subject to spec.access";
+        var rule = endpoint.Spec.Setting("access") is null ? "without a token" : "subject to spec.access";
         var caveat = wish.From is null ? "" : " The proxy port reaches the endpoint too: guard it with networkPolicy.proxyFrom or auth.clients.";
         return (new(true, "ServiceCreated", $"The Service {name} leads to port {port} of the servers. {who}, {rule}.{caveat}"), port);
     }

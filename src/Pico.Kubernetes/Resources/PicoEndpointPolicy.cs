@@ -35,17 +35,9 @@ internal static class PicoEndpointPolicy
     {
         var policy = Read(spec, problems).At(spec.ServiceRef is null ? "localhost:65535" : LongestService, spec.UsesTls);
         if (policy.Check(isHttp: true) is { } problem)
-            problems.Add($"{(spec.Access is null ? "spec" : "spec.access.networks")}: {problem}");
+            problems.Add($"{(spec.Setting("access") is null ? "spec" : "spec.access.networks")}: {problem}");
     }
 
-    private static EndpointPolicy Read(PicoEndpointSpec spec, List<string> problems) => new PolicyFields
-    {
-        HostHeader = spec.HostHeader,
-        Origin = spec.Origin,
-        Session = spec.SessionPersistence is { } session ? (session.Type, session.SessionName) : null,
-        ResponseTimeout = spec.ResponseTimeout,
-        IdleTimeout = spec.IdleTimeout,
-        MaxStreams = spec.MaxStreams,
-        Access = spec.Access,
-    }.Read("spec", isTcp: spec.Protocol == "TCP", problems);
+    private static EndpointPolicy Read(PicoEndpointSpec spec, List<string> problems) =>
+        PolicyFields.Read(spec.Setting, "spec", isTcp: spec.Protocol == "TCP", problems);
 }

@@ -76,7 +76,7 @@ internal static partial class PicoEndpointRules
         ];
         foreach (var (name, _) in ofAgents.Where(f => f.Value is not null))
             problems.Add($"spec.{name} is for agents in this cluster: leave it out with spec.remote");
-        if (spec.HostHeader == EndpointPolicy.Local || spec.Origin == EndpointPolicy.Local)
+        if (PicoEndpointPolicy.Of(spec) is { Host: EndpointPolicy.Local } or { Origin: EndpointPolicy.Local })
             problems.Add("spec.hostHeader and spec.origin cannot be local with spec.remote, since only the agent knows its service's address: give the value, or set it on the agent");
         if (spec.Service is { Port: not (>= 1 and <= 65535) } service)
             problems.Add($"spec.service.port is {service.Port?.ToString() ?? "missing"}: give the port that clients connect to, 1 to 65535");

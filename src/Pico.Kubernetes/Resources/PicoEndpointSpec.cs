@@ -59,33 +59,15 @@ internal sealed class PicoEndpointSpec
     [JsonPropertyName("tokenSecretRef")]
     public SecretReference? TokenSecretRef { get; set; }
 
-    /// <summary>The <c>Host</c> that the service gets, or <c>local</c>.</summary>
-    [JsonPropertyName("hostHeader")]
-    public string? HostHeader { get; set; }
+    /// <summary>
+    /// The other fields, as they were written: a class would drop a mistyped key, and with it a restriction. <see cref="Options.Endpoints.PolicyFields"/> reads them.
+    /// </summary>
+    [JsonExtensionData]
+    public Dictionary<string, JsonElement>? Settings { get; set; }
 
-    /// <summary>The <c>Origin</c> that the service gets from the endpoint's own pages, or <c>local</c>.</summary>
-    [JsonPropertyName("origin")]
-    public string? Origin { get; set; }
-
-    /// <summary>If set, a client is kept at one agent.</summary>
-    [JsonPropertyName("sessionPersistence")]
-    public SessionPersistence? SessionPersistence { get; set; }
-
-    /// <summary>How long the service may take to begin a response.</summary>
-    [JsonPropertyName("responseTimeout")]
-    public string? ResponseTimeout { get; set; }
-
-    /// <summary>How long a stream may be silent.</summary>
-    [JsonPropertyName("idleTimeout")]
-    public string? IdleTimeout { get; set; }
-
-    /// <summary>How many requests and connections the clients of one server may have at once.</summary>
-    [JsonPropertyName("maxStreams")]
-    public int? MaxStreams { get; set; }
-
-    /// <summary>Who may come in, as it was written: a class would drop a mistyped key, and with it a restriction.</summary>
-    [JsonPropertyName("access")]
-    public JsonElement? Access { get; set; }
+    /// <summary>One of <see cref="Settings"/>; null if it is not given.</summary>
+    public JsonElement? Setting(string field) =>
+        Settings?.GetValueOrDefault(field) is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } value ? value : null;
 }
 
 /// <summary>Marks an endpoint that agents outside the cluster serve. It has no fields.</summary>
@@ -101,16 +83,6 @@ internal sealed class RemoteService
     /// <summary>Who may connect. Default: everybody.</summary>
     [JsonPropertyName("from")]
     public IList<V1NetworkPolicyPeer>? From { get; set; }
-}
-
-/// <summary>How a client is kept at one agent, in the shape of the Gateway API.</summary>
-internal sealed class SessionPersistence
-{
-    [JsonPropertyName("type")]
-    public string? Type { get; set; }
-
-    [JsonPropertyName("sessionName")]
-    public string? SessionName { get; set; }
 }
 
 /// <summary>A Service's port, by number or by name.</summary>

@@ -23,15 +23,12 @@ public static class CustomerRules
     public const string EntryNameRule = "lower-case letters and digits, without a hyphen";
 
     private const int MaxIdLength = 63;
-    private const int MaxStreams = 1_000_000;
 
     private static readonly SearchValues<char> LettersAndDigits = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789");
     private static readonly SearchValues<char> LabelChars = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789-");
     private static readonly string[] SpecKeys = ["credentials", "endpoints", "suspended"];
     private static readonly string[] CredentialKeys = ["sha256", "expires"];
-    private static readonly string[] SessionKeys = ["type", "sessionName"];
-    private static readonly string[] PolicyKeys = ["hostHeader", "origin", "sessionPersistence", "responseTimeout", "idleTimeout", "maxStreams", "access"];
-    private static readonly string[] EntryKeys = ["name", "protocol", "port", "public", "from", .. PolicyKeys];
+    private static readonly string[] EntryKeys = ["name", "protocol", "port", "public", "from", .. PolicyFields.Names];
 
     /// <summary>What an entry's <c>protocol</c> may be.</summary>
     public static IReadOnlyList<string> Protocols { get; } = ["HTTP", "H2C", "HTTPS", "H2", "TCP"];
@@ -156,24 +153,13 @@ public static class CustomerRules
             Port = port,
             HasFrom = hasFrom,
             IsPublic = fields.Switch("public") ?? false,
-            Policy = fields.HasAny(PolicyKeys) ? ReadPolicy(fields, isTcp: protocol == "TCP", problems) : EndpointPolicy.None,
+            Policy = fields.HasAny(PolicyFields.Names) ? ReadPolicy(fields, isTcp: protocol == "TCP", problems) : EndpointPolicy.None,
         };
     }
 
     private static EndpointPolicy ReadPolicy(FieldReader fields, bool isTcp, List<string> problems)
     {
-        FieldReader? session = fields.Find("sessionPersistence") is { } written ? new(written, $"{fields.Path}.sessionPersistence", problems) : null;
-        var policy = new PolicyFields
-        {
-            HostHeader = fields.Text("hostHeader"),
-            Origin = fields.Text("origin"),
-            Session = session is { } rule && rule.Expect(SessionKeys) ? (rule.Text("type"), rule.Text("sessionName")) : null,
-            ResponseTimeout = fields.Text("responseTimeout"),
-            IdleTimeout = fields.Text("idleTimeout"),
-            MaxStreams = fields.Number("maxStreams", MaxStreams),
-            Access = fields.Raw("access"),
-        }.Read(fields.Path, isTcp, problems);
-
+        var policy = PolicyFields.Read(fields.Raw, fields.Path, isTcp, problems);
         if (policy.Host == EndpointPolicy.Local || policy.Origin == EndpointPolicy.Local)
             problems.Add($"{fields.Path}: only the agent knows what local stands for: give hostHeader and origin in full, or set them in the agent's file");
         if (policy.Check(isHttp: true) is { } problem)

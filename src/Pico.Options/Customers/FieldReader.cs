@@ -34,7 +34,7 @@ internal readonly struct FieldReader(JsonElement value, string path, List<string
     }
 
     /// <summary>True if it has one of <paramref name="names"/>.</summary>
-    public bool HasAny(string[] names)
+    public bool HasAny(IReadOnlyList<string> names)
     {
         foreach (var field in value.EnumerateObject())
         {

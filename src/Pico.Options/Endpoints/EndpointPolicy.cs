@@ -1,6 +1,4 @@
-using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
-using System.Globalization;
 
 namespace Pico.Options.Endpoints;
 
@@ -22,37 +20,11 @@ public sealed record EndpointPolicy
     // Stands for session=address in Encode. An older node skips a name that it does not know, but refuses all clients for such a value.
     private const string AddressAffinity = "affinity=address";
 
-    private const int MostStreams = 1_000_000;
-    private const string ExpectedTimeout = "a duration up to 24h, such as 10m, or 0s for no limit";
-
-    private static readonly SearchValues<char> HostChars = SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._:[]");
-
-    private static readonly Setting[] Table =
-    [
-        new("host", "local, or a host with or without a port, such as localhost:5173", p => p.Host,
-            (p, v) => IsHost(v) ? p with { Host = v.ToLowerInvariant() } : null),
-        new("origin", "local, or a scheme and a host, such as http://localhost:5173", p => p.Origin,
-            (p, v) => v.TrimEnd('/').ToLowerInvariant() is var origin && IsOrigin(origin) ? p with { Origin = origin } : null),
-        new("session", SessionRule.Expected, p => p.Session?.ToString(),
-            (p, v) => SessionRule.TryParse(v, out var rule) ? p with { Session = rule } : null),
-        new("response-timeout", ExpectedTimeout, p => Format(p.ResponseTimeout),
-            (p, v) => ParseTimeout(v) is { } timeout ? p with { ResponseTimeout = timeout } : null),
-        new("idle-timeout", ExpectedTimeout, p => Format(p.IdleTimeout),
-            (p, v) => ParseTimeout(v) is { } timeout ? p with { IdleTimeout = timeout } : null),
-        new("max-streams", $"a number from 1 to {MostStreams}", p => p.MaxStreams?.ToString(CultureInfo.InvariantCulture),
-            (p, v) => int.TryParse(v, NumberStyles.None, CultureInfo.InvariantCulture, out var most) && most is >= 1 and <= MostStreams ? p with { MaxStreams = most } : null),
-        new("access", AccessRule.Expected, p => p.Access.ToString(),
-            // Given twice, both count: a restriction must not vanish without a word.
-            (p, v) => v.Length > 0 && AccessRule.TryParse(string.Join('+', [$"{p.Access}", .. p.Access.WithHostBits, v]), out var rule)
-                ? p with { Access = rule }
-                : null),
-    ];
-
     /// <summary>Asks for nothing: the options of the servers hold.</summary>
     public static EndpointPolicy None { get; } = new();
 
     /// <summary>The names of the settings.</summary>
-    public static IReadOnlyList<string> Names { get; } = Array.ConvertAll(Table, s => s.Name);
+    public static IReadOnlyList<string> Names { get; } = Array.ConvertAll(SettingTable.All, s => s.Name);
 
     /// <summary>The <c>Host</c> that the service gets. Null: the client's.</summary>
     public string? Host { get; init; }
@@ -88,7 +60,8 @@ public sealed record EndpointPolicy
     public bool NeedsClientAddress => Access.Networks is not null || Session is { IsAddress: true };
 
     /// <summary>The settings that are set, as <see cref="TrySet"/> takes them.</summary>
-    public IEnumerable<(string Name, string Value)> Values => Table.Select(s => (s.Name, Value: s.Get(this) ?? "")).Where(s => s.Value.Length > 0);
+    public IEnumerable<(string Name, string Value)> Values =>
+        SettingTable.All.Select(s => (s.Name, Value: s.Get(this) ?? "")).Where(s => s.Value.Length > 0);
 
     /// <summary>Reads what <see cref="Encode"/> or <see cref="ToString"/> wrote. Settings of later versions are skipped; a wrong value is an error.</summary>
     public static bool TryParse(string text, out EndpointPolicy policy, [NotNullWhen(false)] out string? error)
@@ -110,7 +83,7 @@ public sealed record EndpointPolicy
     public bool TrySet(string name, string value, out EndpointPolicy policy, [NotNullWhen(false)] out string? error)
     {
         ArgumentNullException.ThrowIfNull(value);
-        var setting = Array.Find(Table, s => s.Name == name) ?? throw new ArgumentOutOfRangeException(nameof(name), name, null);
+        var setting = Array.Find(SettingTable.All, s => s.Name == name) ?? throw new ArgumentOutOfRangeException(nameof(name), name, null);
         var changed = value.Length > MaxLength ? null : setting.Set(this, value.Trim());
         policy = changed ?? this;
         error = changed is not null ? null
@@ -119,6 +92,16 @@ public sealed record EndpointPolicy
             : $"{name} is \"{value}\": give {setting.Expected}";
         return error is null;
     }
+
+    /// <summary>What holds while this agent's policy and <paramref name="other"/> differ: the strictest access and limit, and the longest time-out.</summary>
+    public EndpointPolicy Merge(EndpointPolicy other, UsualTimeouts usual)
+    {
+        ArgumentNullException.ThrowIfNull(other);
+        return SettingTable.All.Aggregate(this with { IsPrivate = IsPrivate || other.IsPrivate }, (merged, setting) => setting.Merge(merged, other, usual));
+    }
+
+    /// <summary>What holds if a resource has <paramref name="declared"/> beside this policy: its settings win, but it loosens no limit or access rule.</summary>
+    public EndpointPolicy Under(EndpointPolicy declared) => SettingTable.All.Aggregate(this, (merged, setting) => setting.Override(merged, declared));
 
     /// <summary>Replaces <see cref="Local"/> by the service's address. <c>host=local</c> sets the origin too, unless that is set.</summary>
     /// <param name="authority">The service's host and port, such as <c>localhost:5173</c>.</param>
@@ -137,12 +120,8 @@ public sealed record EndpointPolicy
     /// <param name="isHttp">The service speaks HTTP, of any version.</param>
     public string? Check(bool isHttp)
     {
-        if (!isHttp && Session is { IsAddress: false })
-            return "this kind of session is for HTTP services only: give session=address";
-        var forHttp = Host is not null ? "host" : Origin is not null ? "origin" : ResponseTimeout is not null ? "response-timeout"
-            : Access.TakesBasic ? "access=basic" : Access.PassesPreflights ? "access=preflight" : null;
-        if (!isHttp && forHttp is not null)
-            return $"{forHttp} is for HTTP services only";
+        if (!isHttp && SettingTable.All.Select(setting => setting.RefuseForTcp(this)).FirstOrDefault(misfit => misfit is not null) is { } first)
+            return first;
         return EncodeValues().Length is > MaxLength and var length
             ? $"the settings have {length} characters together: give at most {MaxLength}, with fewer and wider networks"
             : null;
@@ -161,15 +140,4 @@ public sealed record EndpointPolicy
     }
 
     private string EncodeValues() => string.Join('&', Values.Select(s => s is ("session", "address") ? AddressAffinity : $"{s.Name}={s.Value}"));
-
-    private static bool IsHost(string text) =>
-        !text.AsSpan().ContainsAnyExcept(HostChars) && !text.EndsWith(':') && !text.All(char.IsAsciiDigit) && Uri.TryCreate($"http://{text}", UriKind.Absolute, out _);
-
-    private static bool IsOrigin(string text) => text == Local || (text.Split("://") is ["http" or "https", var host] && IsHost(host));
-
-    private static TimeSpan? ParseTimeout(string text) => Duration.TryParse(text, out var timeout) && timeout <= MaxTimeout ? timeout : null;
-
-    private static string? Format(TimeSpan? timeout) => timeout is { } set ? Duration.Format(set) : null;
-
-    private sealed record Setting(string Name, string Expected, Func<EndpointPolicy, string?> Get, Func<EndpointPolicy, string, EndpointPolicy?> Set);
 }

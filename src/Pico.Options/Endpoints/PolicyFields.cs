@@ -1,115 +1,111 @@
-using System.Globalization;
 using System.Text.Json;
+using Pico.Options.Customers;
 
 namespace Pico.Options.Endpoints;
 
-/// <summary>The fields that make an <see cref="EndpointPolicy"/> in a PicoEndpoint and in an entry of a customer's record. Null: not given.</summary>
-public sealed class PolicyFields
+/// <summary>Reads the fields that make an <see cref="EndpointPolicy"/>, in a PicoEndpoint and in an entry of a customer's record.</summary>
+public static class PolicyFields
 {
     private const string AccessKeys = "token, basic, preflight or networks";
 
-    /// <summary><c>hostHeader</c>.</summary>
-    public string? HostHeader { get; init; }
+    private static readonly string[] SessionKeys = ["type", "sessionName"];
 
-    /// <summary><c>origin</c>.</summary>
-    public string? Origin { get; init; }
+    /// <summary>Gives the values of the field at <paramref name="path"/>, each with its own path, and adds what is wrong to <paramref name="problems"/>.</summary>
+    internal delegate List<(string Path, string Value)> Reader(JsonElement field, string path, List<string> problems);
 
-    /// <summary><c>sessionPersistence</c>, with its <c>type</c> and <c>sessionName</c>.</summary>
-    public (string? Type, string? Name)? Session { get; init; }
-
-    /// <summary><c>responseTimeout</c>.</summary>
-    public string? ResponseTimeout { get; init; }
-
-    /// <summary><c>idleTimeout</c>.</summary>
-    public string? IdleTimeout { get; init; }
-
-    /// <summary><c>maxStreams</c>.</summary>
-    public int? MaxStreams { get; init; }
-
-    /// <summary><c>access</c>, as it was written.</summary>
-    public JsonElement? Access { get; init; }
+    /// <summary>The names of the fields.</summary>
+    public static IReadOnlyList<string> Names { get; } = Array.ConvertAll(SettingTable.All, setting => setting.Field);
 
     /// <summary>Gives the policy of the fields that are right, and adds what is wrong with the others to <paramref name="problems"/>.</summary>
+    /// <param name="find">Gives a field by its name; null if it is not given.</param>
     /// <param name="path">Where the fields stand, such as <c>spec</c>.</param>
     /// <param name="isTcp">True if the endpoint's protocol is TCP.</param>
     /// <param name="problems">Takes what to change.</param>
-    public EndpointPolicy Read(string path, bool isTcp, ICollection<string> problems)
+    public static EndpointPolicy Read(Func<string, JsonElement?> find, string path, bool isTcp, ICollection<string> problems)
     {
+        ArgumentNullException.ThrowIfNull(find);
         ArgumentNullException.ThrowIfNull(problems);
-        (string Field, string Name, string? Value)[] fields =
-        [
-            ("hostHeader", "host", HostHeader),
-            ("origin", "origin", Origin),
-            ("sessionPersistence", "session", ReadSession(path, problems)),
-            ("responseTimeout", "response-timeout", ResponseTimeout),
-            ("idleTimeout", "idle-timeout", IdleTimeout),
-            ("maxStreams", "max-streams", MaxStreams?.ToString(CultureInfo.InvariantCulture)),
-            .. ReadAccess(path, problems).Select(part => ($"access.{part.Key}", "access", (string?)part.Value)),
-        ];
-        var policy = EndpointPolicy.None;
-        foreach (var (field, name, value) in fields)
+        var (policy, found) = (EndpointPolicy.None, new List<string>());
+        foreach (var setting in SettingTable.All)
         {
-            if (value is null)
-                continue;
-            if (!policy.TrySet(name, value, out var changed, out var error))
-                problems.Add($"{path}.{field}{error[name.Length..]}"); // the message begins with the setting's name
-            else if (isTcp && changed.Check(isHttp: false) != changed.Check(isHttp: true))
-                problems.Add($"{path}.{field} is for HTTP, H2C and HTTPS: leave it out with protocol TCP");
-            else
-                policy = changed;
+            foreach (var (place, value) in find(setting.Field) is { } field ? setting.Read(field, $"{path}.{setting.Field}", found) : [])
+            {
+                if (!policy.TrySet(setting.Name, value, out var changed, out var error))
+                    found.Add($"{place}{error[setting.Name.Length..]}"); // the message begins with the setting's name
+                else if (isTcp && setting.RefuseForTcp(changed) is not null)
+                    found.Add($"{place} is for HTTP, H2C and HTTPS: leave it out with protocol TCP");
+                else
+                    policy = changed;
+            }
         }
 
+        // People take access.token for the place of a token.
+        foreach (var problem in found)
+            problems.Add(Secrets.Hide(problem));
         return policy;
     }
 
-    private string? ReadSession(string path, ICollection<string> problems)
+    /// <summary>Reads a text, or a number as text.</summary>
+    internal static List<(string Path, string Value)> ReadText(JsonElement field, string path, List<string> problems)
     {
-        if (Session is not { } session)
-            return null;
-        var text = (session.Type ?? "Cookie") + (session.Name is { } name ? $":{name}" : "");
-        if (session.Type is not (null or "Cookie" or "Header" or "Address"))
-            problems.Add($"{path}.sessionPersistence.type is \"{session.Type}\": give Cookie, Header or Address");
-        else if (session is ("Address", not null))
-            problems.Add($"{path}.sessionPersistence.sessionName is for Cookie and Header: leave it out with Address");
-        else if (!SessionRule.TryParse(text, out _))
-            problems.Add($"{path}.sessionPersistence.sessionName is \"{session.Name}\": give "
-                + (session.Type == "Header" ? "a header of the service's own, such as mcp-session-id" : "1 to 128 letters, digits, '-', '_' and '.'"));
-        else
-            return text;
-        return null;
+        if (field.ValueKind is JsonValueKind.String or JsonValueKind.Number)
+            return [(path, field.ToString())];
+        if (field.ValueKind != JsonValueKind.Null)
+            problems.Add($"{path} is {FieldReader.Hide(field.GetRawText())}: give a text");
+        return [];
     }
 
-    private List<(string Key, string Value)> ReadAccess(string path, ICollection<string> problems)
+    /// <summary>Reads <c>sessionPersistence</c>, which has the shape of the Gateway API.</summary>
+    internal static List<(string Path, string Value)> ReadSession(JsonElement field, string path, List<string> problems)
     {
-        if (Access is not { } access)
+        var fields = new FieldReader(field, path, problems);
+        if (field.ValueKind == JsonValueKind.Null || !fields.Expect(SessionKeys))
             return [];
+        var (type, name) = (fields.Text("type"), fields.Text("sessionName"));
+        var text = (type ?? "Cookie") + (name is null ? "" : $":{name}");
+        if (type is not (null or "Cookie" or "Header" or "Address"))
+            problems.Add($"{path}.type is \"{type}\": give Cookie, Header or Address");
+        else if (type == "Address" && name is not null)
+            problems.Add($"{path}.sessionName is for Cookie and Header: leave it out with Address");
+        else if (!SessionRule.TryParse(text, out _))
+            problems.Add($"{path}.sessionName is \"{name}\": give "
+                + (type == "Header" ? "a header of the service's own, such as mcp-session-id" : "1 to 128 letters, digits, '-', '_' and '.'"));
+        else
+            return [(path, text)];
+        return [];
+    }
+
+    /// <summary>Reads <c>access</c>. An empty one is a mistake: somebody has meant a restriction.</summary>
+    internal static List<(string Path, string Value)> ReadAccess(JsonElement access, string path, List<string> problems)
+    {
         if (access.ValueKind != JsonValueKind.Object || access.GetPropertyCount() == 0)
         {
-            problems.Add($"{path}.access names no rule: give {AccessKeys} in it, or leave it out");
+            problems.Add($"{path} names no rule: give {AccessKeys} in it, or leave it out");
             return [];
         }
 
         var parts = new List<(string, string)>();
         foreach (var field in access.EnumerateObject())
         {
+            var place = $"{path}.{field.Name}";
             if (field.Name == "networks")
-                parts.AddRange(ReadNetworks(field.Value, path, problems).Select(network => (field.Name, network)));
+                parts.AddRange(ReadNetworks(field.Value, place, problems).Select(network => (place, network)));
             else if (field.Name is not ("token" or "basic" or "preflight"))
-                problems.Add($"{path}.access.{field.Name} is unknown: give {AccessKeys}");
+                problems.Add($"{place} is unknown: give {AccessKeys}");
             else if (field.Value.ValueKind == JsonValueKind.True)
-                parts.Add((field.Name, field.Name));
+                parts.Add((place, field.Name));
             else if (field.Value.ValueKind != JsonValueKind.False)
-                problems.Add($"{path}.access.{field.Name} is {field.Value.GetRawText()}: give true or false");
+                problems.Add($"{place} is {field.Value.GetRawText()}: give true or false");
         }
 
         return parts;
     }
 
-    private static List<string> ReadNetworks(JsonElement list, string path, ICollection<string> problems)
+    private static List<string> ReadNetworks(JsonElement list, string path, List<string> problems)
     {
         if (list.ValueKind != JsonValueKind.Array || list.GetArrayLength() == 0)
         {
-            problems.Add($"{path}.access.networks is {list.GetRawText()}: give a list such as [10.0.0.0/8], or leave it out");
+            problems.Add($"{path} is {list.GetRawText()}: give a list such as [10.0.0.0/8], or leave it out");
             return [];
         }
 
@@ -119,8 +115,7 @@ public sealed class PolicyFields
             if (AccessRule.TryParse(text, out var rule) && rule is { Networks: [_], NeedsToken: false, PassesPreflights: false })
                 networks.Add(text);
             else
-                problems.Add(
-                    $"{path}.access.networks has \"{text}\": {AccessRule.FindMistypedNetwork(text) ?? "give an address or a network, such as 10.0.0.0/8"}");
+                problems.Add($"{path} has \"{text}\": {AccessRule.FindMistypedNetwork(text) ?? "give an address or a network, such as 10.0.0.0/8"}");
         }
 
         return networks;

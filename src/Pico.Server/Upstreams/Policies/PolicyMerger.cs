@@ -32,19 +32,19 @@ internal sealed class PolicyMerger(EndpointDefaults defaults, IEndpointClaims? c
         foreach (var upstream in upstreams[1..])
         {
             if (upstream.Policy != policy)
-                policy = Merge(policy, upstream.Policy, upstream.Protocol == EndpointProtocol.Tcp ? defaults.StreamIdleTimeout : defaults.IdleTimeout);
+                policy = policy.Merge(upstream.Policy, UsualFor(upstream.Protocol));
         }
 
         var declared = Declared(upstreams[0].EndpointId);
         if (declared != EndpointPolicy.None)
-            policy = Override(policy, declared);
+            policy = policy.Under(declared);
         if (ownership?.IsClosed(upstreams[0].EndpointId) == true)
             policy = policy with { IsClosed = true };
         return !policy.IsPrivate && HasPrivate(upstreams) ? policy with { IsPrivate = true } : policy;
     }
 
     private EndpointPolicy WithEntry(EndpointPolicy claimed, string endpointId) =>
-        ownership?.FindEntry(endpointId)?.Endpoint.Policy is { } entered && entered != claimed ? Override(claimed, entered) : claimed;
+        ownership?.FindEntry(endpointId)?.Endpoint.Policy is { } entered && entered != claimed ? claimed.Under(entered) : claimed;
 
     // Only an entry makes a customer's registration public, so one whose entry is gone stays private until it ends.
     private bool HasPrivate(ReadOnlySpan<Upstream> upstreams)
@@ -58,40 +58,6 @@ internal sealed class PolicyMerger(EndpointDefaults defaults, IEndpointClaims? c
         return false;
     }
 
-    private EndpointPolicy Merge(EndpointPolicy a, EndpointPolicy b, TimeSpan usualIdle) => new()
-    {
-        Host = Either(a.Host, b.Host),
-        Origin = Either(a.Origin, b.Origin),
-        Session = Either(a.Session, b.Session),
-        ResponseTimeout = Longer(a.ResponseTimeout, b.ResponseTimeout, defaults.ResponseTimeout),
-        IdleTimeout = Longer(a.IdleTimeout, b.IdleTimeout, usualIdle),
-        MaxStreams = Less(a.MaxStreams, b.MaxStreams),
-        Access = a.Access.And(b.Access),
-        IsPrivate = a.IsPrivate || b.IsPrivate,
-    };
-
-    private static EndpointPolicy Override(EndpointPolicy agents, EndpointPolicy declared) => new()
-    {
-        Host = declared.Host ?? agents.Host,
-        Origin = declared.Origin ?? agents.Origin,
-        Session = declared.Session ?? agents.Session,
-        ResponseTimeout = declared.ResponseTimeout ?? agents.ResponseTimeout,
-        IdleTimeout = declared.IdleTimeout ?? agents.IdleTimeout,
-        MaxStreams = Less(declared.MaxStreams, agents.MaxStreams),
-        IsPrivate = agents.IsPrivate,
-        Access = declared.Access == AccessRule.OfPort ? agents.Access : declared.Access.And(agents.Access) with
-        {
-            // An agent that is too old to ask for preflights does not forbid them, nor does a PicoEndpoint that asks for no token.
-            PassesPreflights = declared.Access.PassesPreflights || (agents.Access.PassesPreflights && !declared.Access.NeedsToken),
-        },
-    };
-
-    private static T? Either<T>(T? a, T? b)
-        where T : class => string.CompareOrdinal(a?.ToString(), b?.ToString()) >= 0 ? a : b;
-
-    private static int? Less(int? a, int? b) => a is null || b < a ? b : a;
-
-    private static TimeSpan? Longer(TimeSpan? a, TimeSpan? b, TimeSpan usual) => (Limit(b ?? usual), b is null).CompareTo((Limit(a ?? usual), a is null)) > 0 ? b : a;
-
-    private static TimeSpan Limit(TimeSpan timeout) => timeout > TimeSpan.Zero ? timeout : TimeSpan.MaxValue;
+    private UsualTimeouts UsualFor(EndpointProtocol protocol) =>
+        new(defaults.ResponseTimeout, protocol == EndpointProtocol.Tcp ? defaults.StreamIdleTimeout : defaults.IdleTimeout);
 }

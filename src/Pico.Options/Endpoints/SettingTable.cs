@@ -1,0 +1,136 @@
+using System.Buffers;
+using System.Globalization;
+
+namespace Pico.Options.Endpoints;
+
+/// <summary>The time-outs that hold for an endpoint which asks for none. Zero is no limit.</summary>
+/// <param name="Response">For the beginning of a response.</param>
+/// <param name="Idle">For silence.</param>
+public readonly record struct UsualTimeouts(TimeSpan Response, TimeSpan Idle);
+
+/// <summary>All that Pico knows of one setting of an <see cref="EndpointPolicy"/>.</summary>
+/// <param name="Name">Its name in an endpoint spec, in an agent's file and on the wire.</param>
+/// <param name="Field">Its name in a PicoEndpoint, and in an entry of a customer's record.</param>
+/// <param name="Expected">What it takes, for messages.</param>
+internal sealed record SettingRow(string Name, string Field, string Expected)
+{
+    /// <summary>Its value as <see cref="Set"/> takes it; null or empty if it is not set.</summary>
+    public required Func<EndpointPolicy, string?> Get { get; init; }
+
+    /// <summary>The policy with this value; null if the value is wrong.</summary>
+    public required Func<EndpointPolicy, string, EndpointPolicy?> Set { get; init; }
+
+    /// <summary>The first of two agents' policies, with the value that holds while they differ. Their order must not matter, so that all nodes agree.</summary>
+    public required Func<EndpointPolicy, EndpointPolicy, UsualTimeouts, EndpointPolicy> Merge { get; init; }
+
+    /// <summary>The agents' policy, with the value that holds beside that of a resource, which comes second.</summary>
+    public required Func<EndpointPolicy, EndpointPolicy, EndpointPolicy> Override { get; init; }
+
+    /// <summary>Why its value does not fit a TCP service; null if it does.</summary>
+    public Func<EndpointPolicy, string?> RefuseForTcp { get; init; } = static _ => null;
+
+    /// <summary>Turns a resource's field into values for <see cref="Set"/>.</summary>
+    public PolicyFields.Reader Read { get; init; } = PolicyFields.ReadText;
+}
+
+/// <summary>The table of endpoint settings. Specs, files, resources, the gossip and both merges loop over it, so a new setting is one row.</summary>
+internal static class SettingTable
+{
+    private const int MostStreams = 1_000_000;
+    private const string ExpectedTimeout = "a duration up to 24h, such as 10m, or 0s for no limit";
+
+    private static readonly SearchValues<char> HostChars = SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._:[]");
+
+    /// <summary>The rows, in the order in which a policy is written.</summary>
+    public static SettingRow[] All { get; } =
+    [
+        new("host", "hostHeader", "local, or a host with or without a port, such as localhost:5173")
+        {
+            Get = p => p.Host,
+            Set = (p, v) => IsHost(v) ? p with { Host = v.ToLowerInvariant() } : null,
+            Merge = (a, b, _) => a with { Host = Either(a.Host, b.Host) },
+            Override = (agents, declared) => agents with { Host = declared.Host ?? agents.Host },
+            RefuseForTcp = p => p.Host is null ? null : ForHttp("host"),
+        },
+        new("origin", "origin", "local, or a scheme and a host, such as http://localhost:5173")
+        {
+            Get = p => p.Origin,
+            Set = (p, v) => v.TrimEnd('/').ToLowerInvariant() is var origin && IsOrigin(origin) ? p with { Origin = origin } : null,
+            Merge = (a, b, _) => a with { Origin = Either(a.Origin, b.Origin) },
+            Override = (agents, declared) => agents with { Origin = declared.Origin ?? agents.Origin },
+            RefuseForTcp = p => p.Origin is null ? null : ForHttp("origin"),
+        },
+        new("session", "sessionPersistence", SessionRule.Expected)
+        {
+            Get = p => p.Session?.ToString(),
+            Set = (p, v) => SessionRule.TryParse(v, out var rule) ? p with { Session = rule } : null,
+            Merge = (a, b, _) => a with { Session = Either(a.Session, b.Session) },
+            Override = (agents, declared) => agents with { Session = declared.Session ?? agents.Session },
+            RefuseForTcp = p => p.Session is { IsAddress: false } ? $"{ForHttp("this kind of session")}: give session=address" : null,
+            Read = PolicyFields.ReadSession,
+        },
+        new("response-timeout", "responseTimeout", ExpectedTimeout)
+        {
+            Get = p => Format(p.ResponseTimeout),
+            Set = (p, v) => ParseTimeout(v) is { } timeout ? p with { ResponseTimeout = timeout } : null,
+            Merge = (a, b, usual) => a with { ResponseTimeout = Longer(a.ResponseTimeout, b.ResponseTimeout, usual.Response) },
+            Override = (agents, declared) => agents with { ResponseTimeout = declared.ResponseTimeout ?? agents.ResponseTimeout },
+            RefuseForTcp = p => p.ResponseTimeout is null ? null : ForHttp("response-timeout"),
+        },
+        new("idle-timeout", "idleTimeout", ExpectedTimeout)
+        {
+            Get = p => Format(p.IdleTimeout),
+            Set = (p, v) => ParseTimeout(v) is { } timeout ? p with { IdleTimeout = timeout } : null,
+            Merge = (a, b, usual) => a with { IdleTimeout = Longer(a.IdleTimeout, b.IdleTimeout, usual.Idle) },
+            Override = (agents, declared) => agents with { IdleTimeout = declared.IdleTimeout ?? agents.IdleTimeout },
+        },
+        new("max-streams", "maxStreams", $"a number from 1 to {MostStreams}")
+        {
+            Get = p => p.MaxStreams?.ToString(CultureInfo.InvariantCulture),
+            Set = (p, v) => ParseStreams(v) is { } most ? p with { MaxStreams = most } : null,
+            Merge = (a, b, _) => a with { MaxStreams = Less(a.MaxStreams, b.MaxStreams) },
+            Override = (agents, declared) => agents with { MaxStreams = Less(declared.MaxStreams, agents.MaxStreams) },
+        },
+        new("access", "access", AccessRule.Expected)
+        {
+            Get = p => p.Access.ToString(),
+            // Given twice, both count: a restriction must not vanish without a word.
+            Set = (p, v) => v.Length > 0 && AccessRule.TryParse(string.Join('+', [$"{p.Access}", .. p.Access.WithHostBits, v]), out var rule)
+                ? p with { Access = rule }
+                : null,
+            Merge = (a, b, _) => a with { Access = a.Access.And(b.Access) },
+            Override = (agents, declared) => declared.Access == AccessRule.OfPort ? agents : agents with { Access = Both(agents.Access, declared.Access) },
+            RefuseForTcp = p => p.Access.TakesBasic ? ForHttp("access=basic") : p.Access.PassesPreflights ? ForHttp("access=preflight") : null,
+            Read = PolicyFields.ReadAccess,
+        },
+    ];
+
+    private static string ForHttp(string what) => $"{what} is for HTTP services only";
+
+    private static bool IsHost(string text) =>
+        !text.AsSpan().ContainsAnyExcept(HostChars) && !text.EndsWith(':') && !text.All(char.IsAsciiDigit)
+        && Uri.TryCreate($"http://{text}", UriKind.Absolute, out _);
+
+    private static bool IsOrigin(string text) => text == EndpointPolicy.Local || (text.Split("://") is ["http" or "https", var host] && IsHost(host));
+
+    private static int? ParseStreams(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var most) && most is >= 1 and <= MostStreams ? most : null;
+
+    private static TimeSpan? ParseTimeout(string text) => Duration.TryParse(text, out var timeout) && timeout <= EndpointPolicy.MaxTimeout ? timeout : null;
+
+    private static string? Format(TimeSpan? timeout) => timeout is { } set ? Duration.Format(set) : null;
+
+    // An agent that is too old to ask for preflights does not forbid them, nor does a PicoEndpoint that asks for no token.
+    private static AccessRule Both(AccessRule agents, AccessRule declared) =>
+        declared.And(agents) with { PassesPreflights = declared.PassesPreflights || (agents.PassesPreflights && !declared.NeedsToken) };
+
+    private static T? Either<T>(T? a, T? b)
+        where T : class => string.CompareOrdinal(a?.ToString(), b?.ToString()) >= 0 ? a : b;
+
+    private static int? Less(int? a, int? b) => a is null || b < a ? b : a;
+
+    private static TimeSpan? Longer(TimeSpan? a, TimeSpan? b, TimeSpan usual) =>
+        (Limit(b ?? usual), b is null).CompareTo((Limit(a ?? usual), a is null)) > 0 ? b : a;
+
+    private static TimeSpan Limit(TimeSpan timeout) => timeout > TimeSpan.Zero ? timeout : TimeSpan.MaxValue;
+}
