@@ -27,13 +27,13 @@ public sealed class InvitationTests(ITestOutputHelper output)
         var damaged = vendor.StartAgent("--token-file", vendor.Folder.Write("damaged", secret[..^1]), "acme-db/tcp://127.0.0.1:1");
         await damaged.WaitForLogAsync("the secret is damaged");
         var record = vendor.Records["acme"];
-        vendor.Records["acme"] = record.Replace("sha256: ", $"sha256: {secret} # ", StringComparison.Ordinal);
-        vendor.Apply();
-        await vendor.Nodes[0].Process.WaitForLogAsync("stays as it was");
-        var seen = await LookAsync(vendor);
         vendor.Records["acme"] = record + "  suspended: true\n";
         vendor.Apply();
         await agent.WaitForLogAsync("is suspended");
+        var seen = await LookAsync(vendor);
+        vendor.Records["acme"] = record.Replace("sha256: ", $"sha256: {secret} # ", StringComparison.Ordinal);
+        vendor.Apply();
+        await vendor.Nodes[0].Process.WaitForLogAsync("is not all in force");
 
         Assert.DoesNotContain(secret[20..60], seen + await LookAsync(vendor) + vendor.Log + record, StringComparison.Ordinal);
     }
