@@ -154,7 +154,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
         if (isEmpty && !_wasEmpty)
             LogEmpty(path, $"keeping its endpoints for at least {PollInterval.TotalSeconds} s");
         _wasEmpty = isEmpty;
-        return isEmpty && _file.IsJustEmptied;
+        return isEmpty && _file.IsUnfinished;
     }
 
     private void Apply(string content, string labels, List<string> errors)

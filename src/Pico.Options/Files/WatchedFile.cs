@@ -21,27 +21,19 @@ public sealed class WatchedFile(string path, TimeProvider time, int maxSize = In
     /// <summary>If true, a file that was read before and is missing twice in a row is empty. So a deleted entry of a Secret revokes its keys.</summary>
     public bool IsEmptyWhenRemoved { get; init; }
 
-    /// <summary>For how long <see cref="Read"/> has found the same content without a failure. A file that is half written does not stay the same.</summary>
+    /// <summary>If true, an empty file counts as soon as any other content would. So keys that are taken back stop working at the next look.</summary>
+    public bool HoldsKeys { get; init; }
+
+    /// <summary>For how long <see cref="Read"/> has found the same content without a failure.</summary>
     public TimeSpan UnchangedFor => time.GetElapsedTime(_changedAt);
 
     /// <summary>
-    /// True if <see cref="Read"/> has found the file empty, but not yet for five seconds. A shell empties a file before the command that fills it runs.
+    /// The one rule for a file that is being written. True if it was written less than a second ago, or if <see cref="Read"/> has found it empty
+    /// for less than five seconds: a shell empties a file before the command that fills it runs. Ask it before a content takes something away.
     /// </summary>
-    public bool IsJustEmptied => UnchangedFor < EmptyCountsAfter && _content is not null && !_content.AsSpan().ContainsAnyExcept(Blank);
+    public bool IsUnfinished => (!HoldsKeys && IsJustEmptied) || WasJustWritten();
 
-    /// <summary>True if the file was written less than a second ago. A program that writes in place empties the file first.</summary>
-    public bool IsBeingWritten
-    {
-        get
-        {
-            if (!File.Exists(path))
-                return false;
-            // By the path alone it would be the time of a symbolic link, such as a mounted Secret has.
-            using var file = File.OpenHandle(path);
-            var age = time.GetUtcNow().UtcDateTime - File.GetLastWriteTimeUtc(file);
-            return age >= TimeSpan.Zero && age < WritingTime; // a file of the future has another clock, which tells nothing
-        }
-    }
+    private bool IsJustEmptied => UnchangedFor < EmptyCountsAfter && _content is not null && !_content.AsSpan().ContainsAnyExcept(Blank);
 
     /// <summary>The bytes of white space and of byte order marks, in UTF-8 and UTF-16.</summary>
     private static ReadOnlySpan<byte> Blank => [0x20, 0x09, 0x0A, 0x0D, 0x00, 0xEF, 0xBB, 0xBF, 0xFE, 0xFF];
@@ -60,6 +52,21 @@ public sealed class WatchedFile(string path, TimeProvider time, int maxSize = In
         else
             _content = content;
         return _content;
+    }
+
+    private bool WasJustWritten()
+    {
+        try
+        {
+            // By the path alone it would be the time of a symbolic link, such as a mounted Secret has.
+            using var file = File.OpenHandle(path);
+            var age = time.GetUtcNow().UtcDateTime - File.GetLastWriteTimeUtc(file);
+            return age >= TimeSpan.Zero && age < WritingTime; // a file of the future has another clock, which tells nothing
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false; // Read reports that
+        }
     }
 
     private byte[] ReadBytes()

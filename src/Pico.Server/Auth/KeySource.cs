@@ -78,7 +78,7 @@ internal sealed class TextKeySource(string name, Func<ICollection<string>, IRead
 /// </summary>
 internal sealed class FileKeySource(string name, string path, Func<byte[], ICollection<string>, IReadOnlyList<SecurityKey>> parse, TimeProvider time) : KeySource(name)
 {
-    private readonly WatchedFile _file = new(path, time) { IsEmptyWhenRemoved = true };
+    private readonly WatchedFile _file = new(path, time) { IsEmptyWhenRemoved = true, HoldsKeys = true };
     private byte[]? _content;
 
     /// <summary>The file.</summary>
@@ -94,7 +94,7 @@ internal sealed class FileKeySource(string name, string path, Func<byte[], IColl
         if (content == _content)
             return null;
         var keys = parse(content, skipped);
-        if (keys.Count == 0 && _content is not null && _file.IsBeingWritten)
+        if (keys.Count == 0 && _content is not null && _file.IsUnfinished)
             return null;
         _content = content;
         return keys;

@@ -96,7 +96,7 @@ internal sealed partial class ListFile(string name, WatchedFile file, Func<strin
         for (var rereads = 0; rereads < MaxRereads; rereads++)
         {
             var content = file.Read();
-            if (content == _content || file is { IsJustEmptied: false, IsBeingWritten: false })
+            if (content == _content || !file.IsUnfinished)
                 return content;
             await Task.Delay(RereadDelay, time);
         }

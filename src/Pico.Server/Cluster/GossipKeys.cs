@@ -105,7 +105,7 @@ internal sealed partial class GossipKeys(ClusterOptions options, TimeProvider ti
     /// <summary>The keys of one file, a line each, beside comments that begin with <c>#</c>.</summary>
     private sealed class KeysOfFile(string path, TimeProvider time)
     {
-        private readonly WatchedFile _file = new(path, time) { IsEmptyWhenRemoved = true };
+        private readonly WatchedFile _file = new(path, time) { IsEmptyWhenRemoved = true, HoldsKeys = true };
         private byte[]? _content;
 
         /// <summary>The keys from the last successful read.</summary>
@@ -123,7 +123,7 @@ internal sealed partial class GossipKeys(ClusterOptions options, TimeProvider ti
                 .. text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
                     .Where(line => !line.StartsWith('#')).Select(line => Parse(line, $"cluster.key-files: a line of '{path}'")),
             ];
-            if (keys.Length == 0 && _content is not null && _file.IsBeingWritten)
+            if (keys.Length == 0 && _content is not null && _file.IsUnfinished)
                 return;
             (_content, Keys) = (content, keys);
         }

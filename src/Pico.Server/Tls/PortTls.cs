@@ -41,7 +41,7 @@ internal sealed partial class PortTls : IDisposable
     public PortTls(string prefix, TlsOptions options, bool entersWithout, TimeProvider time, ILogger logger)
     {
         (_prefix, _options, _entersWithout, _time, _logger) = (prefix, options, entersWithout, time, logger);
-        _clientCa = new WatchedFile(options.ClientCaFile, time) { IsEmptyWhenRemoved = true };
+        _clientCa = new WatchedFile(options.ClientCaFile, time) { IsEmptyWhenRemoved = true, HoldsKeys = true };
         try
         {
             _files = TlsFiles.Read(options, _clientCa);
@@ -102,7 +102,7 @@ internal sealed partial class PortTls : IDisposable
         try
         {
             var files = TlsFiles.Read(_options, _clientCa);
-            if (!files.IsSameAs(_files) && !(files.HasNoAuthority && _clientCa.IsBeingWritten))
+            if (!files.IsSameAs(_files) && !(files.HasNoAuthority && _clientCa.IsUnfinished))
             {
                 // Files that are being replaced do not fit together for a moment; they are read again at the next look.
                 _current = Parse(files, isRunning: true);

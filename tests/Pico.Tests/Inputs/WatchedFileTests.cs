@@ -49,18 +49,18 @@ public sealed class WatchedFileTests : IDisposable
     [InlineData(" \r\n", true)]
     [InlineData("\uFEFF", true)]
     [InlineData("# nothing", false)]
-    public void File_WithoutText_IsJustEmptiedForFiveSeconds(string text, bool isEmpty)
+    public void File_WithoutText_IsUnfinishedForFiveSeconds(string text, bool isEmpty)
     {
         var file = new WatchedFile(_folder.Write("list", text), _clock);
         file.Read();
 
         _clock.Advance(TimeSpan.FromSeconds(4));
         file.Read();
-        Assert.Equal(isEmpty, file.IsJustEmptied);
+        Assert.Equal(isEmpty, file.IsUnfinished);
 
         _clock.Advance(TimeSpan.FromSeconds(1));
         file.Read();
-        Assert.False(file.IsJustEmptied);
+        Assert.False(file.IsUnfinished);
     }
 
     [Fact]

@@ -15,9 +15,6 @@ internal sealed partial class PortsFile(EndpointPorts ports, ProxyOptions option
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(750);
 
-    /// <summary>A change counts when two polls agree: half of a file that is being written would close ports.</summary>
-    private static readonly TimeSpan ChangeCountsAfter = PollInterval / 2;
-
     private readonly WatchedFile _file = new(options.PortsFile, time) { IsEmptyWhenRemoved = true };
     private readonly Dictionary<PortOptions, EndpointPort> _open = [];
     private byte[] _parsed = [];
@@ -47,7 +44,7 @@ internal sealed partial class PortsFile(EndpointPorts ports, ProxyOptions option
     private void Poll()
     {
         var error = TryRead(out var content);
-        if (error is null && content != _parsed && !_file.IsJustEmptied && _file.UnchangedFor >= ChangeCountsAfter)
+        if (error is null && content != _parsed && !_file.IsUnfinished)
         {
             (_parsed, _parseError) = (content, TryParse(content));
             Apply();
