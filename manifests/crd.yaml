@@ -582,13 +582,13 @@ spec:
                       description: The hash of the secret, as pico invite prints it.
                       maxLength: 128
                       type: string
-                      x-kubernetes-validations:
-                      - message: give the SHA-256 of the secret as 64 hexadecimal
-                          digits, never the secret itself
-                        rule: self.matches('^[0-9a-fA-F]{64}$')
                   required:
                   - sha256
                   type: object
+                  x-kubernetes-validations:
+                  - message: give the SHA-256 of the secret as 64 hexadecimal digits,
+                      never the secret itself
+                    rule: self.sha256.matches('^[0-9a-fA-F]{64}$')
                 maxItems: 16
                 type: array
               endpoints:
