@@ -45,8 +45,9 @@ internal static class CheckCustomersVerb
         if (file.Mistakes.Count > 0)
             return context.Fail($"{path} has mistakes; a server would put the rest in force");
 
-        var (customers, endpoints) = (file.List.All, file.List.All.Sum(record => record.Endpoints.Count));
-        context.Out.WriteLine($"{path} is right. Customers: {customers.Count}, suspended: {customers.Count(record => record.IsSuspended)}, endpoints: {endpoints}.");
+        var customers = file.List.All;
+        var (suspended, endpoints) = (customers.Count(record => record.IsSuspended), customers.Sum(record => record.Endpoints.Count));
+        context.Out.WriteLine($"{path} is right. Customers: {customers.Count}, suspended: {suspended}, endpoints: {endpoints}.");
         return ExitCode.Clean;
     }
 

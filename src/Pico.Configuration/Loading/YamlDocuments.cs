@@ -103,7 +103,8 @@ public static partial class YamlDocuments
         }
     }
 
-    private static YamlDocument Unreadable(Part part, long line, string message) => new(part.LinesBefore + 1, default, $"line {part.LinesBefore + line}: {message}");
+    private static YamlDocument Unreadable(Part part, long line, string message) =>
+        new(part.LinesBefore + 1, default, $"line {part.LinesBefore + line}: {message}");
 
     private sealed record Part(string Text, int LinesBefore);
 }

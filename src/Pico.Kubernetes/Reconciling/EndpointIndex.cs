@@ -71,7 +71,8 @@ internal sealed class EndpointIndex(string home = "")
         lock (_lock)
         {
             oldest = _claims.GetValueOrDefault(endpointId)?
-                .Where(c => IsValidClaim(c) || (c.Spec.Setting("access") is not null && (owner is null || owner.Key.Namespace == c.Key.Namespace))).MinBy(Age, ByAge);
+                .Where(c => IsValidClaim(c) || (c.Spec.Setting("access") is not null && (owner is null || owner.Key.Namespace == c.Key.Namespace)))
+                .MinBy(Age, ByAge);
         }
 
         if (oldest is null || (owner is { IsRemote: true } && !oldest.IsRemote))

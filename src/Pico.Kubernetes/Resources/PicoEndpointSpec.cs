@@ -60,7 +60,8 @@ internal sealed class PicoEndpointSpec
     public SecretReference? TokenSecretRef { get; set; }
 
     /// <summary>
-    /// The other fields, as they were written: a class would drop a mistyped key, and with it a restriction. <see cref="Options.Endpoints.PolicyFields"/> reads them.
+    /// The other fields, as they were written: a class would drop a mistyped key, and with it a restriction. <see cref="Options.Endpoints.PolicyFields"/>
+    /// reads them.
     /// </summary>
     [JsonExtensionData]
     public Dictionary<string, JsonElement>? Settings { get; set; }

@@ -63,7 +63,9 @@ public static class CustomerDocuments
         from item in lists.Length > 0 ? lists.SelectMany(items => items.EnumerateArray()) : [document.Value]
         select document with { Value = item };
 
-    /// <summary>The customer that a document describes, also if one of <c>apiVersion</c> and <c>kind</c> is mistyped; null if it is no customer's record.</summary>
+    /// <summary>
+    /// The customer that a document describes, also if one of <c>apiVersion</c> and <c>kind</c> is mistyped; null if it is no customer's record.
+    /// </summary>
     public static string? NameOf(JsonElement document)
     {
         var names = Members(document, "metadata").SelectMany(metadata => Members(metadata, "name")).DistinctBy(name => $"{name}").ToArray();

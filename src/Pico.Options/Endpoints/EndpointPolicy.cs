@@ -53,7 +53,9 @@ public sealed record EndpointPolicy
     /// </summary>
     public bool IsPrivate { get; init; }
 
-    /// <summary>True if nothing leads to it at this node, since its customer is suspended or its entry is wrong. It is no setting and no part of the text.</summary>
+    /// <summary>
+    /// True if nothing leads to it at this node, since its customer is suspended or its entry is wrong. It is no setting and no part of the text.
+    /// </summary>
     public bool IsClosed { get; init; }
 
     /// <summary>True if the access rule or the session depends on the client's address.</summary>
@@ -100,7 +102,9 @@ public sealed record EndpointPolicy
         return SettingTable.All.Aggregate(this with { IsPrivate = IsPrivate || other.IsPrivate }, (merged, setting) => setting.Merge(merged, other, usual));
     }
 
-    /// <summary>What holds if a resource has <paramref name="declared"/> beside this policy: its settings win, but it loosens no limit or access rule.</summary>
+    /// <summary>
+    /// What holds if a resource has <paramref name="declared"/> beside this policy: its settings win, but it loosens no limit or access rule.
+    /// </summary>
     public EndpointPolicy Under(EndpointPolicy declared) => SettingTable.All.Aggregate(this, (merged, setting) => setting.Override(merged, declared));
 
     /// <summary>Replaces <see cref="Local"/> by the service's address. <c>host=local</c> sets the origin too, unless that is set.</summary>

@@ -10,7 +10,9 @@ public static class PolicyFields
 
     private static readonly string[] SessionKeys = ["type", "sessionName"];
 
-    /// <summary>Gives the values of the field at <paramref name="path"/>, each with its own path, and adds what is wrong to <paramref name="problems"/>.</summary>
+    /// <summary>
+    /// Gives the values of the field at <paramref name="path"/>, each with its own path, and adds what is wrong to <paramref name="problems"/>.
+    /// </summary>
     internal delegate List<(string Path, string Value)> Reader(JsonElement field, string path, List<string> problems);
 
     /// <summary>The names of the fields.</summary>

@@ -6,7 +6,9 @@ namespace Pico.Tunnel.Transports;
 /// </summary>
 internal struct PeerSilence
 {
-    /// <summary>How long a host may be silent. The kernel doubles its pauses between tries, so a session is sure to outlast an outage of half of that.</summary>
+    /// <summary>
+    /// How long a host may be silent. The kernel doubles its pauses between tries, so a session is sure to outlast an outage of half of that.
+    /// </summary>
     public static readonly TimeSpan Limit = TimeSpan.FromMinutes(1);
 
     /// <summary>The kernel asks a peer without room as rarely as every two minutes, and one answer may get lost.</summary>

@@ -63,7 +63,9 @@ internal sealed partial class CustomerBook : IDisposable
     /// <summary>Why the content of the customers file is not all in force; null if it is.</summary>
     public string? FileError => _file?.Error;
 
-    /// <summary>Reads the file, or begins to follow the source. Throws <see cref="FormatException"/> that names the option if a document names no customer.</summary>
+    /// <summary>
+    /// Reads the file, or begins to follow the source. Throws <see cref="FormatException"/> that names the option if a document names no customer.
+    /// </summary>
     public void Start()
     {
         _file?.Start();

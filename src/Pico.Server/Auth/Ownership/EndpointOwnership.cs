@@ -25,7 +25,9 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
     /// <summary>The entry for <paramref name="endpointId"/>, also if a PicoEndpoint has taken that ID; null if no record has one.</summary>
     public CustomerEndpoint? FindWrittenEntry(string endpointId) => customers?.List.FindEndpoint(endpointId)?.Endpoint;
 
-    /// <summary>True if <paramref name="endpointId"/> must lead nowhere (<see cref="CustomerList.IsClosed"/>). A PicoEndpoint that is not remote comes first.</summary>
+    /// <summary>
+    /// True if <paramref name="endpointId"/> must lead nowhere (<see cref="CustomerList.IsClosed"/>). A PicoEndpoint that is not remote comes first.
+    /// </summary>
     public bool IsClosed(string endpointId) => customers?.List.IsClosed(endpointId) == true && !IsOfWorkload(endpointId);
 
     /// <summary>Null if the agent with <paramref name="token"/> may have <paramref name="endpointId"/>, else the reason.</summary>

@@ -9,9 +9,11 @@ namespace Pico.Server.Cluster.Links;
 
 /// <summary>
 /// What other nodes ask on their links. A stream to <see cref="ResumeEndpointId"/> is the connection of an agent that resumes a tunnel of this node.
-/// The other node has verified its credential. A stream to <see cref="RuleNotices.EndpointId"/> brings changed access rules. All else is for <paramref name="relay"/>.
+/// The other node has verified its credential. A stream to <see cref="RuleNotices.EndpointId"/> brings changed access rules. All else is for
+/// <paramref name="relay"/>.
 /// </summary>
-internal sealed partial class LinkHandler(StreamRelay relay, RuleNotices notices, ResumeTable table, TimeProvider time, ILogger<LinkHandler> logger) : ITunnelHandler
+internal sealed partial class LinkHandler(StreamRelay relay, RuleNotices notices, ResumeTable table, TimeProvider time, ILogger<LinkHandler> logger)
+    : ITunnelHandler
 {
     /// <summary>No endpoint can have this ID.</summary>
     public const string ResumeEndpointId = ".resume";

@@ -82,7 +82,9 @@ internal sealed partial class OpenStreams
             Review(endpoint, watch => watch.Review(nodeId, rule));
     }
 
-    /// <summary>The nodes that relay streams to <paramref name="endpointId"/> here, each with the rule for its clients. None if it could refuse nobody.</summary>
+    /// <summary>
+    /// The nodes that relay streams to <paramref name="endpointId"/> here, each with the rule for its clients. None if it could refuse nobody.
+    /// </summary>
     public IEnumerable<(string NodeId, RelayedRule Rule)> RulesForRelays(string endpointId)
     {
         if (!_endpoints.TryGetValue(endpointId, out var endpoint))

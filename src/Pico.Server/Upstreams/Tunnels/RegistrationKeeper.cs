@@ -96,8 +96,9 @@ internal sealed partial class RegistrationKeeper(
         }
     }
 
-    private IEnumerable<TunnelRecord> TunnelsOf(string endpointId) =>
-        routes.TryGet(endpointId, out var endpoint) ? endpoint.Upstreams.ToArray().Select(upstream => (upstream as LocalUpstream)?.Record).OfType<TunnelRecord>() : [];
+    private IEnumerable<TunnelRecord> TunnelsOf(string endpointId) => routes.TryGet(endpointId, out var endpoint)
+        ? endpoint.Upstreams.ToArray().Select(upstream => (upstream as LocalUpstream)?.Record).OfType<TunnelRecord>()
+        : [];
 
     // A fault with one must not let all others keep what is no longer theirs.
     private void TryJudge(TunnelRecord tunnel, HashSet<string> endpointIds)

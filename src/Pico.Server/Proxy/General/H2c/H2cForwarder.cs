@@ -109,7 +109,8 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
             session?.Chosen = upstream.AgentKey;
             watch?.BeginUpstream(endpoint.EndpointId);
             watch?.Connected(upstream, isReused: false);
-            (result, var isOver) = ContextAdmission.MayPass(exchange.Context, upstream) ? await TryAsync(exchange, upstream) : (new(ProxyError.ClientGone), true); // 2
+            var mayPass = ContextAdmission.MayPass(exchange.Context, upstream);
+            (result, var isOver) = mayPass ? await TryAsync(exchange, upstream) : (new(ProxyError.ClientGone), true); // 2
             watch?.EndUpstream(result.Error);
             upstream.OpenAbandoned(); // a request on an open connection proves nothing about opening one
             upstream.EndRequest();
