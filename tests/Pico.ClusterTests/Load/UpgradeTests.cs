@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
 using Pico.IntegrationTests.Fixtures;
+using Pico.Options.Customers;
 using Pico.Tests;
 
 namespace Pico.ClusterTests.Load;
@@ -12,6 +13,7 @@ namespace Pico.ClusterTests.Load;
 public sealed class UpgradeTests(PicoRelease pico)
 {
     private const string First = "55c4bf5";
+    private const string Third = "072ad27";
     private const string Remote = "customer";
     private const int RequestsPerSecond = 30;
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
@@ -20,7 +22,7 @@ public sealed class UpgradeTests(PicoRelease pico)
     [Theory]
     [InlineData(First)]
     [InlineData("76efb38")]
-    [InlineData("072ad27")]
+    [InlineData(Third)]
     public async Task Release_UpgradedAndRolledBackUnderLoad_KeepsEveryResourceAndRequest(string released)
     {
         await pico.ClusterWithoutItAsync();
@@ -37,6 +39,8 @@ public sealed class UpgradeTests(PicoRelease pico)
             List<(string Endpoint, string Through)> ways = [.. endpoints.Select(endpoint => (endpoint, ""))];
             if (released != First)
                 ways.Add((Remote, await ConnectCustomerAsync(scene, released, token)));
+            if (released == Third)
+                ways.Add(("acme-web", await ConnectByRecordAsync(scene, released)));
             await using var client = await LoadClient.StartAsync(scene, PicoRelease.Namespace);
             var stored = await StoredAsync(scene);
 
@@ -68,6 +72,7 @@ public sealed class UpgradeTests(PicoRelease pico)
         finally
         {
             await scene.Kubectl.TryAsync("delete", $"pep/{Remote}", "--namespace", PicoRelease.Namespace);
+            await scene.Kubectl.TryAsync("delete", "pcu/acme", "--cascade=foreground", "--namespace", PicoRelease.Namespace);
             await pico.ClusterWithoutItAsync();
             await scene.Kubectl.RunAsync("delete", "secret/customer-keys", "--namespace", PicoRelease.Namespace, "--ignore-not-found");
         }
@@ -127,11 +132,30 @@ public sealed class UpgradeTests(PicoRelease pico)
     private static async Task<string> ConnectCustomerAsync(TestNamespace scene, string released, string token)
     {
         await scene.Kubectl.ApplyAsync(PicoRelease.Namespace, Manifests.RemoteEndpoint(Remote, "HTTP", 80));
+        return await StartAgentAsync(scene, released, Remote, token);
+    }
+
+    private static async Task<string> ConnectByRecordAsync(TestNamespace scene, string released)
+    {
+        var secret = CustomerSecret.Create();
+        await scene.Kubectl.ApplyAsync(PicoRelease.Namespace, $$"""
+            apiVersion: pico.dev/v1alpha1
+            kind: PicoCustomer
+            metadata: {name: acme}
+            spec:
+              credentials: [{sha256: "{{CustomerSecret.Hash(secret)}}", expires: "2099-01-31T18:00:00Z"}]
+              endpoints: [{name: web, port: 80, public: true, hostHeader: web, maxStreams: 500}]
+            """);
+        return await StartAgentAsync(scene, released, "acme-web", secret);
+    }
+
+    private static async Task<string> StartAgentAsync(TestNamespace scene, string released, string id, string token)
+    {
         await scene.Kubectl.RunAsync(
-            "run", Remote, "--namespace", scene.Name, $"--image={Images.Agent.Replace(Images.Version, released, StringComparison.Ordinal)}", "--",
-            "agent", "--server", $"ws://pico-upstream.{PicoRelease.Namespace}.svc:8001", "--token", token, "--endpoints", $"{Remote}/web:8080");
-        await scene.Kubectl.UntilAsync("the customer is connected", PicoRelease.Namespace, $"pep/{Remote}", Patience, pep => Conditions.IsTrue(pep, "Ready"));
-        return $"{Remote}.{PicoRelease.Namespace}.svc:80";
+            "run", id, "--namespace", scene.Name, $"--image={Images.Agent.Replace(Images.Version, released, StringComparison.Ordinal)}", "--",
+            "agent", "--server", $"ws://pico-upstream.{PicoRelease.Namespace}.svc:8001", "--token", token, "--endpoints", $"{id}/web:8080");
+        await scene.Kubectl.UntilAsync("the customer is connected", PicoRelease.Namespace, $"pep/{id}", Patience, pep => Conditions.IsTrue(pep, "Ready"));
+        return $"{id}.{PicoRelease.Namespace}.svc:80";
     }
 
     private static Task UntilGatewayRunsAsync(TestNamespace scene, string image) =>
@@ -142,6 +166,7 @@ public sealed class UpgradeTests(PicoRelease pico)
     private static async Task<string[]> StoredAsync(TestNamespace scene) =>
     [
         .. (await scene.Kubectl.ListAsync(scene.Name, "picoendpoints")).Concat(await scene.Kubectl.ListAsync(scene.Name, "pods -l app=web"))
+            .Concat(await scene.Kubectl.ListAsync(PicoRelease.Namespace, "picoendpoints"))
             .Append((await scene.Kubectl.FindAsync(PicoRelease.Namespace, "secret/pico-gossip"))!)
             .Select(item => $"{item["metadata"]!["uid"]} {item["spec"] ?? item["data"]}"),
     ];
