@@ -12,13 +12,28 @@ public static class TcpKeepAlive
     private const int IntervalSeconds = 10;
     private const int Probes = 6;
 
-    /// <summary>Switches them on for a connection, or for all that a listening socket will accept.</summary>
+    /// <summary>
+    /// Switches them on for a connection, or for all that a listening socket will accept. A setting that the system lacks keeps the system's value:
+    /// Windows Server 2016, for example, always sends ten probes.
+    /// </summary>
     public static void Enable(Socket socket)
     {
         ArgumentNullException.ThrowIfNull(socket);
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, IdleSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, IntervalSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Probes);
+        TrySet(socket, SocketOptionLevel.Socket, SocketOptionName.KeepAlive, 1);
+        TrySet(socket, SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, IdleSeconds);
+        TrySet(socket, SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, IntervalSeconds);
+        TrySet(socket, SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Probes);
+    }
+
+    private static void TrySet(Socket socket, SocketOptionLevel level, SocketOptionName name, int value)
+    {
+        try
+        {
+            socket.SetSocketOption(level, name, value);
+        }
+        catch (SocketException e) when (e.SocketErrorCode is SocketError.ProtocolOption or SocketError.OperationNotSupported)
+        {
+            // After these two errors, unlike any other, .NET still takes the socket for connected.
+        }
     }
 }

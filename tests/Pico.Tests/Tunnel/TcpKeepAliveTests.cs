@@ -21,4 +21,19 @@ public sealed class TcpKeepAliveTests
         Assert.Equal(1, accepted.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive));
         Assert.Equal(60, accepted.GetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime));
     }
+
+    // A UDP socket refuses TCP's options with the error that Windows Server 2016 gives for the number of probes.
+    [Fact]
+    public void Enable_WhereTheSystemLacksAnOption_SetsTheOthersAndKeepsTheConnection()
+    {
+        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
+        socket.Connect(IPAddress.Loopback, 9);
+        var refusal = Assert.Throws<SocketException>(() => socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 6));
+        Assert.Equal(SocketError.ProtocolOption, refusal.SocketErrorCode);
+
+        TcpKeepAlive.Enable(socket);
+
+        Assert.Equal(1, socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive));
+        Assert.True(socket.Connected);
+    }
 }
