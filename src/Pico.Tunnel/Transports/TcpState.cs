@@ -13,6 +13,7 @@ public static class TcpState
 {
     private const int TcpLevel = 6;
     private const int TcpInfo = 11;
+    private const byte TimeWait = 6;
     private const byte Closed = 7;
     private const byte ClosedByPeer = 8;
 
@@ -23,6 +24,7 @@ public static class TcpState
     private const int RoundTripAt = 68;
     private const int RetransmissionsAt = 100;
     private const int AcknowledgedAt = 120;
+    private const int ReceivedAt = 128;
     private const int SegmentsReceivedAt = 140;
     private const int NotSentAt = 144;
     private const int Size = 148;
@@ -49,7 +51,7 @@ public static class TcpState
         ArgumentNullException.ThrowIfNull(socket);
         Span<byte> info = stackalloc byte[Size];
         // A half-close is enough to make Connected false, so it is asked only where the kernel does not tell.
-        return TryRead(socket, info) ? info[0] == Closed : !socket.Connected;
+        return TryRead(socket, info) ? IsClosed(info) : !socket.Connected;
     }
 
     /// <summary>True if the peer will send nothing more: it has closed or reset the connection. False if the kernel does not tell.</summary>
@@ -57,7 +59,7 @@ public static class TcpState
     {
         ArgumentNullException.ThrowIfNull(socket);
         Span<byte> info = stackalloc byte[Size];
-        return TryRead(socket, info) && info[0] is Closed or ClosedByPeer;
+        return TryRead(socket, info) && (IsClosed(info) || info[0] == ClosedByPeer);
     }
 
     /// <summary>True if the peer's kernel has all that was sent, or if the connection is over; also if the kernel does not tell.</summary>
@@ -65,7 +67,7 @@ public static class TcpState
     {
         ArgumentNullException.ThrowIfNull(socket);
         Span<byte> info = stackalloc byte[Size];
-        return !TryReadCounters(socket, info) || info[0] == Closed || IsAllAcknowledged(info);
+        return !TryReadCounters(socket, info) || IsClosed(info) || IsAllAcknowledged(info);
     }
 
     /// <summary>
@@ -111,8 +113,18 @@ public static class TcpState
         Span<byte> info = stackalloc byte[Size];
         var good = TryReadCounters(socket, info);
         bytes = good ? BinaryPrimitives.ReadInt64LittleEndian(info[AcknowledgedAt..]) : 0;
-        isOver = good && info[0] == Closed;
+        isOver = good && IsClosed(info);
         return good;
+    }
+
+    /// <summary>How many bytes the connection has carried in both directions. Null if the kernel does not tell.</summary>
+    public static long? CountBytes(Socket socket)
+    {
+        ArgumentNullException.ThrowIfNull(socket);
+        Span<byte> info = stackalloc byte[Size];
+        return TryReadCounters(socket, info)
+            ? BinaryPrimitives.ReadInt64LittleEndian(info[AcknowledgedAt..]) + BinaryPrimitives.ReadInt64LittleEndian(info[ReceivedAt..])
+            : null;
     }
 
     /// <summary>Null if the kernel does not tell.</summary>
@@ -132,7 +144,7 @@ public static class TcpState
     {
         Span<byte> info = stackalloc byte[Size];
         return !TryReadCounters(socket, info) ? null : new TcpDelivery(
-            IsPending: info[0] != Closed && !IsAllAcknowledged(info),
+            IsPending: !IsClosed(info) && !IsAllAcknowledged(info),
             TimeSpan.FromMilliseconds(BinaryPrimitives.ReadUInt32LittleEndian(info[SinceLastAcknowledgedAt..])),
             BinaryPrimitives.ReadUInt32LittleEndian(info[RetransmissionsAt..]),
             info[ProbesAt]);
@@ -142,7 +154,7 @@ public static class TcpState
     internal static bool IsKnownToBeOver(Socket socket)
     {
         Span<byte> info = stackalloc byte[Size];
-        return TryRead(socket, info) ? info[0] == Closed : socket.SafeHandle.IsClosed;
+        return TryRead(socket, info) ? IsClosed(info) : socket.SafeHandle.IsClosed;
     }
 
     /// <summary>Takes the error that ended the connection. No read or write gets it afterwards.</summary>
@@ -174,6 +186,9 @@ public static class TcpState
             return false;
         }
     }
+
+    // Linux lets another socket spend TIME-WAIT, and calls this one closed. gVisor shows that state for a minute.
+    private static bool IsClosed(ReadOnlySpan<byte> info) => info[0] is Closed or TimeWait;
 
     private static bool IsAllAcknowledged(ReadOnlySpan<byte> info) =>
         BinaryPrimitives.ReadInt32LittleEndian(info[UnacknowledgedAt..]) == 0 && BinaryPrimitives.ReadInt32LittleEndian(info[NotSentAt..]) == 0;
