@@ -7,6 +7,7 @@ internal sealed class Endpoint(EndpointSpec spec, bool wasHealthy, TimeProvider 
 {
     // Written by the health monitor's loop alone.
     private volatile bool _isHealthy = wasHealthy || spec.Health is null;
+    private volatile bool _isUnreachable;
 
     public EndpointSpec Spec { get; } = spec;
 
@@ -23,5 +24,12 @@ internal sealed class Endpoint(EndpointSpec spec, bool wasHealthy, TimeProvider 
     {
         get => _isHealthy;
         set => _isHealthy = value;
+    }
+
+    /// <summary>True while the agent has tried the service since it got this address, and has never reached it. It stays registered.</summary>
+    public bool IsUnreachable
+    {
+        get => _isUnreachable;
+        set => _isUnreachable = value;
     }
 }
