@@ -9,7 +9,7 @@ namespace Pico.Tunnel.Lines;
 
 /// <summary>
 /// A tunnel's socket. After <see cref="Tune"/> the kernel holds little that is unsent, so the queue stays in the tunnel, where streams take turns.
-/// Before that, and outside Linux, it is a plain <see cref="NetworkStream"/>. One writer at a time.
+/// Before that, and where the kernel lacks the means, it is a plain <see cref="NetworkStream"/>. One writer at a time.
 /// </summary>
 /// <remarks>
 /// <c>TCP_NOTSENT_LOWAT</c> alone is not enough on a thin line. The kernel checks the mark only when it begins a buffer, and fills each to 64 KiB.
@@ -50,7 +50,7 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
         ArgumentNullException.ThrowIfNull(time);
         _pacing = new Pacing(time.TimestampFrequency);
         // BBR without a short queue makes small messages wait longer than before.
-        if (!OperatingSystem.IsLinux() || !TryLimitUnsent())
+        if (!OperatingSystem.IsLinux() || !TryLimitUnsent() || !KeepsUnsentLimit())
             return;
         _time = time;
         if (congestionControl != CongestionControl.OfSystem)
@@ -125,6 +125,13 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
     }
 
     private bool TryLimitUnsent() => TrySet(TcpNotSentLowWater, (uint)_pacing.Allowance, TcpLevel);
+
+    // gVisor accepts the option and ignores it, but does not pretend that it can be read.
+    private bool KeepsUnsentLimit()
+    {
+        Span<byte> limit = stackalloc byte[sizeof(int)];
+        return TcpState.TryRead(Socket, TcpNotSentLowWater, limit) && MemoryMarshal.Read<int>(limit) == _pacing.Allowance;
+    }
 
     private bool TrySet(int option, uint value, int level) => TrySet(option, MemoryMarshal.AsBytes(new ReadOnlySpan<uint>(in value)), level);
 
