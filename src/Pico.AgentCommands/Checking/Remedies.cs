@@ -1,3 +1,5 @@
+using System.Security.Cryptography.X509Certificates;
+using Pico.Options;
 using Pico.Options.Net;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -33,9 +35,18 @@ internal static class Remedies
     };
 
     /// <summary>The remedy for a certificate that is refused.</summary>
-    public static string OfCertificate(string issuer, Uri server) =>
-        $"The certificate is issued by {issuer}. If that is your firewall or proxy, it inspects TLS: exempt {server.Host} from that, "
-        + "or trust its authority with server-tls.ca-file. Otherwise ask the server's operator.";
+    public static string OfCertificate(X509Certificate2 certificate, Uri server, DateTimeOffset now)
+    {
+        DateTimeOffset begin = certificate.NotBefore.ToUniversalTime(), end = certificate.NotAfter.ToUniversalTime();
+        return now < begin || now > end
+            ? $"The certificate is valid from {Timestamp.Format(begin)} to {Timestamp.Format(end)}. {OfClock(now)}"
+            : $"The certificate is issued by {certificate.Issuer}. If that is your firewall or proxy, it inspects TLS: exempt {server.Host} from that, "
+                + "or trust its authority with server-tls.ca-file. Otherwise ask the server's operator.";
+    }
+
+    /// <summary>The remedy for a certificate that is not valid at this machine's time.</summary>
+    public static string OfClock(DateTimeOffset now) =>
+        $"This machine's clock shows {Timestamp.Format(now)}. If that is wrong, set the clock. Otherwise ask the certificate's owner to renew it.";
 
     /// <summary>The remedy for a credential that the server refuses.</summary>
     public static string OfRefusal(bool isSuspended, bool hasCredential)

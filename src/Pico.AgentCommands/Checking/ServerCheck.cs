@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.Agent.Dialing;
@@ -154,9 +155,14 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
             report.IsCredentialUnknown |= !isSuspended;
             report.Fail(CheckStep.Credential, text, Remedies.OfRefusal(isSuspended, hasCredential: options.Token.Length + options.TokenFile.Length > 0));
         }
-        else if (_step == CheckStep.Tls && failure is AuthenticationException && await FindIssuerAsync() is { } issuer)
+        else if (_step == CheckStep.Tls && failure is AuthenticationException && await FindCertificateAsync() is { } certificate)
         {
-            report.Fail(_step, text, Remedies.OfCertificate(issuer, server));
+            using (certificate)
+                report.Fail(_step, text, Remedies.OfCertificate(certificate, server, time.GetUtcNow()));
+        }
+        else if (failure is AuthenticationException { Message: RefusedCertificateException.Expired })
+        {
+            report.Fail(_step, text, Remedies.OfClock(time.GetUtcNow()));
         }
         else if (_step == PacketsStep && failure is OperationCanceledException)
         {
@@ -170,8 +176,8 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         }
     }
 
-    /// <summary>Who has issued the certificate that was refused. It takes a second handshake, after which nothing is sent.</summary>
-    private async Task<string?> FindIssuerAsync()
+    /// <summary>The certificate that was refused. It takes a second handshake, after which nothing is sent.</summary>
+    private async Task<X509Certificate2?> FindCertificateAsync()
     {
         try
         {
@@ -181,7 +187,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
             var (stream, _, _) = await _connector.OpenAsync(socket, withoutTls, _proxy, onAnswer: null, cancellationToken);
             var unverified = new TlsSettings { Insecure = true, ServerName = options.ServerTls.ServerName };
             await using var tls = await TlsClient.AuthenticateAsync(stream, server.IdnHost, unverified, TlsAdvice.Server, cancellationToken);
-            return tls.RemoteCertificate?.Issuer;
+            return tls.RemoteCertificate is { } shown ? X509CertificateLoader.LoadCertificate(shown.GetRawCertData()) : null;
         }
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException or TimeoutException or OperationCanceledException)
         {

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Upstreams;
@@ -6,33 +7,53 @@ using Pico.Tunnel.Splicing;
 namespace Pico.Server.Tcp;
 
 /// <summary>
-/// Warns, once for each endpoint, about clients that connect to MySQL and leave without a byte, as health checks do.
-/// MySQL counts such connections against the agent's address, which all clients share.
+/// Warns, once for each endpoint, about clients that connect to MySQL or VNC and leave without a byte, as health checks do.
+/// These services count such connections against the agent's address, which all clients share.
 /// </summary>
 internal sealed partial class MySqlProbes(ILogger logger)
 {
-    /// <summary>A person may give up once or twice. MySQL blocks an address after 100 in a row.</summary>
+    /// <summary>A person may give up once or twice. MySQL blocks an address after 100 in a row, and TigerVNC after five.</summary>
     private const int ProbesBeforeWarning = 3;
 
     private const int ProtocolVersion = 10;
 
-    private readonly ConditionalWeakTable<EndpointUpstreams, StrongBox<long>> _probes = []; // of the endpoints that have greeted like MySQL
+    private readonly ConditionalWeakTable<EndpointUpstreams, Probes> _probes = []; // of the endpoints that have greeted like one of the two
 
     /// <summary>Records a connection that has ended.</summary>
     public void Record(EndpointUpstreams endpoint, SpliceBytes bytes)
     {
         // A probe may reset before the greeting comes, so the greetings to other clients count too.
-        if (IsGreeting(bytes.FirstBack))
-            _probes.GetOrCreateValue(endpoint);
-        if (bytes.There == 0 && _probes.TryGetValue(endpoint, out var probes) && Interlocked.Increment(ref probes.Value) == ProbesBeforeWarning)
+        var isVnc = IsVncGreeting(bytes.FirstBack);
+        if (isVnc || IsMySqlGreeting(bytes.FirstBack))
+            _probes.GetOrCreateValue(endpoint).IsVnc = isVnc;
+        if (bytes.There != 0 || !_probes.TryGetValue(endpoint, out var probes) || Interlocked.Increment(ref probes.Count) != ProbesBeforeWarning)
+            return;
+        if (probes.IsVnc)
+            LogVncProbed(endpoint.EndpointId);
+        else
             LogProbed(endpoint.EndpointId);
     }
 
     // length (3, little-endian, under 256) │ sequence number 0 │ protocol version │ the server's version, which begins with a digit
-    private static bool IsGreeting(ulong first) => (uint)(first >> 24) == ProtocolVersion && char.IsAsciiDigit((char)(byte)(first >> 16));
+    private static bool IsMySqlGreeting(ulong first) => (uint)(first >> 24) == ProtocolVersion && char.IsAsciiDigit((char)(byte)(first >> 16));
+
+    // "RFB " and the protocol's version (RFC 6143, section 7.1.1)
+    private static bool IsVncGreeting(ulong first) => (uint)(first >> 32) == BinaryPrimitives.ReadUInt32BigEndian("RFB "u8);
 
     [LoggerMessage(2403, LogLevel.Warning,
         "Clients connect to {Endpoint} and leave without a byte, and its service is MySQL or MariaDB. After max_connect_errors (100) of these in a row, "
         + "it blocks the agent, and so all clients. Let load balancers check /ready on the admin port instead.")]
     private partial void LogProbed(string endpoint);
+
+    [LoggerMessage(2404, LogLevel.Warning,
+        "Clients connect to {Endpoint} and leave without a byte, and its service is VNC. After a few of these, a VNC server refuses the agent, "
+        + "and so all clients. Let load balancers check /ready on the admin port instead.")]
+    private partial void LogVncProbed(string endpoint);
+
+    private sealed class Probes
+    {
+        public long Count;
+
+        public bool IsVnc { get; set; }
+    }
 }

@@ -62,6 +62,22 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
             "issued by CN=corp-firewall. If that is your firewall or proxy, it inspects TLS");
     }
 
+    [Theory]
+    [InlineData(-700)]
+    [InlineData(700)]
+    public async Task Check_WhenClockAndCertificateDisagree_PrintsBoth_AndDoesNotBlameTheFirewall(int daysLeft)
+    {
+        using var folder = new TempFolder();
+        var options = EndingCertificate.Options(folder, "upstream", daysLeft);
+        await using var server = await ServerProcess.StartAsync(options);
+
+        var result = await CheckAsync("--server", $"wss://127.0.0.1:{server.Upstream.Port}", "--server-tls.ca-file", options[1]);
+
+        AssertFails(result, "TLS", "has expired, or is not valid yet", "If that is wrong, set the clock.");
+        Assert.Matches(@"valid from 20\S+ to 20\S+\. This machine's clock shows 20", result.Text);
+        Assert.DoesNotContain("firewall", result.Text, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Check_BehindAProxyThatRemovesUpgrade_NamesThatStep()
     {

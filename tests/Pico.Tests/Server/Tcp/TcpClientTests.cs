@@ -77,10 +77,12 @@ public sealed class TcpClientTests
     }
 
     [Theory(Timeout = 120_000)]
-    [InlineData("J\0\0\0\n8.4.0\0", "", 1)]
-    [InlineData("J\0\0\0\n8.4.0\0", "login", 0)]
-    [InlineData("SSH-2.0-OpenSSH_9.2\r\n", "", 0)]
-    public async Task Clients_ThatLeaveMySqlWithoutAByte_AreWarnedAboutOnce(string greeting, string sent, int warnings)
+    [InlineData("J\0\0\0\n8.4.0\0", "", "MySQL")]
+    [InlineData("J\0\0\0\n8.4.0\0", "login", null)]
+    [InlineData("RFB 003.008\n", "", "VNC")]
+    [InlineData("RFB 003.008\n", "RFB 003.008\n", null)]
+    [InlineData("SSH-2.0-OpenSSH_9.2\r\n", "", null)]
+    public async Task Clients_ThatLeaveMySqlOrVncWithoutAByte_AreWarnedAboutOnce(string greeting, string sent, string? service)
     {
         using var log = new RecordingLogger();
         await using var server = await TestServer.StartAsync(o => o.Proxy.Ports = [Port("db")], log);
@@ -102,6 +104,8 @@ public sealed class TcpClientTests
         }
 
         await server.PortsAsync(page => page.Items is [{ Connections: 0 }]);
-        Assert.Equal(warnings, log.Messages.Count(m => m.Level == LogLevel.Warning && m.Message.Contains("MySQL", StringComparison.Ordinal)));
+        var warnings = log.Messages.Where(m => m.Level == LogLevel.Warning && m.Message.Contains("without a byte", StringComparison.Ordinal)).ToArray();
+        Assert.Equal(service is null ? 0 : 1, warnings.Length);
+        Assert.All(warnings, m => Assert.Contains($"its service is {service}", m.Message, StringComparison.Ordinal));
     }
 }
