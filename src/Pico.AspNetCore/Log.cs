@@ -19,4 +19,9 @@ internal static partial class Log
 
     [LoggerMessage(4004, LogLevel.Information, "The application runs on a test server, so it opens no tunnel")]
     public static partial void RunsOnTestServer(ILogger logger);
+
+    [LoggerMessage(4005, LogLevel.Warning,
+        "The web server logs clients in with Windows, but requests from Pico's tunnel do not pass it, and arrive as anonymous. "
+        + "Close what they must not reach with RequireAuthorization, RefusePico or PathPrefixes")]
+    public static partial void TunnelSkipsServerLogin(ILogger logger);
 }

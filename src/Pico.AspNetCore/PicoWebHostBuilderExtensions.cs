@@ -51,6 +51,7 @@ public static class PicoWebHostBuilderExtensions
         services.AddSingleton<MatcherPolicy, PicoMatcherPolicy>();
         // The first filter is the outermost, so no middleware sees a request for a closed path.
         services.Insert(0, ServiceDescriptor.Singleton<IStartupFilter, PicoStartupFilter>());
+        IisBypass.Decorate(services);
         PicoServer.Decorate(services);
     }
 }

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Pico.AspNetCore.Requests;
 
@@ -14,6 +15,9 @@ internal sealed class PicoStartupFilter(IServer server, ILoggerFactory loggers) 
     public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => application =>
     {
         RequirePicoServer();
+        IisBypass.RequireUsable(application.ApplicationServices.GetServices<IStartupFilter>());
+        if (application.ApplicationServices.GetService<IServerIntegratedAuth>() is { IsEnabled: true })
+            Log.TunnelSkipsServerLogin(loggers.CreateLogger(Log.Category));
         application.Use(rest => context => context.Features.Get<IPicoFeature>() is PicoFeature tunnel && !tunnel.Reaches(context.Request.Path)
             ? AnswerNotFound(context)
             : rest(context));

@@ -21,7 +21,7 @@ namespace Pico.AspNetCore.Transport;
 /// <remarks>
 /// Kestrel cannot read the stream's own buffers. A stream gives window only for consumed bytes, and a parser may look at a whole body before it consumes any.
 /// </remarks>
-internal sealed class StreamConnection : ConnectionContext, IDuplexPipe
+internal sealed class StreamConnection : ConnectionContext, IDuplexPipe, IConnectionItemsFeature
 {
     private readonly TunnelStream _stream;
     private readonly CancellationTokenSource _closed;
@@ -37,6 +37,9 @@ internal sealed class StreamConnection : ConnectionContext, IDuplexPipe
         Transport = this;
         ConnectionClosed = closed.Token;
         Features.Set<IMemoryPoolFeature>(pipes);
+        // Negotiate keeps a login in the items. That is safe only if the node gives such a client a stream of its own, as all do that know policies.
+        if (stream.Tunnel.Remote.KnowsPolicies)
+            Features.Set<IConnectionItemsFeature>(this);
     }
 
     /// <inheritdoc/>

@@ -16,16 +16,18 @@ internal sealed class TunneledApp : IAsyncDisposable, ILoggerProvider, ILogger
     private static int _count;
 
     private readonly ConcurrentQueue<string> _errors = [];
+    private readonly ConcurrentQueue<string> _warnings = [];
     private WebApplication? _app;
 
-    /// <summary>Prepares an application for the server at <paramref name="upstream"/>.</summary>
-    public TunneledApp(Uri upstream, Action<PicoOptions>? configure = null)
+    /// <summary>Prepares an application for the server at <paramref name="upstream"/>. <paramref name="host"/> runs before <c>ListenOnPico</c>.</summary>
+    public TunneledApp(Uri upstream, Action<PicoOptions>? configure = null, Action<WebApplicationBuilder>? host = null)
     {
         Builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
         Builder.Services.AddRouting();
         Builder.Logging.AddProvider(this);
         Builder.Configuration["Pico:Server"] = upstream.ToString();
         Builder.Configuration["Pico:Connections"] = "1";
+        host?.Invoke(Builder);
         Builder.WebHost.ListenOnPico(Id, configure);
     }
 
@@ -46,6 +48,9 @@ internal sealed class TunneledApp : IAsyncDisposable, ILoggerProvider, ILogger
 
     /// <summary>What it has logged as an error.</summary>
     public IReadOnlyCollection<string> Errors => _errors;
+
+    /// <summary>What it has logged as a warning.</summary>
+    public IReadOnlyCollection<string> Warnings => _warnings;
 
     /// <summary>Starts an application, and waits until it is registered.</summary>
     public static async Task<TunneledApp> ConnectAsync(ServerProcess server, Action<WebApplication> map, Action<PicoOptions>? configure = null)
@@ -114,11 +119,13 @@ internal sealed class TunneledApp : IAsyncDisposable, ILoggerProvider, ILogger
 
     IDisposable? ILogger.BeginScope<TState>(TState state) => null;
 
-    bool ILogger.IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Error;
+    bool ILogger.IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
 
     void ILogger.Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
     {
         if (logLevel >= LogLevel.Error)
             _errors.Enqueue($"{formatter(state, exception)} {exception}");
+        else if (logLevel == LogLevel.Warning)
+            _warnings.Enqueue(formatter(state, exception));
     }
 }
