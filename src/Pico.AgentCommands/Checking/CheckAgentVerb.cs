@@ -59,7 +59,7 @@ internal static class CheckAgentVerb
     /// <summary>Says whether the running agent has read this file. A copy that is yet to be installed may well differ; the agent's own file must not.</summary>
     private static async Task CompareWithRunningAsync(string file, AgentSettings settings, CheckReport report, VerbContext context)
     {
-        var installed = InstalledAgent.OfFile(file) is { } named && File.Exists(named.Unit) ? named : null;
+        var installed = InstalledAgent.OfFile(file) is { IsInstalled: true } named ? named : null;
         var state = await AgentState.TryAskAsync(installed?.StatusSocket ?? settings.Agent.StatusSocket, context.Stopping);
         if (state is null || (installed is null ? state.Config?.Digest : FileInForce.DigestOf(installed, state)) is not { } digest)
         {
@@ -69,7 +69,7 @@ internal static class CheckAgentVerb
         }
 
         var who = installed?.Service ?? "the agent";
-        var remedy = installed is null ? "Restart the agent with this file" : FileInForce.HowToApply(file);
+        var remedy = installed is null ? "Restart the agent with this file" : FileInForce.HowToApply(installed, file);
         if (digest == ConfigDigest.Of(context.ConfigContent.Span))
             report.Pass(CheckStep.InForce, $"{who} runs with this file");
         else if (file == (installed?.Config ?? state.Config?.File))

@@ -1,9 +1,6 @@
-using System.Runtime.Versioning;
-
 namespace Pico.AgentCommands.Installing;
 
-/// <summary>Replaces files, each in one step, and can put back what was there.</summary>
-[SupportedOSPlatform("linux")]
+/// <summary>Replaces files, each in one step, and can put back what was there. Windows has no modes: there a file has the rights of its folder.</summary>
 internal sealed class FileChanges
 {
     /// <summary>Only the owner reads it.</summary>
@@ -20,7 +17,7 @@ internal sealed class FileChanges
     /// <summary>Gives <paramref name="path"/> that content. A process that runs or reads the old file keeps that.</summary>
     public void Write(string path, byte[] content, UnixFileMode mode)
     {
-        var before = File.Exists(path) ? new Before(path, File.ReadAllBytes(path), File.GetUnixFileMode(path)) : new Before(path, null, mode);
+        var before = File.Exists(path) ? new Before(path, File.ReadAllBytes(path), ModeOf(path)) : new Before(path, null, mode);
         Replace(path, content, mode);
         _before.Add(before);
     }
@@ -43,24 +40,35 @@ internal sealed class FileChanges
     private static void Replace(string path, byte[] content, UnixFileMode mode)
     {
         if (Path.GetDirectoryName(path) is { } folder && !Directory.Exists(folder))
-            Directory.CreateDirectory(folder).UnixFileMode = Executable;
+            SetMode(Directory.CreateDirectory(folder).FullName, Executable);
         var next = path + ".new";
         File.Delete(next);
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+        if (!OperatingSystem.IsWindows())
+            options.UnixCreateMode = Private;
         try
         {
-            using (var file = new FileStream(next, new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = Private }))
+            using (var file = new FileStream(next, options))
             {
                 file.Write(content);
                 file.Flush(flushToDisk: true);
             }
 
-            File.SetUnixFileMode(next, mode);
+            SetMode(next, mode);
             File.Move(next, path, overwrite: true);
         }
         finally
         {
             File.Delete(next);
         }
+    }
+
+    private static UnixFileMode ModeOf(string path) => OperatingSystem.IsWindows() ? default : File.GetUnixFileMode(path);
+
+    private static void SetMode(string path, UnixFileMode mode)
+    {
+        if (!OperatingSystem.IsWindows())
+            File.SetUnixFileMode(path, mode);
     }
 
     private sealed record Before(string Path, byte[]? Content, UnixFileMode Mode);

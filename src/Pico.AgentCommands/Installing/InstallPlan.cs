@@ -1,4 +1,3 @@
-using System.Runtime.Versioning;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
@@ -12,16 +11,15 @@ namespace Pico.AgentCommands.Installing;
 /// <summary>What <c>install</c> is about to change for an agent that is installed already. It shows that, and asks before access widens.</summary>
 /// <param name="Changes">The differences.</param>
 /// <param name="Previous">The file that is replaced; null if it stays the same.</param>
-[SupportedOSPlatform("linux")]
 internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previous)
 {
     /// <summary>True if access gets narrower, and nothing else changes.</summary>
     public bool OnlyNarrows => Changes.Count > 0 && Changes.All(change => change.Effect == Effect.Narrows);
 
     /// <summary>Compares <paramref name="settings"/>, which <paramref name="config"/> holds, with what is installed. Null if nothing is.</summary>
-    public static async Task<InstallPlan?> CreateAsync(InstalledAgent agent, AgentSettings settings, byte[] config, TimeProvider time)
+    public static async Task<InstallPlan?> CreateAsync(InstalledAgent agent, IServiceSetup setup, AgentSettings settings, byte[] config, TimeProvider time)
     {
-        if (!File.Exists(agent.Unit))
+        if (!agent.IsInstalled)
             return null;
 
         // The installed file may have edits that the service has not read. A limit of either must not be lost unseen.
@@ -35,9 +33,9 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
             changes = [.. changes.Union(mistakes.Count == 0 ? Compare(installed, settings, time) : [unknown])];
         }
 
-        if (!await Machine.TrySystemctlAsync($"is-active {agent.Service}"))
+        if (!await setup.IsRunningAsync())
             changes.Add(new(Effect.Widens, $"{agent.Service} is stopped, and starts again"));
-        else if (!await Machine.TrySystemctlAsync($"is-enabled {agent.Service}"))
+        else if (!await setup.StartsAtBootAsync())
             changes.Add(new(Effect.Widens, $"{agent.Service} starts at each boot again"));
         return new(changes, others is [var path, ..] ? await File.ReadAllBytesAsync(path) : null);
     }

@@ -1,4 +1,3 @@
-using System.Runtime.Versioning;
 using System.Text;
 using Pico.Agent;
 using Pico.Agent.Dialing;
@@ -9,7 +8,6 @@ using Pico.Options.Customers;
 using Pico.Options.Files;
 using Pico.Options.Net;
 using Pico.Options.Types;
-using Pico.Tunnel.Lines;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.AgentCommands.Installing;
@@ -40,26 +38,26 @@ internal static class InstallVerb
             Docs = "docs/customers.md",
         },
         () => InstallSettings.Definitions,
-        (settings, context) => OperatingSystem.IsLinux() ? RunAsync(settings, context) : Task.FromResult(context.Fail(Machine.NoSystemd)))
+        RunAsync)
         .Argument(
             "file", OptionTypes.ExistingFile, s => s.File, (s, v) => s.File = v, "The agent's configuration, or a new secret. Its name becomes the service's.");
 
-    [SupportedOSPlatform("linux")]
     private static async Task<int> RunAsync(InstallSettings install, VerbContext context)
     {
         if (InstalledAgent.OfFile(install.File) is not { } agent)
             return context.Fail($"the file's name becomes the service's, so rename {install.File} to one such as acme.yaml: {EndpointId.Rule}", ExitCode.Usage);
-        if (Machine.Problem is { } problem)
+        var setup = agent.CreateSetup(TimeProvider.System);
+        if (setup.FindObstacle() is { } problem)
             return context.Fail(problem);
         if (File.Exists(Path.Combine(AppContext.BaseDirectory, "pico-agent.dll")))
             return context.Fail("this program needs .NET and other files; install the one of the archive pico-agent-VERSION-linux-ARCH.tar.gz");
 
         var config = InputFile.ReadBytes(install.File, YamlText.MaxSize); // (1)
         var secret = NewSecret.Find(config);
-        if (secret is not null && !File.Exists(agent.Unit))
+        if (secret is not null && !agent.IsInstalled)
             return context.Fail($"{install.File} is only a secret, for the agent of that name, and {InstalledAgent.Missing(agent.Name)}", ExitCode.Usage);
         var settings = OptionsFile.Read(AgentSettings.Definitions, secret is null ? install.File : agent.Config, out var mistakes);
-        var problems = mistakes.Count > 0 ? [.. mistakes.Select(mistake => mistake.ToString())] : ServiceFiles.FindProblems(settings);
+        var problems = mistakes.Count > 0 ? [.. mistakes.Select(mistake => mistake.ToString())] : setup.FindProblems(settings);
         if (problems.Count > 0)
             return context.Fail($"{install.File} is not installed:\n  {string.Join("\n  ", problems)}", ExitCode.Usage);
         if (secret is not null)
@@ -74,18 +72,18 @@ internal static class InstallVerb
             return context.Fail($"{agent.Service} leads to {other}. For another vendor, rename {install.File}. If the server has moved, give --replace.");
         try
         {
-            var plan = await InstallPlan.CreateAsync(agent, settings, config, TimeProvider.System); // (2)
+            var plan = await InstallPlan.CreateAsync(agent, setup, settings, config, TimeProvider.System); // (2)
             // A stop is one of the customer's limits, which a new secret leaves alone.
-            if (secret is not null && !await Machine.TrySystemctlAsync($"is-active {agent.Service}"))
+            if (secret is not null && !await setup.IsRunningAsync())
             {
-                new ServiceSetup(agent, TimeProvider.System).WriteConfig(new FileChanges(), config, plan?.Previous);
+                await setup.WriteConfigAsync(config, plan?.Previous);
                 await context.Out.WriteLineAsync($"{agent.Config} has the new secret. {agent.Service} stays stopped.");
                 return ExitCode.Clean;
             }
 
             if (plan is not null && !await plan.ConfirmAsync(agent, install.IfWider, context))
                 return context.Fail("access would widen, so nothing was changed. Put your limits into the new file, or give --if-wider install.");
-            return await InstallAsync(agent, settings, config, plan, install.IsForced, context);
+            return await InstallAsync(agent, setup, settings, config, plan, install.IsForced, context);
         }
         catch (AgentConfigurationException e)
         {
@@ -97,9 +95,8 @@ internal static class InstallVerb
         }
     }
 
-    [SupportedOSPlatform("linux")]
     private static async Task<int> InstallAsync(
-        InstalledAgent agent, AgentSettings settings, byte[] config, InstallPlan? plan, bool isForced, VerbContext context)
+        InstalledAgent agent, IServiceSetup setup, AgentSettings settings, byte[] config, InstallPlan? plan, bool isForced, VerbContext context)
     {
         var options = settings.Agent;
         var secretFile = agent.SecretFor(options.Servers);
@@ -121,25 +118,22 @@ internal static class InstallVerb
 
         if (secret is not null)
         {
-            new FileChanges().Write(secretFile, Encoding.ASCII.GetBytes(secret + "\n"), FileChanges.Private);
+            await setup.WriteSecretAsync(secretFile, Encoding.ASCII.GetBytes(secret + "\n"));
             options.TokenFile = secretFile;
             await context.Out.WriteLineAsync($"\nThe secret is in {secretFile}, and stays there. The server's operator needs its hash, which is no secret:");
             await context.Out.WriteLineAsync($"  sha256: {CustomerSecret.Hash(secret)}");
         }
 
-        var setup = new ServiceSetup(agent, TimeProvider.System);
-        if (awaitsOperator && !isForced && await setup.AskAsync() is { IsConnected: true })
+        if (awaitsOperator && !isForced && await agent.AskAsync() is { IsConnected: true })
             return context.Fail($"{agent.Service} is connected, and stays as it is. Run this again when the operator has added the hash.");
 
         var mustRegister = report.Failed.Count == 0;
-        var unit = ServiceUnit.Write(agent, settings);
-        var wantsBbr = options.CongestionControl == CongestionControl.Default;
-        var state = await setup.InstallAsync(config, plan?.Previous, unit, wantsBbr, state => state.IsRegistered || !mustRegister); // (5)
+        var state = await setup.InstallAsync(settings, config, plan?.Previous, state => state.IsRegistered || !mustRegister); // (5)
         await context.Out.WriteLineAsync($"\n{agent.Service} runs, and starts at each boot. Its configuration is {agent.Config}.");
         if (plan?.Previous is not null)
             await context.Out.WriteLineAsync($"The previous one is {agent.PreviousConfig}.");
         if ((secret is null && options.TokenFile.Length > 0) || options.ServerTls.KeyFile.Length > 0)
-            await context.Out.WriteLineAsync($"After you renew its token, certificate or key, run: systemctl restart {agent.Service}");
+            await context.Out.WriteLineAsync($"After you renew its token, certificate or key, run: {agent.Restart}");
         if (mustRegister)
             state.Write(context.Out);
         else if (awaitsOperator)
@@ -150,7 +144,7 @@ internal static class InstallVerb
     // The server of the installed agent, if the new file has none of its servers. Two vendors may well send files of one name.
     private static Uri? FindOtherServer(InstalledAgent agent, AgentSettings settings)
     {
-        if (!File.Exists(agent.Unit) || !File.Exists(agent.Config))
+        if (!agent.IsInstalled || !File.Exists(agent.Config))
             return null;
         var installed = OptionsFile.Read(AgentSettings.Definitions, agent.Config, out _).Agent.Servers;
         return installed.Count == 0 || installed.Any(settings.Agent.Servers.Contains) ? null : installed[0];

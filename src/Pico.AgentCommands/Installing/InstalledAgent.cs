@@ -1,55 +1,86 @@
+using Pico.AgentCommands.Installing.Systemd;
+using Pico.AgentCommands.Status;
 using Pico.Options.Customers;
 using Pico.Options.Types;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.AgentCommands.Installing;
 
-/// <summary>Where the parts of one installed agent are. Each has its own copy of the program, so the agents of two vendors never touch each other.</summary>
-/// <param name="Name">The name of its configuration file, without the extension.</param>
-internal sealed record InstalledAgent(string Name)
+/// <summary>
+/// Where the parts of one installed agent are on this system, and the commands that people type for it.
+/// Each has its own copy of the program, so the agents of two vendors never touch each other.
+/// </summary>
+/// <param name="name">The name of its configuration file, without the extension.</param>
+internal abstract class InstalledAgent(string name)
 {
-    /// <summary>The folder of configurations and secrets.</summary>
-    public const string Folder = "/etc/pico-agent";
+    /// <summary>What the name of each agent's service begins with.</summary>
+    public const string Prefix = "pico-agent@";
 
-    /// <summary>The folder of the configurations that were replaced.</summary>
-    public const string PreviousFolder = $"{Folder}/previous";
+    /// <summary>How long a service may take from its start until its endpoints are registered.</summary>
+    public static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>The command that people type. It is a link to some agent's program, unless they have put a file there.</summary>
-    public const string Command = "/usr/local/bin/pico-agent";
-
-    private const string Units = "/etc/systemd/system";
-    private const string Prefix = "pico-agent@";
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>A name as an argument.</summary>
     public static OptionType<string> NameType { get; } = OptionTypes.Matching("name", $"an agent's name, such as acme: {EndpointId.Rule}", IsName);
 
-    /// <summary>The name that systemd knows it by.</summary>
+    /// <summary>The name of its configuration file, without the extension.</summary>
+    public string Name => name;
+
+    /// <summary>The name that the service manager knows it by.</summary>
     public string Service => Prefix + Name;
 
-    /// <summary>Its unit.</summary>
-    public string Unit => $"{Units}/{Service}.service";
+    /// <summary>True if the service manager knows it.</summary>
+    public abstract bool IsInstalled { get; }
 
-    /// <summary>Its program.</summary>
-    public string Program => $"{Command}@{Name}";
+    /// <summary>True if anything that <c>install</c> sets up for it is there.</summary>
+    public abstract bool HasParts { get; }
 
     /// <summary>Its configuration.</summary>
-    public string Config => $"{Folder}/{Name}.yaml";
+    public abstract string Config { get; }
 
     /// <summary>The configuration that the last change has replaced. It has the same name, so that it can be installed again.</summary>
-    public string PreviousConfig => $"{PreviousFolder}/{Name}.yaml";
+    public abstract string PreviousConfig { get; }
 
-    /// <summary>systemd's copy of <see cref="Config"/>, which the agent has read. It is there while the service runs.</summary>
-    public string ConfigInForce => $"/run/credentials/{Service}.service/config";
+    /// <summary>A copy of <see cref="Config"/> as the agent has read it. It may be missing.</summary>
+    public abstract string ConfigInForce { get; }
 
-    /// <summary>What has the kernel load BBR at each boot.</summary>
-    public string Modules => $"/etc/modules-load.d/{Service}.conf";
+    /// <summary>Where it answers <c>status</c>.</summary>
+    public abstract string StatusSocket { get; }
 
-    /// <summary>Where it answers <c>status</c>. systemd makes and removes the folder.</summary>
-    public string StatusSocket => $"/run/{Service}/status";
+    /// <summary>The command that starts it after <c>stop</c>, now and at each boot.</summary>
+    public abstract string StartAgain { get; }
 
-    /// <summary>All files that <c>install</c> writes for it.</summary>
-    public string[] Files =>
-        [Program, Config, PreviousConfig, .. Directory.Exists(Folder) ? Directory.GetFiles(Folder, $"{Name}.*.secret") : [], Modules, Unit];
+    /// <summary>The command that restarts it.</summary>
+    public abstract string Restart { get; }
+
+    /// <summary>What tells why it does not run: a command or a file.</summary>
+    public abstract string Inspect { get; }
+
+    /// <summary>The agent of that name, whether it is installed or not.</summary>
+    public static InstalledAgent Named(string name) => new SystemdAgent(name);
+
+    /// <summary>The agent that the configuration at <paramref name="path"/> is for; null if the file's name is no agent's name.</summary>
+    public static InstalledAgent? OfFile(string path) =>
+        Path.GetFileNameWithoutExtension(path).ToLowerInvariant() is var name && IsName(name) ? Named(name) : null;
+
+    /// <summary>Those that are installed, by name.</summary>
+    public static InstalledAgent[] All()
+    {
+        var names = Array.FindAll(SystemdAgent.FindNames(), IsName);
+        Array.Sort(names, StringComparer.Ordinal);
+        return Array.ConvertAll(names, Named);
+    }
+
+    /// <summary>Says that none has that name, and which there are.</summary>
+    public static string Missing(string name) =>
+        $"no agent {name} is installed; " + (All() is [_, ..] all ? $"there is: {string.Join(", ", all.Select(agent => agent.Name))}" : "there is none");
+
+    /// <summary>The command that runs <c>pico-agent</c> with <paramref name="arguments"/>, and with the rights to change this agent.</summary>
+    public abstract string CommandLine(string arguments);
+
+    /// <summary>What changes its service.</summary>
+    public abstract IServiceSetup CreateSetup(TimeProvider time);
 
     /// <summary>
     /// The secret that this machine makes for <paramref name="servers"/>. Each vendor names its file after the customer,
@@ -58,25 +89,25 @@ internal sealed record InstalledAgent(string Name)
     public string SecretFor(IEnumerable<Uri> servers)
     {
         var urls = string.Join(' ', servers.Select(server => server.AbsoluteUri).Order(StringComparer.Ordinal));
-        return $"{Folder}/{Name}.{CustomerSecret.Hash(urls)[..16]}.secret";
+        return Path.ChangeExtension(Config, $"{CustomerSecret.Hash(urls)[..16]}.secret");
     }
 
-    /// <summary>The agent that the configuration at <paramref name="path"/> is for; null if the file's name is no agent's name.</summary>
-    public static InstalledAgent? OfFile(string path) =>
-        Path.GetFileNameWithoutExtension(path).ToLowerInvariant() is var name && IsName(name) ? new(name) : null;
+    /// <summary>What the agent says now; null if it does not run.</summary>
+    public Task<AgentState?> AskAsync() => AgentState.TryAskAsync(StatusSocket, CancellationToken.None);
 
-    /// <summary>Those that are installed, by name.</summary>
-    public static InstalledAgent[] All()
+    /// <summary>Asks until <paramref name="isStarted"/> holds. Null if it does not within <see cref="StartTimeout"/>.</summary>
+    public async Task<AgentState?> WaitAsync(Predicate<AgentState> isStarted, TimeProvider time)
     {
-        var units = Directory.Exists(Units) ? Directory.GetFiles(Units, $"{Prefix}*.service") : [];
-        Array.Sort(units, StringComparer.Ordinal);
-        var names = Array.ConvertAll(units, unit => Path.GetFileNameWithoutExtension(unit)[Prefix.Length..]);
-        return Array.ConvertAll(Array.FindAll(names, IsName), name => new InstalledAgent(name));
-    }
+        var began = time.GetTimestamp();
+        while (time.GetElapsedTime(began) < StartTimeout)
+        {
+            if (await AskAsync() is { } state && isStarted(state))
+                return state;
+            await Task.Delay(PollInterval, time);
+        }
 
-    /// <summary>Says that none has that name, and which there are.</summary>
-    public static string Missing(string name) =>
-        $"no agent {name} is installed; " + (All() is [_, ..] all ? $"there is: {string.Join(", ", all.Select(agent => agent.Name))}" : "there is none");
+        return null;
+    }
 
     private static bool IsName(string text) => EndpointId.TryNormalize(text, out var name) && name == text;
 }

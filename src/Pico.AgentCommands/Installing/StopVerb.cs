@@ -1,4 +1,3 @@
-using System.Runtime.Versioning;
 using Pico.Configuration.Commands;
 using Pico.Options.Definitions;
 
@@ -20,19 +19,19 @@ internal static class StopVerb
             Docs = "docs/customers.md",
         },
         () => new OptionSet<Settings>(),
-        (settings, context) => OperatingSystem.IsLinux() ? RunAsync(new(settings.Name), context) : Task.FromResult(context.Fail(Machine.NoSystemd)))
+        (settings, context) => RunAsync(InstalledAgent.Named(settings.Name), context))
         .Argument("agent", InstalledAgent.NameType, s => s.Name, (s, v) => s.Name = v, "The name of an installed agent.");
 
-    [SupportedOSPlatform("linux")]
     private static async Task<int> RunAsync(InstalledAgent agent, VerbContext context)
     {
-        if (!File.Exists(agent.Unit))
+        if (!agent.IsInstalled)
             return context.Fail(InstalledAgent.Missing(agent.Name));
-        if (Machine.Problem is { } problem)
+        var setup = agent.CreateSetup(TimeProvider.System);
+        if (setup.FindObstacle() is { } problem)
             return context.Fail(problem);
-        await new ServiceSetup(agent, TimeProvider.System).EndAccessAsync();
+        await setup.EndAccessAsync();
         await context.Out.WriteLineAsync($"{agent.Service} is stopped, and its connections have ended. It does not start at boot.");
-        await context.Out.WriteLineAsync($"To let the vendor in again: sudo systemctl enable --now {agent.Service}");
+        await context.Out.WriteLineAsync($"To let the vendor in again: {agent.StartAgain}");
         return ExitCode.Clean;
     }
 

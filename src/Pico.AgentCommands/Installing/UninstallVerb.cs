@@ -1,4 +1,3 @@
-using System.Runtime.Versioning;
 using Pico.Configuration.Commands;
 using Pico.Options.Definitions;
 
@@ -20,17 +19,17 @@ internal static class UninstallVerb
             Docs = "docs/customers.md",
         },
         () => new OptionSet<Settings>(),
-        (settings, context) => OperatingSystem.IsLinux() ? RunAsync(new(settings.Name), context) : Task.FromResult(context.Fail(Machine.NoSystemd)))
+        (settings, context) => RunAsync(InstalledAgent.Named(settings.Name), context))
         .Argument("agent", InstalledAgent.NameType, s => s.Name, (s, v) => s.Name = v, "The name of an installed agent.");
 
-    [SupportedOSPlatform("linux")]
     private static async Task<int> RunAsync(InstalledAgent agent, VerbContext context)
     {
-        if (!Array.Exists(agent.Files, File.Exists))
+        if (!agent.HasParts)
             return context.Fail(InstalledAgent.Missing(agent.Name));
-        if (Machine.Problem is { } problem)
+        var setup = agent.CreateSetup(TimeProvider.System);
+        if (setup.FindObstacle() is { } problem)
             return context.Fail(problem);
-        await new ServiceSetup(agent, TimeProvider.System).RemoveAsync();
+        await setup.RemoveAsync();
         await context.Out.WriteLineAsync($"{agent.Service} is removed. Delete the file that you have installed from too: it may hold the secret.");
         return ExitCode.Clean;
     }

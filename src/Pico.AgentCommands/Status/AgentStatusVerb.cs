@@ -77,7 +77,7 @@ internal static class AgentStatusVerb
         }
         catch (IOException e)
         {
-            return context.Fail(agent is null ? e.Message : $"{e.Message}. It does not seem to run: see systemctl status {agent.Service}");
+            return context.Fail(agent is null ? e.Message : $"{e.Message}. It does not seem to run: see {agent.Inspect}");
         }
     }
 }

@@ -21,11 +21,11 @@ internal static class FileInForce
         var (file, digest) = agent is null ? (state.Config?.File, state.Config?.Digest) : (agent.Config, DigestOf(agent, state));
         if (file is null || digest is null || ReadDigest(file) is not { } current || current == digest)
             return null;
-        return $"{file} has changed since the agent's start, and is NOT IN FORCE. {(agent is null ? "Restart the agent" : HowToApply(file))}";
+        return $"{file} has changed since the agent's start, and is NOT IN FORCE. {(agent is null ? "Restart the agent" : HowToApply(agent, file))}";
     }
 
     /// <summary>What puts <paramref name="file"/> in force for an installed agent.</summary>
-    public static string HowToApply(string file) => $"To apply it: sudo pico-agent install {file}";
+    public static string HowToApply(InstalledAgent agent, string file) => $"To apply it: {agent.CommandLine($"install {file}")}";
 
     private static string? ReadDigest(string path)
     {

@@ -1,6 +1,7 @@
 using System.Runtime.Versioning;
 using Pico.AgentCommands;
 using Pico.AgentCommands.Installing;
+using Pico.AgentCommands.Installing.Systemd;
 using Pico.Tests.Server;
 
 namespace Pico.Tests.Agent.Controls;
@@ -20,7 +21,7 @@ public sealed class ServiceFilesTests
     [Fact]
     public void Secret_ThatIsMadeForOneServer_IsNotThatOfAnother()
     {
-        var (agent, first, second) = (new InstalledAgent("acme"), new Uri("wss://a.example.com"), new Uri("wss://b.example.com"));
+        var (agent, first, second) = (InstalledAgent.Named("acme"), new Uri("wss://a.example.com"), new Uri("wss://b.example.com"));
 
         Assert.Distinct(
             [agent.SecretFor([first]), agent.SecretFor([second]), agent.SecretFor([first, second]), agent.SecretFor([new("ws://a.example.com:443")])]);

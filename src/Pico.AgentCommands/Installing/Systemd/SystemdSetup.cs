@@ -1,35 +1,47 @@
 using System.Runtime.Versioning;
 using System.Text;
 using Pico.AgentCommands.Status;
+using Pico.Tunnel.Lines;
 
-namespace Pico.AgentCommands.Installing;
+namespace Pico.AgentCommands.Installing.Systemd;
 
-/// <summary>Sets up, replaces and removes the service of one agent. No signal stops it halfway.</summary>
+/// <summary>The service of one agent under systemd.</summary>
 [SupportedOSPlatform("linux")]
-internal sealed class ServiceSetup(InstalledAgent agent, TimeProvider time)
+internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : IServiceSetup
 {
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
-
     // An agent that has not ended by then hangs.
     private static readonly TimeSpan HaltTimeout = AgentVerb.HaltTimeout + TimeSpan.FromSeconds(3);
 
     // The unit that is installed bounds its stop. Its grace period is not known here.
     private static readonly TimeSpan LongestStop = TimeSpan.FromHours(1);
 
-    /// <summary>What the agent says now; null if it does not run.</summary>
-    public Task<AgentState?> AskAsync() => AgentState.TryAskAsync(agent.StatusSocket, CancellationToken.None);
+    public string? FindObstacle() => Machine.Problem;
 
-    /// <summary>
-    /// Writes the files and a copy of this program, starts the agent anew, and waits until <paramref name="isStarted"/> holds.
-    /// It keeps the <paramref name="previous"/> configuration, if there is one.
-    /// If anything fails, it puts back what was there before, and throws <see cref="IOException"/>.
-    /// </summary>
-    public async Task<AgentState> InstallAsync(byte[] config, byte[]? previous, string unit, bool wantsBbr, Predicate<AgentState> isStarted)
+    public List<string> FindProblems(AgentSettings settings) => ServiceFiles.FindProblems(settings);
+
+    public Task<bool> IsRunningAsync() => Machine.TrySystemctlAsync($"is-active {agent.Service}");
+
+    public Task<bool> StartsAtBootAsync() => Machine.TrySystemctlAsync($"is-enabled {agent.Service}");
+
+    public Task WriteSecretAsync(string path, byte[] secret)
     {
-        var wasInstalled = File.Exists(agent.Unit);
-        var wasEnabled = await Machine.TrySystemctlAsync($"is-enabled {agent.Service}");
-        var wasActive = await Machine.TrySystemctlAsync($"is-active {agent.Service}");
+        new FileChanges().Write(path, secret, FileChanges.Private);
+        return Task.CompletedTask;
+    }
+
+    public Task WriteConfigAsync(byte[] config, byte[]? previous)
+    {
+        WriteConfig(new FileChanges(), config, previous);
+        return Task.CompletedTask;
+    }
+
+    public async Task<AgentState> InstallAsync(AgentSettings settings, byte[] config, byte[]? previous, Predicate<AgentState> isStarted)
+    {
+        var unit = ServiceUnit.Write(agent, settings);
+        var wantsBbr = settings.Agent.CongestionControl == CongestionControl.Default;
+        var wasInstalled = agent.IsInstalled;
+        var wasEnabled = await StartsAtBootAsync();
+        var wasActive = await IsRunningAsync();
         var changes = new FileChanges();
         var isRestarted = false;
         try
@@ -61,15 +73,6 @@ internal sealed class ServiceSetup(InstalledAgent agent, TimeProvider time)
         }
     }
 
-    /// <summary>Writes only the configuration, and keeps the <paramref name="previous"/> one, if there is one.</summary>
-    public void WriteConfig(FileChanges changes, byte[] config, byte[]? previous)
-    {
-        if (previous is not null)
-            changes.Write(agent.PreviousConfig, previous, FileChanges.Private);
-        changes.Write(agent.Config, config, FileChanges.Private);
-    }
-
-    /// <summary>Ends all connections at once, stops the agent, and keeps it from starting at boot. Throws <see cref="IOException"/> if that fails.</summary>
     public async Task EndAccessAsync()
     {
         // First, since this command may run in a session through the agent, and end with it. The last step says if it has failed.
@@ -87,7 +90,6 @@ internal sealed class ServiceSetup(InstalledAgent agent, TimeProvider time)
         await Machine.SystemctlAsync($"disable {agent.Service}");
     }
 
-    /// <summary>Ends all access, and removes the agent's files. It also removes what an interrupted run has left.</summary>
     public async Task RemoveAsync()
     {
         if (File.Exists(agent.Unit))
@@ -101,6 +103,13 @@ internal sealed class ServiceSetup(InstalledAgent agent, TimeProvider time)
         await TidyAsync();
     }
 
+    private void WriteConfig(FileChanges changes, byte[] config, byte[]? previous)
+    {
+        if (previous is not null)
+            changes.Write(agent.PreviousConfig, previous, FileChanges.Private);
+        changes.Write(agent.Config, config, FileChanges.Private);
+    }
+
     private async Task StopAsync()
     {
         await Machine.SystemctlAsync($"stop {agent.Service}", LongestStop);
@@ -109,7 +118,7 @@ internal sealed class ServiceSetup(InstalledAgent agent, TimeProvider time)
 
     private static Task TidyAsync()
     {
-        foreach (var folder in (string[])[InstalledAgent.PreviousFolder, InstalledAgent.Folder])
+        foreach (var folder in (string[])[SystemdAgent.PreviousFolder, SystemdAgent.Folder])
         {
             if (Directory.Exists(folder) && Directory.GetFileSystemEntries(folder).Length == 0)
                 Directory.Delete(folder);
@@ -120,28 +129,23 @@ internal sealed class ServiceSetup(InstalledAgent agent, TimeProvider time)
 
     private async Task<AgentState> WaitAsync(Predicate<AgentState> isStarted)
     {
-        var began = time.GetTimestamp();
-        while (time.GetElapsedTime(began) < StartTimeout)
-        {
-            if (await AskAsync() is { } state && isStarted(state))
-                return state;
-            await Task.Delay(PollInterval, time);
-        }
-
+        if (await agent.WaitAsync(isStarted, time) is { } state)
+            return state;
         var journal = await Machine.ReadJournalAsync(agent.Service);
-        throw new IOException($"{agent.Service} has not registered its endpoints within {StartTimeout.TotalSeconds} s. Its last lines:\n{journal}");
+        throw new IOException(
+            $"{agent.Service} has not registered its endpoints within {InstalledAgent.StartTimeout.TotalSeconds} s. Its last lines:\n{journal}");
     }
 
     /// <summary>Lets the command lead to this agent's program, or else to another's. A file or link that somebody else has put there stays.</summary>
     private void LinkCommand()
     {
-        var link = new FileInfo(InstalledAgent.Command);
-        var isOurs = link.LinkTarget is { } target ? target.StartsWith($"{InstalledAgent.Command}@", StringComparison.Ordinal) : !link.Exists;
+        var link = new FileInfo(SystemdAgent.Command);
+        var isOurs = link.LinkTarget is { } target ? target.StartsWith($"{SystemdAgent.Command}@", StringComparison.Ordinal) : !link.Exists;
         if (!isOurs)
             return;
         if (link.LinkTarget is not null)
             link.Delete();
-        if (Array.Find([agent, .. InstalledAgent.All()], other => File.Exists(other.Program)) is { } installed)
-            File.CreateSymbolicLink(InstalledAgent.Command, installed.Program);
+        if (Array.Find([agent, .. InstalledAgent.All().OfType<SystemdAgent>()], other => File.Exists(other.Program)) is { } installed)
+            File.CreateSymbolicLink(SystemdAgent.Command, installed.Program);
     }
 }

@@ -1,13 +1,13 @@
 using System.Runtime.Versioning;
 using Pico.Options.Files;
 
-namespace Pico.AgentCommands.Installing;
+namespace Pico.AgentCommands.Installing.Systemd;
 
 /// <summary>Finds the files of a configuration that root could use in the check, but the service could not.</summary>
 [SupportedOSPlatform("linux")]
 internal static class ServiceFiles
 {
-    private const string Remedy = $"put it into {InstalledAgent.Folder}, and give its whole path";
+    private const string Remedy = $"put it into {SystemdAgent.Folder}, and give its whole path";
 
     // The unit hides these from the service.
     private static readonly string[] Hidden = ["/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"];

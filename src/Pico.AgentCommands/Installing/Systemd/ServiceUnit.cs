@@ -1,7 +1,7 @@
 using System.Text;
 using Pico.Options.Customers;
 
-namespace Pico.AgentCommands.Installing;
+namespace Pico.AgentCommands.Installing.Systemd;
 
 /// <summary>
 /// The systemd unit of an installed agent. Its user exists only while it runs, and owns no file.
@@ -13,7 +13,7 @@ internal static class ServiceUnit
     private static readonly TimeSpan StopMargin = TimeSpan.FromSeconds(30);
 
     /// <summary>The unit's text. <see cref="ServiceFiles"/> must have found nothing wrong with <paramref name="settings"/>.</summary>
-    public static string Write(InstalledAgent agent, AgentSettings settings)
+    public static string Write(SystemdAgent agent, AgentSettings settings)
     {
         (string Option, string Path)[] files =
         [

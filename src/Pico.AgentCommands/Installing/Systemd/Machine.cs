@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 
-namespace Pico.AgentCommands.Installing;
+namespace Pico.AgentCommands.Installing.Systemd;
 
 /// <summary>This machine's service manager and kernel.</summary>
 internal static class Machine

@@ -1,0 +1,58 @@
+namespace Pico.AgentCommands.Installing.Systemd;
+
+/// <summary>An installed agent on Linux.</summary>
+internal sealed class SystemdAgent(string name) : InstalledAgent(name)
+{
+    /// <summary>The folder of configurations and secrets.</summary>
+    public const string Folder = "/etc/pico-agent";
+
+    /// <summary>The folder of the configurations that were replaced.</summary>
+    public const string PreviousFolder = $"{Folder}/previous";
+
+    /// <summary>The command that people type. It is a link to some agent's program, unless they have put a file there.</summary>
+    public const string Command = "/usr/local/bin/pico-agent";
+
+    private const string Units = "/etc/systemd/system";
+
+    /// <summary>Its unit.</summary>
+    public string Unit => $"{Units}/{Service}.service";
+
+    /// <summary>Its program.</summary>
+    public string Program => $"{Command}@{Name}";
+
+    /// <summary>What has the kernel load BBR at each boot.</summary>
+    public string Modules => $"/etc/modules-load.d/{Service}.conf";
+
+    /// <summary>All files that <c>install</c> writes for it.</summary>
+    public string[] Files =>
+        [Program, Config, PreviousConfig, .. Directory.Exists(Folder) ? Directory.GetFiles(Folder, $"{Name}.*.secret") : [], Modules, Unit];
+
+    public override bool IsInstalled => File.Exists(Unit);
+
+    public override bool HasParts => Array.Exists(Files, File.Exists);
+
+    public override string Config => $"{Folder}/{Name}.yaml";
+
+    public override string PreviousConfig => $"{PreviousFolder}/{Name}.yaml";
+
+    /// <summary>systemd's copy, which is there while the service runs.</summary>
+    public override string ConfigInForce => $"/run/credentials/{Service}.service/config";
+
+    /// <summary>A socket in a folder that systemd makes and removes.</summary>
+    public override string StatusSocket => $"/run/{Service}/status";
+
+    public override string StartAgain => $"sudo systemctl enable --now {Service}";
+
+    public override string Restart => $"systemctl restart {Service}";
+
+    public override string Inspect => $"systemctl status {Service}";
+
+    /// <summary>The names in the units that <c>install</c> may have written.</summary>
+    public static string[] FindNames() => Array.ConvertAll(
+        Directory.Exists(Units) ? Directory.GetFiles(Units, $"{Prefix}*.service") : [], unit => Path.GetFileNameWithoutExtension(unit)[Prefix.Length..]);
+
+    public override string CommandLine(string arguments) => $"sudo pico-agent {arguments}";
+
+    public override IServiceSetup CreateSetup(TimeProvider time) =>
+        OperatingSystem.IsLinux() ? new SystemdSetup(this, time) : throw new IOException(Machine.NoSystemd);
+}
