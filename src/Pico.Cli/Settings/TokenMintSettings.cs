@@ -25,6 +25,13 @@ internal sealed class TokenMintSettings
         .Add(
             "expires", OptionTypes.Duration(TimeSpan.FromSeconds(1), Longest, "never"), s => s.Lifetime, (s, v) => s.Lifetime = v,
             "Token lifetime.")
+        .Add(
+            "cut-off", OptionTypes.Switch, s => s.CutOff, (s, v) => s.CutOff = v,
+            "End a client's open connections when the token expires (pico.cutOff). Otherwise the expiry only refuses new ones.")
+        .Rule("cut-off", s => s.CutOff && s.Lifetime == TimeSpan.Zero ? "needs a token that expires; give --expires a duration" : null)
+        .Add(
+            "short", OptionTypes.Switch, s => s.IsShort, (s, v) => s.IsShort = v,
+            "Make a token for a SOCKS5 password: leave out typ and iat, and fail if it still has more than 255 bytes.")
         .Add("subject", OptionTypes.AnyText, s => s.Subject, (s, v) => s.Subject = v, "Subject (sub), which servers display.")
         .Add("issuer", OptionTypes.AnyText, s => s.Issuer, (s, v) => s.Issuer = v, "Issuer (iss), if servers require one.")
         .Add("audience", OptionTypes.AnyText, s => s.Audience, (s, v) => s.Audience = v, "Audience (aud), if servers require one.")
@@ -46,6 +53,10 @@ internal sealed class TokenMintSettings
     public IReadOnlyList<string> Endpoints { get; set; } = [];
 
     public TimeSpan Lifetime { get; set; } = TimeSpan.FromDays(1);
+
+    public bool CutOff { get; set; }
+
+    public bool IsShort { get; set; }
 
     public string Subject { get; set; } = "";
 

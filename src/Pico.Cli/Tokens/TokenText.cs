@@ -27,6 +27,7 @@ internal static class TokenText
         Line(output, "algorithm", report.Algorithm);
         Line(output, "key ID", report.KeyId);
         Line(output, "expires", report.Expires is { } end ? $"{ConsoleText.Time(end)} ({Distance(end - now)})" : "never");
+        Line(output, "cut-off", report.CutOff ? "a client's open connections end when it expires" : null);
         Line(output, "valid from", report.NotBefore is { } begin ? ConsoleText.Time(begin) : null);
         Line(output, "issued", report.IssuedAt is { } issued ? ConsoleText.Time(issued) : null);
         Line(output, "issuer", report.Issuer);

@@ -10,6 +10,9 @@ namespace Pico.Cli.Verbs;
 /// <summary><c>pico token mint</c>: a new token.</summary>
 internal static class TokenMintVerb
 {
+    /// <summary>The longest password of SOCKS5 (RFC 1929).</summary>
+    private const int MaxPasswordLength = 255;
+
     public static Verb Create() => new Verb<TokenMintSettings>(
         new VerbText
         {
@@ -22,6 +25,7 @@ internal static class TokenMintVerb
             [
                 ("For an agent: one endpoint and a prefix, for a day", "pico token mint --key keys/pico.key --endpoints 'orders,team-a-*' --expires 24h --out agent.token"),
                 ("Renew the token of a running agent", "pico token mint --key keys/pico.key --endpoints 'orders,team-a-*' --out agent.token --force"),
+                ("For a job at the door, by SOCKS5", "pico token mint --key keys/clients.key --endpoints acme-net --subject job-42 --expires 1h --short"),
                 ("For an operator, where the admin port asks for tokens", "curl -H \"Authorization: Bearer $(pico token mint --key keys/admin.key --expires 5m)\" localhost:8003/status"),
                 ("For servers that ask for an issuer and an audience", "pico token mint --key keys/pico.key --issuer https://ci.example.com --audience pico --subject ci"),
             ],
@@ -39,6 +43,8 @@ internal static class TokenMintVerb
                 SigningKeyFile.ThrowIfExists(settings.Out, settings.Force);
             using var key = SigningKey.Parse(InputFile.ReadBytes(settings.Key));
             minted = await TokenMinter.MintAsync(key, Request(settings), TimeProvider.System, context.Stopping);
+            if (settings.IsShort && minted.Token.Length > MaxPasswordLength)
+                return context.Fail(DoesNotFit(minted), ExitCode.Usage);
             if (settings.Out.Length > 0)
                 await SigningKeyFile.WriteAsync(settings.Out, minted.Token + "\n", isSecret: true, settings.Force, context.Warn, context.Stopping);
         }
@@ -64,11 +70,18 @@ internal static class TokenMintVerb
         return ExitCode.Clean;
     }
 
+    private static string DoesNotFit(MintedToken minted) =>
+        $"the token would have {minted.Token.Length} bytes, and a SOCKS5 password has at most {MaxPasswordLength}. "
+        + (minted.Algorithm is "ES256" or "HS256" ? "Shorten its subject or other claims" : "Use a key for ES256, whose signature is shorter")
+        + ", or leave out --short and use CONNECT";
+
     private static TokenRequest Request(TokenMintSettings settings) => new()
     {
         Algorithm = settings.Algorithm,
         Endpoints = settings.Endpoints,
         Lifetime = settings.Lifetime > TimeSpan.Zero ? settings.Lifetime : null,
+        CutOff = settings.CutOff,
+        IsShort = settings.IsShort,
         Subject = settings.Subject,
         Issuer = settings.Issuer,
         Audience = settings.Audience,

@@ -29,7 +29,8 @@ internal sealed class TokenCache(TimeSpan clockSkew, TimeProvider time)
             Put(key, entry);
         }
 
-        var isGood = entry.KeysVersion == keysVersion && !(entry.Token.Expires is { } end && time.GetUtcNow() >= end + clockSkew);
+        var acceptedUntil = entry.Token.CutOffAt ?? entry.Token.Expires + clockSkew;
+        var isGood = entry.KeysVersion == keysVersion && !(acceptedUntil is { } end && time.GetUtcNow() >= end);
         return isGood ? entry.Token : null;
     }
 

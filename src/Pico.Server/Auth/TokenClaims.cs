@@ -14,4 +14,7 @@ internal static class TokenClaims
 
     /// <summary>Requests per second.</summary>
     public const string RateLimit = "rateLimit";
+
+    /// <summary>True if what a client has open ends when its token expires. The name is short, since a SOCKS5 password has little room.</summary>
+    public const string CutOff = "cutOff";
 }

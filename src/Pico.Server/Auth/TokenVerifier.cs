@@ -98,6 +98,9 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         var read = Read(token);
         if (!read.IsValid)
             return read;
+        // Within the clock skew, such a token would open streams only to have them cut.
+        if (read.Token.CutOffAt is { } end && time.GetUtcNow() >= end)
+            return Refusal(new SecurityTokenExpiredException { Expires = end.UtcDateTime }) with { Holder = read.Token };
         // The status shows a subject shortened, and a ServiceAccount's in another form.
         string[] names = [.. new[] { token.Subject, token.Id, read.Token.Subject }.Where(name => !string.IsNullOrEmpty(name))];
         return TokenResult.Valid(read.Token with { ClockSkew = options.ClockSkew, Fingerprint = Fingerprint(token), Names = names });
@@ -160,6 +163,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         var endpoints = options.RequireEndpoints ? EndpointPatterns.None : EndpointPatterns.All;
         int? maxStreams = null;
         int? rateLimit = null;
+        var cutsOff = false;
         // Read from the payload itself: the handler's typed look-ups pass over a claim of another type, and that must not mean "no limits".
         if (!TryParse(token.EncodedPayload, out var payload))
             return TokenResult.Refused(TokenFailure.Malformed, "the token's claims cannot be read");
@@ -183,6 +187,9 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
                 return TokenResult.Refused(TokenFailure.Malformed, "the claim 'pico.maxStreams' is not a positive whole number");
             if (!TryReadLimit(pico, TokenClaims.RateLimit, out rateLimit))
                 return TokenResult.Refused(TokenFailure.Malformed, "the claim 'pico.rateLimit' is not a positive whole number");
+            if (pico.TryGetProperty(TokenClaims.CutOff, out var cutOff) && cutOff.ValueKind is not (JsonValueKind.True or JsonValueKind.False))
+                return TokenResult.Refused(TokenFailure.Malformed, "the claim 'pico.cutOff' is neither true nor false");
+            cutsOff = cutOff.ValueKind == JsonValueKind.True;
         }
 
         return TokenResult.Valid(new VerifiedToken
@@ -190,6 +197,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
             Subject = Cut(token.Subject ?? ""),
             Identity = Identity(token),
             Expires = Expires(token),
+            CutOffAt = cutsOff ? Expires(token) : null,
             Endpoints = endpoints,
             MaxStreams = maxStreams,
             RateLimit = rateLimit,

@@ -32,6 +32,9 @@ internal sealed record VerifiedToken
     /// <summary>For how long after <see cref="Expires"/> the port still accepts it.</summary>
     public TimeSpan ClockSkew { get; init; }
 
+    /// <summary>When a client's open streams end: <see cref="Expires"/> if it has the claim <c>pico.cutOff</c>; else null.</summary>
+    public DateTimeOffset? CutOffAt { get; init; }
+
     /// <summary>The endpoints that it permits.</summary>
     public required EndpointPatterns Endpoints { get; init; }
 

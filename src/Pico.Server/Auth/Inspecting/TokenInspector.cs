@@ -71,6 +71,7 @@ public static class TokenInspector
             Permits = permits?.Endpoints.ToString(),
             MaxStreams = permits?.MaxStreams,
             RateLimit = permits?.RateLimit,
+            CutOff = permits?.CutOffAt is not null,
             OtherClaims = decoded.OtherClaims,
         };
     }

@@ -62,6 +62,9 @@ public sealed record TokenReport
     /// <summary>The claim <c>pico.rateLimit</c>.</summary>
     public int? RateLimit { get; init; }
 
+    /// <summary>True if the claim <c>pico.cutOff</c> ends a client's open connections at <see cref="Expires"/>.</summary>
+    public bool CutOff { get; init; }
+
     /// <summary>The names of claims that mean nothing to Pico; their values are not shown.</summary>
     public IReadOnlyList<string> OtherClaims { get; init; } = [];
 }

@@ -1,3 +1,5 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.IdentityModel.JsonWebTokens;
@@ -8,6 +10,9 @@ namespace Pico.Server.Auth.Minting;
 /// <summary>Makes tokens. Each is verified as a server would before it is given out.</summary>
 public static class TokenMinter
 {
+    // An escaped character, such as the + of a mail address, would take six bytes.
+    private static readonly JsonSerializerOptions Unescaped = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
     /// <summary>Creates a token. Throws <see cref="FormatException"/> if a server would refuse it.</summary>
     public static async Task<MintedToken> MintAsync(SigningKey key, TokenRequest request, TimeProvider time, CancellationToken cancellationToken)
     {
@@ -18,7 +23,10 @@ public static class TokenMinter
         if (!key.Fits(algorithm))
             throw new FormatException($"the key does not fit {algorithm}; it is good for {string.Join(", ", TokenAlgorithm.All.Where(key.Fits))}");
 
-        var token = Sign(key.Signing, algorithm, request.KeyId, Payload(request, time.GetUtcNow()).ToJsonString());
+        var payload = Payload(request, time.GetUtcNow());
+        var token = request.IsShort
+            ? SignShort(key.Signing, algorithm, request.KeyId, payload)
+            : Sign(key.Signing, algorithm, request.KeyId, payload.ToJsonString());
         var verified = await VerifyAsync(key, request, token, time, cancellationToken);
         return new MintedToken(token, algorithm, verified.Expires?.UtcDateTime, verified.Endpoints.ToString());
     }
@@ -27,9 +35,21 @@ public static class TokenMinter
     internal static string Sign(SecurityKey key, string algorithm, string keyId, string payload)
     {
         key.KeyId = keyId.Length > 0 ? keyId : null;
-        var credentials = new SigningCredentials(key, algorithm) { CryptoProviderFactory = new CryptoProviderFactory { CacheSignatureProviders = false } };
-        return new JsonWebTokenHandler { SetDefaultTimesOnTokenCreation = false }.CreateToken(payload, credentials);
+        return new JsonWebTokenHandler { SetDefaultTimesOnTokenCreation = false }.CreateToken(payload, Credentials(key, algorithm));
     }
+
+    // The library's handler always writes typ.
+    private static string SignShort(SecurityKey key, string algorithm, string keyId, JsonObject payload)
+    {
+        var header = new JsonObject { ["alg"] = algorithm };
+        if (keyId.Length > 0)
+            header["kid"] = keyId;
+        var signed = $"{Base64UrlEncoder.Encode(header.ToJsonString(Unescaped))}.{Base64UrlEncoder.Encode(payload.ToJsonString(Unescaped))}";
+        return $"{signed}.{JwtTokenUtilities.CreateEncodedSignature(signed, Credentials(key, algorithm), cacheProvider: false)}";
+    }
+
+    private static SigningCredentials Credentials(SecurityKey key, string algorithm) =>
+        new(key, algorithm) { CryptoProviderFactory = new CryptoProviderFactory { CacheSignatureProviders = false } };
 
     private static JsonObject Payload(TokenRequest request, DateTimeOffset now)
     {
@@ -40,7 +60,8 @@ public static class TokenMinter
                 payload[name] = value;
         }
 
-        payload["iat"] = now.ToUnixTimeSeconds();
+        if (!request.IsShort)
+            payload["iat"] = now.ToUnixTimeSeconds();
         if (request.Lifetime is { } lifetime)
             payload["exp"] = (now + lifetime).ToUnixTimeSeconds();
         var pico = new JsonObject();
@@ -50,6 +71,8 @@ public static class TokenMinter
             pico[TokenClaims.MaxStreams] = maxStreams;
         if (request.RateLimit is { } rateLimit)
             pico[TokenClaims.RateLimit] = rateLimit;
+        if (request.CutOff)
+            pico[TokenClaims.CutOff] = true;
         if (pico.Count > 0)
             payload[TokenClaims.Pico] = pico;
         return payload;

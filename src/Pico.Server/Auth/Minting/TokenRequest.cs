@@ -30,6 +30,12 @@ public sealed record TokenRequest
     /// <summary>The claim <c>pico.rateLimit</c>; null: none.</summary>
     public int? RateLimit { get; init; }
 
+    /// <summary>The claim <c>pico.cutOff</c>: what a client has open ends when the token expires.</summary>
+    public bool CutOff { get; init; }
+
+    /// <summary>Leaves out <c>typ</c> and <c>iat</c>, which no server reads.</summary>
+    public bool IsShort { get; init; }
+
     /// <summary>True if <paramref name="text"/> may stand in <see cref="Endpoints"/>.</summary>
     public static bool IsEndpointPattern(string text) => EndpointPatterns.TryParse([text], out _, out _);
 }

@@ -37,7 +37,7 @@ internal readonly record struct ContextAdmission(
     /// <summary>Has the admitted request of <paramref name="context"/> aborted when its permission is withdrawn. Null if it cannot be.</summary>
     public StreamWatch? Watch(HttpContext context, OpenStreams streams)
     {
-        if (!streams.IsEnabled)
+        if (!streams.NeedsWatch(Token.Token))
             return null;
         var watch = streams.Watch(context.Abort);
         watch.Client = new(Client, Token.Token, IsAtOwnPort: context.Features.Get<PortOptions>() is not null, IsPreflight(context));

@@ -188,7 +188,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
     // If the permission has ended since admission, the slot aborts the stream before anything is sent.
     private void WatchPermission()
     {
-        if (!_path.Access.Streams.IsEnabled)
+        if (!_path.Access.Streams.NeedsWatch(_intake.Client.Token))
             return;
         _permission ??= _path.Access.Streams.Watch(OnPermissionWithdrawn);
         _permission.Client = _intake.Client;

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
+using Pico.Options;
 using Pico.Server.Auth;
+using Pico.Server.Limits;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
 
@@ -11,6 +13,7 @@ namespace Pico.Server.Upstreams.Access;
 /// <code>
 ///   a record or a PicoEndpoint changes ─▶ new terms for that endpoint ─▶ each of its watches judges its stream again
 ///   a client's token is revoked ───────────────────────────────────────▶ all watches do
+///   a token with the claim pico.cutOff expires ────────────────────────▶ its own watches do
 /// </code>
 /// Each stream is judged as its admission would be now, so a change that only widens ends nothing. A change costs what its endpoint has open.
 /// </summary>
@@ -19,25 +22,30 @@ internal sealed partial class OpenStreams
     private readonly ConcurrentDictionary<string, WatchedEndpoint> _endpoints = new(StringComparer.OrdinalIgnoreCase);
     private readonly RouteTable _routes;
     private readonly TokenGate _clients;
+    private readonly TimeProvider _time;
     private readonly ILogger _logger;
+    private LogThrottle _cutOffLines;
 
     /// <summary>Follows the revoked list of the proxy port. Changes of records come by <see cref="Review(IReadOnlyCollection{string})"/>.</summary>
-    public OpenStreams(RouteTable routes, AuthGates gates, ILogger<OpenStreams> logger)
+    public OpenStreams(RouteTable routes, AuthGates gates, TimeProvider time, ILogger<OpenStreams> logger)
     {
-        (_routes, _clients, _logger) = (routes, gates.Proxy, logger);
+        (_routes, _clients, _time, _logger) = (routes, gates.Proxy, time, logger);
         _clients.Revoked.Changed += ReviewAll;
     }
 
     /// <summary>Raised after the streams of these endpoints were judged by new terms.</summary>
     public event Action<IReadOnlyCollection<string>>? Reviewed;
 
-    /// <summary>False on a node without records, PicoEndpoints or revoked clients. Its streams need no watch.</summary>
+    /// <summary>False on a node without records, PicoEndpoints or revoked clients. There only a token can ask for a watch.</summary>
     public bool IsEnabled => _routes.Policies.HasDeclarations || _clients.CanWithdraw;
 
-    /// <summary>Makes a watch that calls <paramref name="end"/> at most once, from any thread. Only needed if <see cref="IsEnabled"/>.</summary>
+    /// <summary>True if a stream that was admitted with <paramref name="token"/>, or without any, can lose its permission.</summary>
+    public bool NeedsWatch(VerifiedToken? token) => IsEnabled || token is { CutOffAt: not null };
+
+    /// <summary>Makes a watch that calls <paramref name="end"/> at most once, from any thread. Only needed if <see cref="NeedsWatch"/>.</summary>
     public StreamWatch Watch(Action end) => new(this, end);
 
-    /// <summary>Watches two ends that are about to be joined, and aborts both when the permission is withdrawn. Null unless <see cref="IsEnabled"/>.</summary>
+    /// <summary>Watches two ends that are about to be joined, and aborts both when the permission is withdrawn. Null unless <see cref="NeedsWatch"/>.</summary>
     /// <param name="from">The client's end.</param>
     /// <param name="to">The stream of <paramref name="upstream"/>.</param>
     /// <param name="upstream">Where it leads.</param>
@@ -45,7 +53,7 @@ internal sealed partial class OpenStreams
     /// <param name="relayedFor">The client's node, if it is another.</param>
     public StreamWatch? Watch(SpliceEnd from, SpliceEnd to, Upstream upstream, AdmittedClient? client, string? relayedFor = null)
     {
-        if (!IsEnabled)
+        if (!NeedsWatch(client?.Token))
             return null;
         var watch = new StreamWatch(this, AbortBoth) { Client = client, RelayedFor = relayedFor };
         watch.Follow(upstream);
@@ -98,8 +106,24 @@ internal sealed partial class OpenStreams
                select (node.Key, rule);
     }
 
-    /// <summary>True if the proxy port's revoked list names <paramref name="token"/>.</summary>
-    public bool IsRevoked(VerifiedToken token) => _clients.Revoked.Has(token);
+    /// <summary>Why the streams that were admitted with <paramref name="token"/> must end; null if they may stay.</summary>
+    public string? FindWithdrawal(VerifiedToken token)
+    {
+        if (_clients.Revoked.Has(token))
+            return "the client's token was revoked";
+        return token.CutOffAt is { } end && _time.GetUtcNow() >= end ? "the client's token expired, and has the claim pico.cutOff" : null;
+    }
+
+    /// <summary>Has <paramref name="watch"/> judge its stream again at <paramref name="date"/>. Never throws.</summary>
+    public async Task ReviewAtAsync(StreamWatch watch, DateTimeOffset date, CancellationToken cancellationToken)
+    {
+        await WallClock.WaitUntilAsync(date, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (cancellationToken.IsCancellationRequested)
+            return;
+        var endpointId = watch.Upstream?.EndpointId ?? "";
+        if (TryReview(watch, static watch => watch.Review()) is { } reason && _cutOffLines.TryTake(_time))
+            LogCutOff(_logger, endpointId, reason);
+    }
 
     /// <summary>Adds <paramref name="watch"/> to an endpoint's. Either it finds the terms of a change, or the review of that change finds it.</summary>
     public WatchedEndpoint Join(string endpointId, StreamWatch watch)
@@ -148,23 +172,26 @@ internal sealed partial class OpenStreams
     private int Review(WatchedEndpoint endpoint, Func<StreamWatch, string?> review)
     {
         var watches = endpoint.Snapshot();
-        foreach (var (reason, count) in watches.Select(TryReview).OfType<string>().CountBy(reason => reason))
+        foreach (var (reason, count) in watches.Select(watch => TryReview(watch, review)).OfType<string>().CountBy(reason => reason))
             LogEnded(_logger, count, endpoint.Id, reason);
         return watches.Length;
+    }
 
-        string? TryReview(StreamWatch watch)
+    private string? TryReview(StreamWatch watch, Func<StreamWatch, string?> review)
+    {
+        try
         {
-            try
-            {
-                return review(watch);
-            }
-            catch (Exception exception)
-            {
-                AuthLog.NotEnded(_logger, exception); // one fault must not keep all others in
-                return null;
-            }
+            return review(watch);
+        }
+        catch (Exception exception)
+        {
+            AuthLog.NotEnded(_logger, exception); // one fault must not keep all others in
+            return null;
         }
     }
+
+    [LoggerMessage(2329, LogLevel.Information, "Ended an open stream to {Endpoint}: {Reason}.")]
+    private static partial void LogCutOff(ILogger logger, string endpoint, string reason);
 
     [LoggerMessage(2325, LogLevel.Information, "Ended {Count} open streams to {Endpoint}: {Reason}.")]
     private static partial void LogEnded(ILogger logger, int count, string endpoint, string reason);

@@ -11,6 +11,8 @@ internal sealed class StreamWatch(OpenStreams streams, Action end) : IDisposable
     private WatchedEndpoint? _endpoint; // under _lock
     private Upstream? _upstream; // under _lock; null while nothing passes
     private bool _isOver; // under _lock
+    private DateTimeOffset? _cutOffAt; // under _lock
+    private CancellationTokenSource? _cutOffWait; // under _lock; there while _cutOffAt is
 
     /// <summary>The client; null for a relayed stream, whose client only the other node knows. Set it before <see cref="Follow"/>.</summary>
     public AdmittedClient? Client { get; set; }
@@ -35,10 +37,15 @@ internal sealed class StreamWatch(OpenStreams streams, Action end) : IDisposable
             }
 
             _upstream = upstream;
-            if (FindWithdrawal(upstream) is null)
-                return true;
-            streams.Renew(_endpoint); // a wider rule admits clients a moment before its review
-            return EndFor(FindWithdrawal(upstream)) is null;
+            if (FindWithdrawal(upstream) is not null)
+            {
+                streams.Renew(_endpoint); // a wider rule admits clients a moment before its review
+                if (EndFor(FindWithdrawal(upstream)) is not null)
+                    return false;
+            }
+
+            WaitForCutOff(Client?.Token?.CutOffAt);
+            return !_isOver;
         }
     }
 
@@ -73,13 +80,28 @@ internal sealed class StreamWatch(OpenStreams streams, Action end) : IDisposable
         {
             streams.Leave(_endpoint, this);
             (_isOver, _endpoint, _upstream) = (true, null, null);
+            WaitForCutOff(null);
         }
+    }
+
+    // The requests of one connection can bring different tokens.
+    private void WaitForCutOff(DateTimeOffset? date)
+    {
+        if (date == _cutOffAt)
+            return;
+        _cutOffWait?.Cancel();
+        _cutOffWait?.Dispose();
+        (_cutOffAt, _cutOffWait) = (date, null);
+        if (date is null)
+            return;
+        _cutOffWait = new();
+        _ = streams.ReviewAtAsync(this, date.Value, _cutOffWait.Token);
     }
 
     private string? FindWithdrawal(Upstream upstream)
     {
-        if (Client?.Token is { } token && streams.IsRevoked(token))
-            return "the client's token was revoked";
+        if (Client?.Token is { } token && streams.FindWithdrawal(token) is { } reason)
+            return reason;
         var terms = _endpoint!.Terms;
         return terms.FindWithdrawal(upstream) ?? Client?.FindRefusal(upstream.EndpointId, terms.Rule, terms.IsPrivate(upstream));
     }
