@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Text;
+using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Observing.AccessLogs;
 using Pico.Server.Observing.Tracing;
@@ -94,6 +95,15 @@ internal sealed class RequestWatch(RequestObserver observer)
             return;
         _entry.Protocol = protocol;
         _entry.Client = client;
+    }
+
+    /// <summary>Records whose token the client has shown, and the <paramref name="destination"/> that it has asked a proxy for.</summary>
+    public void Identify(VerifiedToken? token, string? destination = null)
+    {
+        if (_entry is null)
+            return;
+        _entry.Subject = token?.Subject ?? "";
+        _entry.Destination = destination ?? "";
     }
 
     /// <summary>Starts a span for a non-HTTP connection.</summary>

@@ -19,7 +19,7 @@ internal static class ProxyDefinitions
     public static OptionSet<ProxyOptions> All { get; } = new OptionSet<ProxyOptions>()
         .Add(
             "proxy.bind-addr", OptionTypes.Address, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Where clients connect: HTTP/1.1, HTTP/2, WebSocket, gRPC, and pico forward.")
+            "Where clients connect: HTTP/1.1, HTTP/2, WebSocket, gRPC, and pico forward. With proxy.auth also SOCKS5 and CONNECT.")
         .Add(
             "proxy.ports", OptionTypes.Map<PortOptions>("endpoint=address,…", PortSpecs.Rule, PortSpecs.Parse, PortSpecs.Format), o => o.Ports, (o, v) => o.Ports = v,
             "Ports that each lead to one TCP or HTTP endpoint. Settings: tls, alpn, proxy-protocol, tokens, open, protocol.")
@@ -89,6 +89,9 @@ internal static class ProxyDefinitions
         .Add(
             "proxy.allow-preflights", OptionTypes.Switch, o => o.AllowPreflights, (o, v) => o.AllowPreflights = v,
             "Let an endpoint with access=preflight exempt CORS preflights from proxy.auth, also at ports with tokens.")
+        .Add(
+            "proxy.send-subject", OptionTypes.Switch, o => o.SendSubject, (o, v) => o.SendSubject = v,
+            "Tell agents the subject of a TCP client's token, for their connection log. Subjects can be personal data.")
         .Include(AccessLogDefinitions.All, o => o.AccessLog)
         .Include(LimitDefinitions.OfProxy, o => o.Limits);
 

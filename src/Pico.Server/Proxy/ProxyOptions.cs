@@ -84,6 +84,9 @@ public sealed class ProxyOptions
     /// <summary><c>proxy.allow-preflights</c>.</summary>
     public bool AllowPreflights { get; set; } = true;
 
+    /// <summary><c>proxy.send-subject</c>.</summary>
+    public bool SendSubject { get; set; }
+
     /// <summary><c>proxy.max-connections</c>.</summary>
     public int MaxConnections { get; set; } = DefaultMaxConnections;
 

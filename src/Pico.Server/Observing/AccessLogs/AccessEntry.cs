@@ -64,6 +64,12 @@ internal sealed class AccessEntry
     /// <summary>The client: as trusted proxies name it, else the peer.</summary>
     public IPAddress? Client { get; set; }
 
+    /// <summary>The subject of the client's verified token; empty if there is none.</summary>
+    public string Subject { get; set; } = "";
+
+    /// <summary>The host and port that a client of SOCKS5 or CONNECT has asked for, as it wrote them; empty for other clients.</summary>
+    public string Destination { get; set; } = "";
+
     /// <summary>The response's status; 0 where there is none.</summary>
     public int Status { get; set; }
 
@@ -118,7 +124,7 @@ internal sealed class AccessEntry
         Time = default;
         StartedAt = ConnectedAt = HeadAt = EndedAt = BytesIn = BytesOut = 0;
         Method = Target = Host = UserAgent = RequestId = TraceId = default;
-        Protocol = EndpointId = "";
+        Protocol = EndpointId = Subject = Destination = "";
         Upstream = null;
         Client = null;
         Status = Tries = 0;

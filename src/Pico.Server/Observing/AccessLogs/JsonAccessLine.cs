@@ -14,7 +14,8 @@ internal sealed class JsonAccessLine(AccessLogOptions options, string nodeId, lo
         Upstream = JsonEncodedText.Encode("upstream"), UpstreamId = JsonEncodedText.Encode("upstreamId"), RelayNode = JsonEncodedText.Encode("relayNode"),
         Tries = JsonEncodedText.Encode("tries"), Upgraded = JsonEncodedText.Encode("upgraded"), Wait = JsonEncodedText.Encode("waitMs"), Head = JsonEncodedText.Encode("headMs"),
         Total = JsonEncodedText.Encode("totalMs"), BytesIn = JsonEncodedText.Encode("bytesIn"), BytesOut = JsonEncodedText.Encode("bytesOut"),
-        UserAgent = JsonEncodedText.Encode("userAgent"), RequestId = JsonEncodedText.Encode("requestId"), TraceId = JsonEncodedText.Encode("traceId");
+        UserAgent = JsonEncodedText.Encode("userAgent"), RequestId = JsonEncodedText.Encode("requestId"), TraceId = JsonEncodedText.Encode("traceId"),
+        Subject = JsonEncodedText.Encode("subject"), Destination = JsonEncodedText.Encode("destination");
 
     private readonly Utf8JsonWriter _json = new(Stream.Null, new JsonWriterOptions { SkipValidation = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
     private readonly ArrayBufferWriter<byte> _joined = new();
@@ -30,6 +31,8 @@ internal sealed class JsonAccessLine(AccessLogOptions options, string nodeId, lo
         _json.WriteString(Node, _node);
         Add(Endpoint, entry.EndpointId);
         AddClient(entry);
+        Add(Subject, entry.Subject);
+        Add(Destination, entry.Destination);
         Add(Method, entry.Text(entry.Method));
         Add(Host, entry.Text(entry.Host));
         Add(Path, path);

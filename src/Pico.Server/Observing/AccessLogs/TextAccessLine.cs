@@ -58,6 +58,8 @@ internal sealed class TextAccessLine(AccessLogOptions options, string nodeId, lo
             Add(output, " relay="u8, upstream.NodeId);
         }
 
+        Add(output, " subject="u8, entry.Subject);
+        Add(output, " destination="u8, entry.Destination);
         Add(output, " error="u8, entry.Error == ProxyError.None ? "" : ProxyErrors.Code(entry.Error));
         Add(output, " trace="u8, entry.Text(entry.TraceId));
         Add(output, " request="u8, entry.Text(entry.RequestId));

@@ -48,6 +48,7 @@ internal sealed partial class GeneralPath(
 
         var admission = await ContextAdmission.DecideAsync(context, access, endpoints); // 1
         var (error, policy, endpoint, token, _) = admission;
+        watch?.Identify(token.Token);
         var problem = policy.Access.TakesBasic ? ProblemCase.AsksForPassword : ProblemCase.Usual;
         var permit = default(RequestPermit);
         if (error == ProxyError.None)

@@ -221,7 +221,11 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
         Body = new BodyScanner(Request.Framing);
         var step = Admit(head, target, out var address);
         if (step is IntakeStep.Relay or IntakeStep.Refuse && watch.IsWanted)
+        {
             RequestObservation.Begin(watch, Request, head, target, trail, client);
+            watch.Identify(Token.Token);
+        }
+
         if (step == IntakeStep.Relay)
         {
             Rewrite = HeadRewrite.IsNeeded(Policy, client.Hop) ? _rewrite ??= new() : null;
