@@ -89,11 +89,12 @@ simulate: benchmarks
 format:
 	@dotnet format --no-restore
 
-## lint: fails if the layout of the code is not what `make format` gives; every build runs the analyzers and checks most of the style
+## lint: fails if the layout of the code is not what `make format` gives, or a script or workflow has a fault; every build runs the analyzers and checks most of the style
 lint:
 	@echo "Checking the format …"
 	@dotnet format whitespace --no-restore --verify-no-changes
 	@shellcheck $(filter-out %.proj,$(wildcard release/*)) .ci/run tests/images tests/released tests/run tests/tools
+	@PATH=$$PATH:artifacts/tools/actionlint/bin actionlint
 
 ## publish: what is shipped, into artifacts/publish/agent and artifacts/publish/server; one native file each
 publish: publish-agent publish-server

@@ -1,4 +1,5 @@
-# Builds a release, publishes it and signs it with the workflow's own identity.
+# Tests a commit, builds its release, publishes that and signs it with the workflow's own identity.
+# After a failure, run it again with the same version: each step that publishes accepts what is there already.
 # Secrets: REGISTRY_USER, REGISTRY_PASSWORD, and NUGET_KEY if a feed is given.
 name: release
 
@@ -12,62 +13,86 @@ on:
 permissions:
   contents: read
 
+concurrency: release
+
 defaults:
   run: {shell: bash}
 
 env:
   VERSION: ${{ inputs.version }}
   REGISTRY: ${{ inputs.registry }}
-  # The SDK that wrote the lock files. Another one asks for other compiler packages, and a locked restore fails.
-  SDK: 10.0.401
 
 jobs:
-  linux:
+  # Images and packages are public as soon as they are pushed. So a version that belongs to another commit is refused before that.
+  version:
     runs-on: ubuntu-latest
-    # The programs need the glibc of the system that links them, or a newer one.
-    container: debian:12
-    timeout-minutes: 60
+    timeout-minutes: 5
     steps:
-      - run: apt-get update && apt-get install --yes curl git libicu72 && git config --global --add safe.directory "$PWD"
       - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
-        with: {dotnet-version: "${{ env.SDK }}"}
+        with: {fetch-depth: 0}
+      - run: |
+          if tagged=$(git rev-parse --verify --quiet "refs/tags/v$VERSION^{commit}") && [[ $tagged != "$GITHUB_SHA" ]]; then
+            echo "Version $VERSION is the release of $tagged. Choose another version for $GITHUB_SHA." >&2
+            exit 1
+          fi
+
+  check:
+    needs: version
+    uses: ./.github/workflows/check.yml
+
+  linux:
+    needs: check
+    runs-on: ubuntu-latest
+    # The programs get Debian's OpenSSL, and the images its C library.
+    container: {image: "debian:12", options: --privileged --init}
+    timeout-minutes: 90
+    steps:
+      - run: apt-get update && apt-get install --yes bzip2 curl git libicu72 make && git config --global --add safe.directory "$PWD"
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/tools
       - run: release/tools && make release VERSION="$VERSION"
+      - name: Test the release's files, those for arm64 too
+        run: |
+          PICO_TEST_ARTIFACTS=$PWD/artifacts/release/$VERSION PROJECTS=Pico.IntegrationTests \
+            make test NATIVE=0 ARGS="--filter-class *.ReleaseTests *.LinuxProgramTests"
       - uses: actions/upload-artifact@v4
-        with: {name: linux, path: "artifacts/release/${{ inputs.version }}"}
+        with: {name: linux, path: "artifacts/release/${{ inputs.version }}", overwrite: true}
 
   others:
+    needs: check
     strategy:
       matrix:
         include:
-          - {runtime: osx-arm64, runner: macos-latest}
-          - {runtime: win-x64, runner: windows-latest}
-          - {runtime: linux-musl-x64, runner: ubuntu-latest, container: "mcr.microsoft.com/dotnet/sdk:10.0-alpine-aot"}
+          - {runtime: osx-arm64, runner: macos-latest, programs: "pico:Pico.Cli pico-agent:Pico.AgentCli"}
+          # The agent for Windows comes from `make release`.
+          - {runtime: win-x64, runner: windows-latest, programs: "pico:Pico.Cli"}
+          - {runtime: linux-musl-x64, runner: ubuntu-latest, programs: "pico:Pico.Cli pico-agent:Pico.AgentCli", container: "mcr.microsoft.com/dotnet/sdk:10.0-alpine-aot"}
     runs-on: ${{ matrix.runner }}
     container: ${{ matrix.container }}
     timeout-minutes: 60
     env:
       RUNTIME: ${{ matrix.runtime }}
+      PROGRAMS: ${{ matrix.programs }}
     steps:
       - if: matrix.container
         shell: sh
         run: apk add bash
       - uses: actions/checkout@v4
       - if: ${{ !matrix.container }}
-        uses: actions/setup-dotnet@v4
-        with: {dotnet-version: "${{ env.SDK }}"}
+        uses: ./.github/actions/tools
       # The lock files cover the glibc platforms only.
       - run: |
           shopt -s nullglob
-          for program in pico:Pico.Cli pico-agent:Pico.AgentCli; do
+          for program in $PROGRAMS; do
             name=${program%:*}
             dotnet publish "src/${program#*:}" --runtime "$RUNTIME" --output "$name" "-p:Version=$VERSION" -p:RestoreLockedMode=false
             rm -rf "$name"/*.{pdb,dbg,dSYM}
             for file in LICEN[CS]E* NOTICE*; do cp "$file" "$name"; done
+            "$name/$name" version
             tar -czf "$name-$VERSION-$RUNTIME.tar.gz" -C "$name" .
           done
       - uses: actions/upload-artifact@v4
-        with: {name: "${{ matrix.runtime }}", path: "*.tar.gz"}
+        with: {name: "${{ matrix.runtime }}", path: "*.tar.gz", overwrite: true}
 
   publish:
     needs: [linux, others]
@@ -100,12 +125,18 @@ jobs:
           KEY: ${{ secrets.NUGET_KEY }}
         run: |
           for file in ./*.{any,linux-*}."$VERSION".nupkg {pico,pico-agent,Pico.AspNetCore}."$VERSION".nupkg; do
-            dotnet nuget push "$file" --source "$FEED" --api-key "$KEY"
+            dotnet nuget push "$file" --source "$FEED" --api-key "$KEY" --skip-duplicate
           done
       - name: Sign the checksums and publish the files
         env:
           GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
         run: |
           sha256sum -- *-{osx,win,linux-musl}-*.tar.gz >>SHA256SUMS
           cosign sign-blob --yes --bundle SHA256SUMS.bundle SHA256SUMS
-          gh release create "v$VERSION" --repo "$GITHUB_REPOSITORY" --target "$GITHUB_SHA" --generate-notes ./*
+          # It stays a draft until all of its files are there.
+          gh release view "v$VERSION" >/dev/null 2>&1 || gh release create "v$VERSION" --draft --target "$GITHUB_SHA" --generate-notes
+          gh release upload "v$VERSION" --clobber ./*
+          prerelease=false
+          [[ $VERSION != *-* ]] || prerelease=true
+          gh release edit "v$VERSION" --draft=false --prerelease="$prerelease" --target "$GITHUB_SHA"

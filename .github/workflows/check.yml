@@ -1,0 +1,33 @@
+# Checks a pull request, and each release before it is built.
+name: check
+
+on:
+  pull_request:
+  push: {branches: [main]}
+  workflow_call:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: check-${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+defaults:
+  run: {shell: bash}
+
+jobs:
+  linux:
+    runs-on: ubuntu-latest
+    # The tests use Debian's packages, and make network namespaces and sandboxes of their own.
+    container: {image: "debian:12", options: --privileged --init}
+    timeout-minutes: 60
+    steps:
+      - run: apt-get update && apt-get install --yes bzip2 curl git libicu72 make && git config --global --add safe.directory "$PWD"
+      - uses: actions/checkout@v4
+        # Tests that mix versions build the releases from the history.
+        with: {fetch-depth: 0}
+      - uses: ./.github/actions/tools
+      - run: make test-tools build lint
+      # With CI=true a skipped test fails the run. Here the tests of a release's files are skipped, since there is none.
+      - run: env --unset CI make test
