@@ -28,6 +28,6 @@ jobs:
         # Tests that mix versions build the releases from the history.
         with: {fetch-depth: 0}
       - uses: ./.github/actions/tools
-      - run: make test-tools build lint
+      - run: make test-tools build lint site
       # With CI=true a skipped test fails the run. Here the tests of a release's files are skipped, since there is none.
       - run: env --unset CI make test
