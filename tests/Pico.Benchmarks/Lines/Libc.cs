@@ -5,7 +5,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Pico.Benchmarks.Lines;
 
-/// <summary>The system calls that a line needs and .NET lacks. The numbers are those of Linux on x64 and arm64.</summary>
+/// <summary>The system calls that the benchmarks need and .NET lacks. The numbers are those of Linux on x64 and arm64.</summary>
 internal static class Libc
 {
     private const int NetworkNamespace = 0x40000000; // CLONE_NEWNET
@@ -45,6 +45,15 @@ internal static class Libc
         _ = Poll(watched, (nuint)watched.Length, in timeout, signals: 0);
     }
 
+    /// <summary>The CPU that all threads of a process have used, also those that have ended.</summary>
+    public static TimeSpan ReadCpu(int processId)
+    {
+        if (GetCpuClock(processId, out var clock) is not 0 and var error)
+            throw new Win32Exception(error);
+        Check(GetTime(clock, out var time), "clock_gettime");
+        return TimeSpan.FromSeconds(time.Seconds) + TimeSpan.FromTicks(time.Nanoseconds / TimeSpan.NanosecondsPerTick);
+    }
+
     /// <summary>Takes one packet, and gives its size; -1 if none waits.</summary>
     [DllImport("libc", EntryPoint = "read")]
     public static extern nint Read(SafeFileHandle device, [Out] byte[] packet, nint capacity);
@@ -55,6 +64,12 @@ internal static class Libc
 
     private static int Check(int result, string call) =>
         result >= 0 ? result : throw new Win32Exception($"{call}: {Marshal.GetLastPInvokeErrorMessage()}");
+
+    [DllImport("libc", EntryPoint = "clock_getcpuclockid")]
+    private static extern int GetCpuClock(int processId, out int clock);
+
+    [DllImport("libc", EntryPoint = "clock_gettime", SetLastError = true)]
+    private static extern int GetTime(int clock, out TimeSpec time);
 
     [DllImport("libc", EntryPoint = "setns", SetLastError = true)]
     private static extern int SetNamespace(SafeFileHandle space, int kind);

@@ -58,9 +58,10 @@ internal sealed class ManagedProcess : IAsyncDisposable
     }
 
     /// <summary>Ends it as a crash does, if it runs.</summary>
-    public async ValueTask KillAsync()
+    /// <param name="entireProcessTree">To find its children, .NET reads all processes of the machine. That takes too long for a thousand.</param>
+    public async ValueTask KillAsync(bool entireProcessTree = true)
     {
-        _process.Kill(entireProcessTree: true);
+        _process.Kill(entireProcessTree);
         await _process.WaitForExitAsync(CancellationToken.None);
     }
 

@@ -36,6 +36,8 @@ internal static class PageSections
                 words.RemoveRange(index, 2);
         }
 
+        if (words.IndexOf(CommonOptions.Baseline.Name) is >= 0 and var baseline)
+            (words[baseline + 1], words[baseline + 2]) = ("OLD/server/pico", "OLD/agent/pico-agent");
         return words.Count == 0 ? $"make {target}" : $"make {target} ARGS=\"{string.Join(' ', words)}\"";
     }
 

@@ -13,6 +13,9 @@ internal sealed record ScaleContext(Workspace Workspace, PicoExecutables Pico, S
 {
     /// <summary>The names of the parts and cases that run.</summary>
     public IReadOnlyList<string> Chosen { get; init; } = [];
+
+    /// <summary>The programs of another build, which the quiet fleet is compared with.</summary>
+    public PicoExecutables? Baseline { get; init; }
 }
 
 /// <summary>How much of everything.</summary>
@@ -31,10 +34,18 @@ internal sealed record ScaleSizes
         KeysPerPeer = 1_000,
         Idle = TimeSpan.FromSeconds(12),
         Fleet = FleetSizes.Small,
+        QuietTunnels = [100],
+        QuietSettling = TimeSpan.FromSeconds(10),
     };
 
     /// <summary>The standing fleet.</summary>
     public FleetSizes Fleet { get; init; } = new();
+
+    /// <summary>The sizes of the quiet fleet.</summary>
+    public IReadOnlyList<int> QuietTunnels { get; init; } = [200, 2_000];
+
+    /// <summary>How long a pool rests before it is measured. A node of 0.2.0 probes a tunnel more often for 90 s after its last use.</summary>
+    public TimeSpan QuietSettling { get; init; } = TimeSpan.FromSeconds(95);
 
     /// <summary>Agents with a tunnel each.</summary>
     public int Tunnels { get; init; } = 10_000;

@@ -1,5 +1,6 @@
 using Pico.Benchmarks.Scale.Fleet;
 using Pico.Benchmarks.Scale.Parts;
+using Pico.Benchmarks.Scale.Quiet;
 using Pico.Benchmarks.Scale.Reports;
 
 namespace Pico.Benchmarks.Scale;
@@ -13,6 +14,7 @@ internal sealed record ScalePart(string Name, Func<ScaleContext, CancellationTok
     public static IReadOnlyList<ScalePart> All { get; } =
     [
         new("idle", IdlePart.RunAsync),
+        new("quiet", QuietPart.RunAsync),
         new("storm", StormPart.RunAsync),
         new("websockets", WebSocketPart.RunAsync),
         new("endpoints", EndpointPart.RunAsync),

@@ -16,6 +16,20 @@ internal static class CommonOptions
         Description = "Path of a published `pico-agent` to measure instead of publishing one.",
     };
 
+    public static Option<FileInfo[]> Baseline { get; } = new Option<FileInfo[]>("--baseline")
+    {
+        Description = "`pico` and `pico-agent` of another build, to measure beside this one. Of the scale benchmarks, only `quiet` uses it.",
+        Arity = new(2, 2),
+        AllowMultipleArgumentsPerToken = true,
+    }.AcceptExistingOnly();
+
+    /// <summary>The options that name programs.</summary>
+    public static IEnumerable<Option> Programs => [Baseline, PicoServer, PicoAgent];
+
+    /// <summary>The programs of <c>--baseline</c>, if it is given.</summary>
+    public static PicoExecutables? BaselineOf(ParseResult parsed) =>
+        parsed.GetValue(Baseline) is [var server, var agent] ? new(server.FullName, agent.FullName) : null;
+
     /// <summary>A list of names out of a table, separated by commas. <paramref name="byDefault"/> tells what runs without it.</summary>
     public static Option<string[]> Names(string option, string description, IEnumerable<string> allowed, string byDefault = "all")
     {

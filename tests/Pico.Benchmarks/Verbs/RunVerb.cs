@@ -32,12 +32,6 @@ internal static class RunVerb
         DefaultValueFactory = _ => 3,
     };
     private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Update docs/benchmarks.md, as a run without options does." };
-    private static readonly Option<FileInfo[]> Baseline = new Option<FileInfo[]>("--baseline")
-    {
-        Description = "`pico` and `pico-agent` of another build, to measure in turn with this one.",
-        Arity = new(2, 2),
-        AllowMultipleArgumentsPerToken = true,
-    }.AcceptExistingOnly();
 
     public static void AddTo(RootCommand root)
     {
@@ -50,7 +44,7 @@ internal static class RunVerb
             });
         }
 
-        foreach (var option in new Option[] { Quick, Targets, Scenarios, Connections, Seconds, Repeat, WriteDocs, Baseline, CommonOptions.PicoServer, CommonOptions.PicoAgent })
+        foreach (var option in new Option[] { Quick, Targets, Scenarios, Connections, Seconds, Repeat, WriteDocs }.Concat(CommonOptions.Programs))
             root.Add(option);
         root.SetAction(RunAsync);
     }
@@ -82,10 +76,10 @@ internal static class RunVerb
         var path = Path.Combine(workspace.Artifacts, "bench.jsonl");
         JsonLines.Write(path, measurements);
         Console.WriteLine($"wrote {path}");
-        var table = DeployedReport.Markdown(measurements);
+        var (section, table) = LatencyReport.Markdown(measurements) is { } latency ? ("latency", latency) : ("deployed", DeployedReport.Markdown(measurements));
         Console.WriteLine(table);
         if (writesDocs)
-            PageSections.Write(workspace, "deployed", table ?? throw new BenchmarkException("--write-docs needs the four deployed targets."), parsed, time);
+            PageSections.Write(workspace, section, table ?? throw new BenchmarkException("--write-docs needs the four deployed targets."), parsed, time);
         Console.WriteLine($"{time.GetElapsedTime(start).TotalSeconds:N0} s");
         var broken = Goal.Compare(measurements).Where(goal => goal is { IsGuard: true, IsMet: false }).Select(goal => $"{goal.Text}: {goal.Measured}, required {goal.Required}").ToArray();
         return broken.Length == 0 ? 0 : throw new BenchmarkException("What does not depend on the machine got worse: " + string.Join("; ", broken));
@@ -145,9 +139,9 @@ internal static class RunVerb
     {
         var named = parsed.GetValue(Targets) ?? [];
         List<Target> targets = [.. Target.All.Where(target => named.Length == 0 ? target.IsDeployed : named.Contains(target.Name))];
-        if (parsed.GetValue(Baseline) is not [var server, var agent])
+        if (CommonOptions.BaselineOf(parsed) is not { } baseline)
             return targets;
         var originals = targets.Where(target => target.NeedsPico).DefaultIfEmpty(Target.All.Single(target => target.Name == "pico"));
-        return [.. targets, .. originals.Select(target => target.Baseline(new(server.FullName, agent.FullName)))];
+        return [.. targets, .. originals.Select(target => target.Baseline(baseline))];
     }
 }

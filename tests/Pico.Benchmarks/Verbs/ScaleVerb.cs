@@ -18,7 +18,7 @@ internal static class ScaleVerb
     {
         var command = new Command("scale", "Many tunnels, streams and endpoints, and a large cluster: memory, CPU, time.")
         {
-            Only, Quick, WriteDocs, CommonOptions.PicoServer, CommonOptions.PicoAgent,
+            Only, Quick, WriteDocs, CommonOptions.Baseline, CommonOptions.PicoServer, CommonOptions.PicoAgent,
         };
         command.SetAction(RunAsync);
         return command;
@@ -36,7 +36,8 @@ internal static class ScaleVerb
             var start = time.GetTimestamp();
             void Say(string text) => Console.WriteLine($"{part.Name} {time.GetElapsedTime(start):mm\\:ss}  {text}");
             var sizes = parsed.GetValue(Quick) ? ScaleSizes.Quick : ScaleSizes.Full;
-            var result = await part.RunAsync(new ScaleContext(workspace, pico, sizes, time, Say) { Chosen = names }, cancellation);
+            var context = new ScaleContext(workspace, pico, sizes, time, Say) { Chosen = names, Baseline = CommonOptions.BaselineOf(parsed) };
+            var result = await part.RunAsync(context, cancellation);
             missed += result.Figures.Count(figure => figure.IsMissed);
             ScaleReport.Print(AnsiConsole.Console, result);
             // The command line begins with the verb.

@@ -13,7 +13,7 @@ internal static class SoakVerb
     /// <summary>Room for the table's rows; without a terminal the console would assume 80 columns.</summary>
     private const int MinWidth = 120;
 
-    private static readonly string[] Columns = ["what", "after the first tenth", "in the last tenth", "at most", ""];
+    private static readonly string[] Columns = ["what", "at the start", "in the last tenth", "at most", ""];
 
     private static readonly Option<int> Minutes = new("--minutes") { Description = "How long it runs; 2 at least.", DefaultValueFactory = _ => 60 };
     private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write its section of docs/benchmarks.md." };
@@ -69,9 +69,8 @@ internal static class SoakVerb
     private static string Summary(IReadOnlyList<Goal> goals)
     {
         var shown = goals.Where(goal =>
-            !goal.IsMet || goal.Text is "server: resident memory" or "agent: resident memory" or SoakVerdict.AgentPeak or SoakVerdict.Latency);
-        var rows = shown.Select(goal => new[] { goal.Text, goal.Aimed, goal.IsMet ? goal.Measured : $"**{goal.Measured}**" });
-        return MarkdownTable.Of(["what", "second tenth", "last tenth"], rows)
-            + $"\n{goals.Count(goal => goal.IsMet)} of {goals.Count} figures stayed within their bounds.";
+            !goal.IsMet || goal.Text is $"server: {SoakVerdict.Memory}" or $"agent: {SoakVerdict.Memory}" or SoakVerdict.AgentPeak or SoakVerdict.Latency);
+        var rows = shown.Select(goal => new[] { goal.Text, goal.Aimed, goal.IsMet ? goal.Measured : $"**{goal.Measured}**", goal.Required });
+        return MarkdownTable.Of(["what", "at the start", "in the last tenth", "bound"], rows);
     }
 }

@@ -1,0 +1,97 @@
+using System.Globalization;
+using Pico.Benchmarks.Processes;
+using Pico.Benchmarks.Reports;
+using Pico.Benchmarks.Scale.Fleet;
+using Pico.Benchmarks.Scale.Reports;
+using Pico.Benchmarks.Targets;
+
+namespace Pico.Benchmarks.Scale.Quiet;
+
+/// <summary>What tunnels cost that carry little or nothing. A baseline's fleet runs at the same time, so both meet the same machine.</summary>
+internal static class QuietPart
+{
+    private const string Idle = "idle", Pool = "a pool of idle sessions", Requests = "a request in 10 s";
+    private const double MaxPackets = 2, MaxAgentWakeUps = 2;
+
+    private static readonly string[] Columns = ["tunnels", "each has", "node's CPU per tunnel, µs/s", "packets per tunnel, /s", "node's wake-ups, /s", "an agent's wake-ups, /s"];
+
+    public static async Task<ScaleResult> RunAsync(ScaleContext context, CancellationToken cancellation)
+    {
+        var ports = FreePort.Take(2);
+        await using var web = NginxProcess.StartService(context.Workspace, ports[0], context.Time);
+        await using var database = DatabaseService.Start(ports[1], context.Time);
+        List<Row> rows = [];
+        var keyExchange = "";
+        foreach (var tunnels in context.Sizes.QuietTunnels)
+        {
+            await using var own = new QuietFleet(context, 0, tunnels);
+            await using var baseline = context.Baseline is null ? null : new QuietFleet(context with { Pico = context.Baseline }, 1, tunnels);
+            QuietFleet[] fleets = baseline is null ? [own] : [own, baseline];
+            context.Say($"{tunnels:N0} tunnels connect");
+            foreach (var fleet in fleets)
+                await fleet.StartAsync(ports[0], ports[1], cancellation);
+            keyExchange = await own.ReadKeyExchangeAsync(cancellation);
+            rows.AddRange(await MeasureAsync(context, fleets, tunnels, cancellation));
+        }
+
+        return new ScaleResult(
+            $"One node, and agents with two wss:// tunnels each. A pool has {QuietFleet.SessionsPerTunnel} sessions for each tunnel. "
+                + $"Each case is measured for {context.Sizes.Idle.TotalSeconds:N0} s.",
+            [.. rows.SelectMany(Goals)])
+        {
+            Summary = MarkdownTable.Of(Columns, rows.Select(Cells))
+                + $"\n{(context.Baseline is null ? "" : "The baseline's figures stand in parentheses. ")}The key exchange was {keyExchange}.",
+        };
+    }
+
+    private static async Task<List<Row>> MeasureAsync(ScaleContext context, QuietFleet[] fleets, int tunnels, CancellationToken cancellation)
+    {
+        var (duration, settling) = (context.Sizes.Idle, QuietFleet.RequestInterval);
+        List<Row> rows = [];
+        await CaseAsync(Idle, settling);
+
+        var sessions = (await Task.WhenAll(fleets.Select(fleet => fleet.OpenPoolAsync(cancellation)))).SelectMany(pool => pool).ToList();
+        await CaseAsync(Pool, context.Sizes.QuietSettling);
+        if (await FleetSession.CountEndedAsync(sessions, cancellation) is > 0 and var ended)
+            throw new BenchmarkException($"{ended:N0} of {sessions.Count:N0} idle sessions have ended.");
+        sessions.ForEach(session => session.Dispose());
+
+        await Task.WhenAll([CaseAsync(Requests, settling), .. fleets.Select(fleet => fleet.RequestAsync(settling + duration, cancellation))]);
+        return rows;
+
+        async Task CaseAsync(string name, TimeSpan wait)
+        {
+            var costs = await Task.WhenAll(fleets.Select(fleet => fleet.MeasureAsync(wait, duration, cancellation)));
+            rows.Add(new(tunnels, name, costs[0], costs.ElementAtOrDefault(1)));
+            context.Say(string.Join(" | ", Cells(rows[^1])));
+        }
+    }
+
+    private static IEnumerable<ScaleFigure> Goals(Row row)
+    {
+        var name = $"{row.Tunnels:N0} tunnels, {row.Case}";
+        if (row.Baseline is { } baseline)
+        {
+            var ratio = row.Cost.NodeMicroseconds / baseline.NodeMicroseconds;
+            yield return ScaleFigure.AtMost($"{name}: the node's CPU against the baseline", ratio, row.Case == Idle ? 1.25 : 1 / 3.0, null, "0.00", " ×");
+        }
+
+        yield return row.Case == Idle
+            ? ScaleFigure.AtMost($"{name}: an agent's wake-ups", row.Cost.AgentWakeUps, MaxAgentWakeUps, null, "0.0", "/s")
+            : ScaleFigure.AtMost($"{name}: packets for each tunnel", row.Cost.Packets, MaxPackets, null, "0.0", "/s");
+    }
+
+    private static string[] Cells(Row row)
+    {
+        return
+        [
+            row.Tunnels.ToString("N0", CultureInfo.InvariantCulture), row.Case,
+            Both(cost => cost.NodeMicroseconds, "N1"), Both(cost => cost.Packets, "N2"), Both(cost => cost.NodeWakeUps, "N0"), Both(cost => cost.AgentWakeUps, "N1"),
+        ];
+
+        string Both(Func<QuietCost, double> value, string format) => value(row.Cost).ToString(format, CultureInfo.InvariantCulture)
+            + (row.Baseline is null ? "" : $" ({value(row.Baseline).ToString(format, CultureInfo.InvariantCulture)})");
+    }
+
+    private sealed record Row(int Tunnels, string Case, QuietCost Cost, QuietCost? Baseline);
+}
