@@ -25,7 +25,7 @@ public static class AgentVerbs
             "agent.port", "agent.run-as-user", "agent.cpu-request", "agent.cpu-limit", "agent.memory-request", "agent.memory-limit",
             "webhook.", "leadership.", "namespace", "watch-namespaces", "workers", "touch-pods", "url-template",
             "agent.probe-command", "agent.sidecar-mode", "gossip-key.", "check-agents", "controller-deployment", "copy-pull-secrets",
-            "release", "service-refs", "remote.",
+            "release", "service-refs", "remote.", "session-grace-period", "agent.server-name",
         ],
     };
 

@@ -36,6 +36,9 @@ internal static partial class KubernetesJoint
         catch (IOException e) when (!hasAccounts)
         {
             LogNoApi(loggers.CreateLogger("Pico.Kubernetes"), e.Message);
+            // The kubelet renews no file of a terminating pod, so only the API could tell a lingering server of a revoked token.
+            if (followsRevoked)
+                server.SessionGracePeriod = TimeSpan.Zero;
             return null;
         }
         catch (IOException e)
@@ -49,6 +52,7 @@ internal static partial class KubernetesJoint
 
         if (kubernetes.IsDiscovering)
             server.Cluster.Discovery = new KubernetesNodes(access, kubernetes, loggers, time);
+        server.WhenWatchFails = cancellationToken => access.WhenWatchFailsAsync(time, cancellationToken);
         server.Upstream.PlatformKeys = access.ReadIssuerKeysAsync;
         var home = kubernetes.Namespace.Length > 0 ? kubernetes.Namespace : access.Namespace;
         if (hasAccounts || hasServices)

@@ -78,8 +78,12 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
     private void Nodes(IReadOnlyList<NodeStatus> nodes)
     {
         List(StatusColumns.Nodes(Now), nodes);
-        Facts(nodes.Select(node => ("not ready", node.Reason ?? "")));
+        Facts(nodes.Select(node => ("not ready", node.Reason ?? "")).Concat(nodes.Select(node => ("lingers", DescribeLingering(node)))));
     }
+
+    private static string DescribeLingering(NodeStatus node) => node.Lingering is (var sessions, var until)
+        ? $"{node.Id}, for {ConsoleText.Number(sessions)} {(sessions == 1 ? "session" : "sessions")}, until {ConsoleText.Time(until)} at the latest"
+        : "";
 
     private void Upstreams(IEnumerable<EndpointStatus> endpoints) => List(StatusColumns.Upstreams, [.. endpoints.SelectMany(e => e.Upstreams.Select(u => (e.Id, u)))]);
 

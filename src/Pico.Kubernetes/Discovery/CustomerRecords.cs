@@ -30,7 +30,10 @@ public sealed class CustomerRecords(KubeAccess access, string home, ILoggerFacto
             if (!PicoCustomer.HaveSameSpec(before, after) || !before!.Record.Equals(after!.Record))
                 changes.Writer.TryWrite(true);
         };
-        var informer = new Informer<PicoCustomer, PicoCustomer>(access.Client, ResourceTypes.PicoCustomers, new(home), Trim, store, time, _logger);
+        var informer = new Informer<PicoCustomer, PicoCustomer>(access.Client, ResourceTypes.PicoCustomers, new(home), Trim, store, time, _logger)
+        {
+            Guard = access.Guard,
+        };
         var watching = informer.RunAsync(stop);
         try
         {

@@ -69,7 +69,10 @@ public sealed partial class EndpointClaims
 
         Informer<PicoEndpoint, PicoEndpoint> Watch(string name, Func<PicoEndpoint, PicoEndpoint?> project) => new(
             access.Client, ResourceTypes.PicoEndpoints, new ListQuery(name == Everywhere ? null : name), project, store, time, _logger,
-            failure => OnFailure(failure, isOfHome: name == Everywhere || name == home));
+            failure => OnFailure(failure, isOfHome: name == Everywhere || name == home))
+        {
+            Guard = access.Guard,
+        };
     }
 
     /// <summary>An endpoint ID may have another owner, policy or port than before. Handlers must not wait.</summary>

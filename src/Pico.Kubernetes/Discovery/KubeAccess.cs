@@ -18,6 +18,9 @@ public sealed class KubeAccess : IDisposable
 
     internal KubeClient Client { get; }
 
+    /// <summary>Guards the watches that withdraw access: those of customers, PicoEndpoints and revoked tokens.</summary>
+    internal WatchGuard Guard { get; } = new();
+
     /// <summary>
     /// Reads how the API server is reached; asks nothing yet. Throws <see cref="IOException"/> when that cannot be read, as outside of a pod. A kubeconfig that is not named is never used.
     /// </summary>
@@ -83,8 +86,17 @@ public sealed class KubeAccess : IDisposable
                 onData(map.Data ?? new Dictionary<string, string>());
         };
         var (query, logger) = (ListQuery.ForName(@namespace, name), loggers.CreateLogger("Pico.Kubernetes"));
-        _ = new Informer<V1ConfigMap, V1ConfigMap>(Client, ResourceTypes.ConfigMaps, query, static map => map, store, time, logger).RunAsync(_disposed.Token);
+        var informer = new Informer<V1ConfigMap, V1ConfigMap>(Client, ResourceTypes.ConfigMaps, query, static map => map, store, time, logger)
+        {
+            Guard = Guard,
+        };
+        _ = informer.RunAsync(_disposed.Token);
     }
+
+    /// <summary>For a server that begins to linger. Completes with the reason when a watch that withdraws access has failed for two minutes.</summary>
+    /// <param name="time">The clock.</param>
+    /// <param name="cancellationToken">Gives up.</param>
+    public Task<string> WhenWatchFailsAsync(TimeProvider time, CancellationToken cancellationToken) => Guard.WhenFailingAsync(time, cancellationToken);
 
     /// <inheritdoc/>
     public void Dispose()
@@ -92,6 +104,7 @@ public sealed class KubeAccess : IDisposable
         if (!_disposed.IsCancellationRequested)
             _disposed.Cancel();
         _disposed.Dispose();
+        Guard.Dispose();
         Client.Dispose();
     }
 }

@@ -51,8 +51,12 @@ internal sealed partial class Informer<T, TItem>(
     /// <summary>True if work can go on without this kind: a missing permission then completes <see cref="Synced"/> too.</summary>
     public bool IsOptional { get; init; }
 
+    /// <summary>Set if this kind can withdraw access, so that a lingering server must know that the watch works.</summary>
+    public WatchGuard? Guard { get; init; }
+
     public async Task RunAsync(CancellationToken stop)
     {
+        Prove();
         while (!stop.IsCancellationRequested)
         {
             try
@@ -95,27 +99,42 @@ internal sealed partial class Informer<T, TItem>(
         store.Replace(query.Namespace, items);
         _version = page.Metadata.ResourceVersion;
         Recovered();
+        Prove();
         _synced.TrySetResult();
     }
 
     // 2.
     private async Task WatchAsync(CancellationToken stop)
     {
+        var guarded = Guard?.TurnedOn ?? CancellationToken.None;
+        var isBrief = guarded.IsCancellationRequested;
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(stop, isBrief ? CancellationToken.None : guarded);
         // Not all at once, when many began at once.
-        var duration = LeastWatch * (1 + Random.Shared.NextDouble());
+        var duration = isBrief ? WatchGuard.BriefWatch : LeastWatch * (1 + Random.Shared.NextDouble());
         var start = time.GetTimestamp();
-        await foreach (var (kind, item) in client.WatchAsync(type, query, _version!, duration, stop))
+        try
         {
-            if (kind != WatchEventKind.Bookmark)
-                store.Set(ObjectKey.Of(item.Metadata), kind == WatchEventKind.Deleted ? null : project(item));
-            _version = item.Metadata.ResourceVersion;
-            Recovered();
+            await foreach (var (kind, item) in client.WatchAsync(type, query, _version!, duration, end.Token))
+            {
+                if (kind != WatchEventKind.Bookmark)
+                    store.Set(ObjectKey.Of(item.Metadata), kind == WatchEventKind.Deleted ? null : project(item));
+                _version = item.Metadata.ResourceVersion;
+                Recovered();
+            }
+        }
+        catch (OperationCanceledException) when (end.IsCancellationRequested && !stop.IsCancellationRequested)
+        {
+            return;
         }
 
         // An API server that is about to stop ends each watch at once.
         if (time.GetElapsedTime(start) < ShortWatch)
             await RestAsync(stop);
+        else
+            Prove();
     }
+
+    private void Prove() => Guard?.Record(this, type.Plural, time.GetTimestamp());
 
     // 3. and 4.
     private async Task<bool> PauseAsync(Exception e, CancellationToken stop)
@@ -136,6 +155,9 @@ internal sealed partial class Informer<T, TItem>(
             if (++_failures >= FailuresBeforeListing)
                 _version = null;
             onFailure?.Invoke(e);
+            // A kind that is not installed can withdraw nothing.
+            if (e is KubeApiException { IsNotFound: true } && !Synced.IsCompleted)
+                Prove();
             if (IsOptional && e is KubeApiException { IsForbidden: true })
                 _synced.TrySetResult();
         }

@@ -6,13 +6,17 @@ using Pico.Server.Upstreams;
 namespace Pico.Server.Hosting;
 
 /// <summary>The ports that clients connect to, for draining: they close before all else.</summary>
-internal sealed class ClientPorts(ListeningPorts ports, EndpointPorts endpoints, RawConnections raw, ClientConnections connections, ForwardAcceptor forwards, LoneDrain lone)
+internal sealed class ClientPorts(
+    ListeningPorts ports, EndpointPorts endpoints, RawConnections raw, ClientConnections connections, ForwardAcceptor forwards, LoneDrain lone, Sessions sessions)
 {
     /// <summary>How many connections of clients are open.</summary>
     public int Connections => connections.Count;
 
     /// <summary>What a node without others does with them.</summary>
     public LoneDrain Lone => lone;
+
+    /// <summary>What passes them, and what passes this node for other nodes' clients.</summary>
+    public Sessions Sessions => sessions;
 
     /// <summary>Stops to listen for clients.</summary>
     public Task CloseAsync(CancellationToken cancellationToken) => Task.WhenAll(ports.CloseForClientsAsync(cancellationToken), endpoints.CloseAsync(cancellationToken));

@@ -18,33 +18,40 @@ namespace Pico.Server.Hosting;
 ///   7 the other nodes are told that this one is gone, and the links to them close
 /// </code>
 /// The admin port answers to the end. A node without others stays longer in 2 and shorter in 5 (<see cref="LoneDrain"/>).
+/// A node that lingers stays in 5 and 6 for as long as its sessions are in use (<see cref="Linger"/>).
 /// </summary>
 internal sealed partial class Drain(
-    NodeLifecycle lifecycle, ClientPorts clientPorts, TunnelAcceptor agents, ICluster cluster, ServerOptions options, TimeProvider time, ILogger<Drain> logger)
+    NodeLifecycle lifecycle, ClientPorts clientPorts, TunnelAcceptor agents, ICluster cluster, Linger linger, TimeProvider time, ILogger<Drain> logger)
 {
     private const int MostDelays = 3;
     private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Haste = TimeSpan.FromSeconds(1);
 
-    /// <summary>Drains until everything is finished, or <paramref name="patience"/> is over: then false.</summary>
-    public async Task<bool> RunAsync(CancellationToken patience)
+    /// <summary>Drains until everything is finished. False if <paramref name="patience"/> is over first, or if the node may not linger any more.</summary>
+    public async Task<bool> RunAsync(ServerOptions options, CancellationToken patience)
     {
-        var began = time.GetTimestamp();
+        var (began, lingers, limit) = (time.GetTimestamp(), linger.IsWanted, linger.DrainLimit);
         LogDraining(clientPorts.Connections);
         lifecycle.BeginDraining(); // 1
         cluster.BeginDraining();
         try
         {
-            await WhileStillChosenAsync(patience); // 2
-            var isAlone = cluster.Others.All(static node => node.Peer is null);
+            await WhileStillChosenAsync(options, patience); // 2
+            var isAlone = !lingers && cluster.Others.All(static node => node.Peer is null);
             if (isAlone)
                 await clientPorts.Lone.ServeOnAsync(options.GracePeriod - DrainTimes.LongStreamGrace - time.GetElapsedTime(began), patience);
             await clientPorts.CloseAsync(patience); // 3
             agents.GoAway(); // 4
             lifecycle.SendAgentsAway();
             var finishing = FinishAsync(isAlone, patience); // 5, 6
+            if (lingers && !await linger.RunAsync(limit - time.GetElapsedTime(began), finishing))
+            {
+                await LeaveInHasteAsync();
+                return false;
+            }
+
             if (!isAlone)
-                await clientPorts.CloseRawAsync(options.GracePeriod - time.GetElapsedTime(began), finishing);
+                await clientPorts.CloseRawAsync(limit - time.GetElapsedTime(began), finishing);
             await finishing;
             await cluster.LeaveAsync(patience); // 7
             return true;
@@ -66,7 +73,7 @@ internal sealed partial class Drain(
     }
 
     // Whoever connects or asks has not noticed yet, or never will.
-    private async Task WhileStillChosenAsync(CancellationToken patience)
+    private async Task WhileStillChosenAsync(ServerOptions options, CancellationToken patience)
     {
         var most = Max(options.DrainDelay, Min(MostDelays * options.DrainDelay, options.GracePeriod / MostDelays));
         var began = time.GetTimestamp();
@@ -85,6 +92,7 @@ internal sealed partial class Drain(
     // What still runs is cut; but the other nodes need not find out by themselves.
     private async Task LeaveInHasteAsync()
     {
+        clientPorts.Sessions.RecordAbandoned();
         using var moment = new CancellationTokenSource(Haste, time);
         try
         {

@@ -121,7 +121,8 @@ public sealed partial class PicoServer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Drains (<see cref="Drain"/>) for <see cref="ServerOptions.GracePeriod"/> at the most, then closes everything.
+    /// Drains (<see cref="Drain"/>) for <see cref="ServerOptions.GracePeriod"/> or <see cref="ServerOptions.SessionGracePeriod"/>
+    /// at the most, then closes everything.
     /// <paramref name="cancellationToken"/> ends the patience at once.
     /// </summary>
     public async Task StopAsync(CancellationToken cancellationToken = default)
@@ -129,15 +130,20 @@ public sealed partial class PicoServer : IAsyncDisposable
         if (_app is null || _disposed)
             return;
 
-        using var patience = new CancellationTokenSource(_options.GracePeriod, _time);
+        using var patience = new CancellationTokenSource(_app.Services.GetRequiredService<Linger>().DrainLimit, _time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
-        var isComplete = await _app.Services.GetRequiredService<Drain>().RunAsync(stop.Token);
+        var isComplete = await _app.Services.GetRequiredService<Drain>().RunAsync(_options, stop.Token);
+        if (!isComplete)
+            await stop.CancelAsync();
         _app.Services.GetRequiredService<NodeLifecycle>().End();
         // Connections whose end is still being sent are not open to the drain any more. Without patience, what is still open has had its time.
         using var sending = new CancellationTokenSource(LastBytes, _time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop.Token, sending.Token);
         await _app.StopAsync(end.Token);
-        LogStopped(isComplete ? "everything was finished" : "unfinished work was aborted");
+        var sessions = _app.Services.GetRequiredService<Sessions>();
+        var (idle, inUse) = (sessions.ClosedIdle, sessions.ClosedInUse);
+        var how = !isComplete || inUse > 0 ? "unfinished work was aborted" : idle > 0 ? "only idle sessions were left" : "everything was finished";
+        LogStopped(how, inUse, idle);
     }
 
     /// <summary>Closes everything at once; <see cref="StopAsync"/> before it lets running work finish.</summary>
@@ -160,6 +166,6 @@ public sealed partial class PicoServer : IAsyncDisposable
     [LoggerMessage(2001, LogLevel.Information, "Node {NodeId} listens for clients on {Proxy}, for agents on {Upstream}; admin on {Admin}.")]
     private partial void LogStarted(string nodeId, IPEndPoint proxy, IPEndPoint upstream, IPEndPoint admin);
 
-    [LoggerMessage(2002, LogLevel.Information, "The node has stopped: {How}.")]
-    private partial void LogStopped(string how);
+    [LoggerMessage(2002, LogLevel.Information, "The node has stopped: {How}. It cut {InUse} sessions that were in use, and closed {Idle} idle ones.")]
+    private partial void LogStopped(string how, int inUse, int idle);
 }

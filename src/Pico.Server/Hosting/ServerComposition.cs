@@ -133,6 +133,8 @@ internal static class ServerComposition
         .AddSingleton<AuthMetrics>()
         .AddSingleton<Drain>()
         .AddSingleton<LoneDrain>()
+        .AddSingleton<Linger>()
+        .AddSingleton<Sessions>()
         .AddSingleton<PortAdmission>()
         .AddSingleton<ListeningPorts>()
         .AddSingleton<IConnectionListenerFactory>(provider => provider.GetRequiredService<ListeningPorts>());

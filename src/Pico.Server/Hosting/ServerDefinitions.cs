@@ -27,6 +27,11 @@ public static class ServerDefinitions
             "grace-period", OptionTypes.Duration(TimeSpan.Zero), o => o.GracePeriod, (o, v) => o.GracePeriod = v,
             "Time for requests and streams to finish at shutdown.")
         .Add(
+            "session-grace-period", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromDays(1), zero: "the server does not linger"),
+            o => o.SessionGracePeriod, (o, v) => o.SessionGracePeriod = v,
+            "How long a stopping server lingers for TCP connections, WebSockets and responses that are in use. It leaves service as quickly as without, "
+            + "closes sessions that are idle for three minutes, and exits when the last has ended.")
+        .Add(
             "drain-delay", OptionTypes.Duration(TimeSpan.Zero), o => o.DrainDelay, (o, v) => o.DrainDelay = v,
             "How long a stopping server accepts connections after /ready fails, so that load balancers notice (HAProxy's default checks need 6 s). Up to three times as long while clients keep arriving. Part of the grace period.")
         .Rules(ServerOptionsValidator.Validate);

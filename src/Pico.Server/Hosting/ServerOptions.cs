@@ -34,6 +34,15 @@ public sealed class ServerOptions
     /// <summary><c>grace-period</c>.</summary>
     public TimeSpan GracePeriod { get; set; } = TimeSpan.FromMinutes(1);
 
+    /// <summary><c>session-grace-period</c>. Zero, the default: the node does not linger.</summary>
+    public TimeSpan SessionGracePeriod { get; set; }
+
+    /// <summary>
+    /// For a node that learns of withdrawn access by watching a platform. It is called when the node begins to linger, and completes with the reason
+    /// if that watch stops working. The node then ends its sessions. Null, the default: the node reads all of that from files.
+    /// </summary>
+    public Func<CancellationToken, Task<string>>? WhenWatchFails { get; set; }
+
     /// <summary><c>drain-delay</c>. While clients still come it is up to three times as long, or a third of <see cref="GracePeriod"/>.</summary>
     public TimeSpan DrainDelay { get; set; } = TimeSpan.FromSeconds(1);
 

@@ -39,6 +39,9 @@ internal sealed class NodeLifecycle : IDisposable
     /// <summary>True once the node is stopping: responses end their connections, nothing new is admitted.</summary>
     public bool IsDraining => _draining;
 
+    /// <summary>For how many sessions and until when the draining node stays; null unless it lingers.</summary>
+    public Lingering? Lingering { get; set; }
+
     /// <summary>How long ago the last client came: <see cref="NoteClient"/>.</summary>
     public TimeSpan SinceClient => _time.GetElapsedTime(Volatile.Read(ref _clientAt));
 

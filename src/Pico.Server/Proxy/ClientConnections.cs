@@ -25,6 +25,12 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
     /// <summary>How many are open.</summary>
     public int Count => Volatile.Read(ref _count);
 
+    /// <summary>How many <see cref="CloseIdle"/> has closed.</summary>
+    public int ClosedIdle { get; private set; }
+
+    /// <summary>How many <see cref="CutLong"/> has cut.</summary>
+    public int ClosedInUse { get; private set; }
+
     /// <summary>Connection middleware, the first of its port. <paramref name="inClear"/>: what is written to the connection now reaches an HTTP client.</summary>
     public async Task OnConnectionAsync(ConnectionContext connection, bool inClear, ConnectionDelegate next)
     {
@@ -79,9 +85,22 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
     public int CutLong()
     {
         var cut = _open.Where(c => !c.Value.EndsByItself).ToArray();
+        ClosedInUse += cut.Count(static c => !c.Value.IsCut);
         foreach (var (_, work) in cut)
             work.Cut("The node stops.");
         return cut.Length;
+    }
+
+    /// <summary>One look of a lingering node: aborts the WebSockets and event streams that have carried nothing for <paramref name="limit"/>.</summary>
+    public void CloseIdle(TimeSpan now, TimeSpan limit)
+    {
+        foreach (var (_, work) in _open)
+        {
+            if (work.IsCut || work.Look(now) < limit)
+                continue;
+            ClosedIdle++;
+            work.Cut("The node stops, and the connection is idle.");
+        }
     }
 
     /// <summary>Sends an HTTP/1.1 error response. Clients of other protocols only see the connection close.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Pico.Options;
+using Pico.Server.Node;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
 
@@ -8,6 +9,7 @@ namespace Pico.Server.Upstreams;
 /// <summary>
 /// The connections to TCP endpoints that pass this node, those relayed for other nodes included. Nothing can ask their clients to leave, so a drain closes them
 /// one by one: a client's pool then refills at other nodes while most of its connections still work.
+/// It also knows the HTTP streams that this node relays, since only their bytes tell here whether they are in use.
 /// </summary>
 internal sealed class RawConnections(TimeProvider time)
 {
@@ -18,7 +20,18 @@ internal sealed class RawConnections(TimeProvider time)
     private static readonly TimeSpan LongPause = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<Connection, byte> _open = new();
+    private readonly ConcurrentDictionary<Connection, byte> _longHttp = new();
     private readonly ChangeSignal _closed = new();
+    private int _otherHttp;
+
+    /// <summary>How many connections and relayed HTTP streams are open, and were not closed by the drain.</summary>
+    public int Count => _open.Concat(_longHttp).Count(static entry => !entry.Key.IsClosed) + Volatile.Read(ref _otherHttp);
+
+    /// <summary>How many the drain has closed because they were idle.</summary>
+    public int ClosedIdle { get; private set; }
+
+    /// <summary>How many the drain has closed although they were in use.</summary>
+    public int ClosedInUse { get; private set; }
 
     /// <summary>As <see cref="StreamSplice.RunAsync"/>, for a connection that a drain may close.</summary>
     public async Task<StreamError> SpliceAsync(SpliceEnd client, SpliceEnd service, TimeSpan idleTimeout, SpliceBytes bytes, CancellationToken cancellationToken)
@@ -31,6 +44,44 @@ internal sealed class RawConnections(TimeProvider time)
         return end;
     }
 
+    /// <summary>As <see cref="StreamSplice.RunAsync"/>, for another node's HTTP stream. <paramref name="isLong"/>: it is a WebSocket or an event stream.</summary>
+    public async Task<StreamError> RelayHttpAsync(SpliceEnd client, SpliceEnd service, bool isLong)
+    {
+        var bytes = isLong ? new SpliceBytes() : null;
+        var connection = bytes is null ? null : new Connection(client, service, bytes);
+        if (connection is null)
+            Interlocked.Increment(ref _otherHttp);
+        else
+            _longHttp.TryAdd(connection, 0);
+        var end = await StreamSplice.RunAsync(client, service, idleTimeout: TimeSpan.Zero, bytes, time, CancellationToken.None);
+        if (connection is null)
+            Interlocked.Decrement(ref _otherHttp);
+        else
+            _longHttp.TryRemove(connection, out _);
+        return end;
+    }
+
+    /// <summary>
+    /// One look of a lingering node. It closes what has been idle for <paramref name="limit"/>, but no TCP connection that waits for an answer:
+    /// a query can take longer. Those that are idle from the first look on get their turns within <paramref name="spread"/>.
+    /// </summary>
+    public void CloseIdle(TimeSpan now, TimeSpan limit, TimeSpan spread)
+    {
+        var all = _open.Keys;
+        foreach (var (i, connection) in all.Index())
+        {
+            var turn = connection.Turn ??= limit + (spread * i / all.Count);
+            if (connection.Look(now) >= limit && now >= turn && !connection.AwaitsAnswer)
+                Close(connection, isIdle: true);
+        }
+
+        foreach (var (stream, _) in _longHttp)
+        {
+            if (stream.Look(now) >= limit)
+                Close(stream, isIdle: true);
+        }
+    }
+
     /// <summary>
     /// Gives each open connection a turn in each half of <paramref name="left"/>. In the first half it closes those that are unused. In the second it closes those
     /// in use between an answer and the next request, and those that have waited long for an answer. A connection that begins later,
@@ -41,7 +92,7 @@ internal sealed class RawConnections(TimeProvider time)
         var began = time.GetTimestamp();
         var all = _open.Keys;
         foreach (var (i, connection) in all.Index())
-            connection.Turn = left / 2 * (i + 1) / (all.Count + 1);
+            connection.Restart(turn: left / 2 * (i + 1) / (all.Count + 1));
         while (!finishing.IsCompleted)
         {
             await finishing.WaitAsync(LookInterval, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -52,7 +103,7 @@ internal sealed class RawConnections(TimeProvider time)
                 var idle = connection.Look(elapsed);
                 var (isAnswered, isLong) = (idle > TimeSpan.Zero && !connection.AwaitsAnswer, idle >= LongPause);
                 if (elapsed >= turn + (left / 2) ? isAnswered || isLong : elapsed >= turn && isAnswered && isLong)
-                    connection.Close();
+                    Close(connection, isIdle: isAnswered && isLong);
             }
         }
     }
@@ -60,28 +111,38 @@ internal sealed class RawConnections(TimeProvider time)
     /// <summary>Completes when none is open. A relayed one can outlast its agent's tunnel while it passes on the last bytes.</summary>
     public Task WhenNoneAsync(CancellationToken deadline) => _closed.WaitUntilAsync(() => _open.IsEmpty, deadline);
 
+    private void Close(Connection connection, bool isIdle)
+    {
+        if (connection.IsClosed)
+            return;
+        connection.Close();
+        if (isIdle)
+            ClosedIdle++;
+        else
+            ClosedInUse++;
+    }
+
     private sealed class Connection(SpliceEnd client, SpliceEnd service, SpliceBytes bytes)
     {
-        private long _seen = -1;
-        private TimeSpan _busyAt;
+        private IdleWatch _idle;
 
         /// <summary>From when on the drain may close it; null until the drain has seen it.</summary>
         public TimeSpan? Turn { get; set; }
 
+        /// <summary>True once the drain has closed it. It may still pass on its last bytes.</summary>
+        public bool IsClosed { get; private set; }
+
         public bool AwaitsAnswer => bytes.AwaitsAnswer;
 
         /// <summary>For how long the looks have found it idle.</summary>
-        public TimeSpan Look(TimeSpan now)
-        {
-            var before = _seen;
-            _seen = bytes.There + bytes.Back;
-            if (_seen != before || bytes.IsWriting)
-                _busyAt = now;
-            return now - _busyAt;
-        }
+        public TimeSpan Look(TimeSpan now) => _idle.Look(bytes.IsWriting ? null : bytes.There + bytes.Back, now);
+
+        /// <summary>Forgets the earlier looks, whose times counted from another start.</summary>
+        public void Restart(TimeSpan turn) => (Turn, _idle) = (turn, default);
 
         public void Close()
         {
+            IsClosed = true;
             // With this error the client still gets all that the service has sent.
             client.Abort(StreamError.ServiceReset);
             service.Abort(StreamError.Cancelled);

@@ -1,5 +1,5 @@
 import { find, KeyedList, make, setAttribute, setText } from "./dom.js";
-import { counted, duration, number } from "./format.js";
+import { clock, counted, duration, number } from "./format.js";
 import { mapOf } from "./map.js";
 
 const mostOnMap = 40;
@@ -68,7 +68,9 @@ function nodeRow() {
       setText(tag, node.state);
       setAttribute(tag, "data-state", node.state);
       setAttribute(top, "data-state", node.state);
-      setText(facts, `${counted(node.tunnels, "tunnel", "tunnels")} · ${counted(node.endpoints, "endpoint", "endpoints")}`);
+      setText(facts, node.lingering
+        ? `lingers for ${counted(node.lingering.sessions, "session", "sessions")} until ${clock(new Date(node.lingering.until))}`
+        : `${counted(node.tunnels, "tunnel", "tunnels")} · ${counted(node.endpoints, "endpoint", "endpoints")}`);
       const age = node.startedAt ? `up ${duration((new Date(node.at) - new Date(node.startedAt)) / 1000)}` : "";
       const link = isSelf ? "shown here" : node.link === "none" ? "link not needed yet" : `link ${node.link}`;
       setText(more, [link, age].filter(Boolean).join(" · "));

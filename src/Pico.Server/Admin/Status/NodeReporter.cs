@@ -26,6 +26,7 @@ internal sealed class NodeReporter(
         Zone = node.Zone,
         State = lifecycle.IsDraining ? "draining" : lifecycle.IsReady ? "ready" : "starting",
         Reason = lifecycle.Reason is { Length: > 0 } reason ? reason : null,
+        Lingering = lifecycle.Lingering,
         StartedAt = lifecycle.StartedAt,
         Address = (cluster.Gossip?.Self.Address ?? cluster.Address)?.ToString() ?? "", // as the others report it
         Link = "self",
@@ -41,6 +42,7 @@ internal sealed class NodeReporter(
         Software = other.Peer?.Facts?.Software ?? "",
         Zone = other.Peer?.Facts?.Zone ?? "",
         State = other.State,
+        Lingering = other.Peer?.Facts?.Lingering,
         StartedAt = other.Peer?.Facts?.StartedAt,
         Address = other.Member.Address.ToString(),
         Link = other.Link,

@@ -1,3 +1,5 @@
+using Pico.Server.Node;
+
 namespace Pico.Server.Admin.Status;
 
 /// <summary>One node. Of the others it is what they told this one, or what this one thinks of them.</summary>
@@ -17,6 +19,9 @@ public sealed record NodeStatus
 
     /// <summary>Why it is not ready, as <c>/ready</c> says; null if it is, and of others.</summary>
     public string? Reason { get; init; }
+
+    /// <summary>For how many sessions and until when a draining node stays; null unless it lingers.</summary>
+    public Lingering? Lingering { get; init; }
 
     /// <summary>When the process began to listen; null while it starts.</summary>
     public required DateTimeOffset? StartedAt { get; init; }

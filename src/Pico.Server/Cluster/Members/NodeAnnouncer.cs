@@ -29,7 +29,10 @@ internal sealed class NodeAnnouncer(
     public void Announce() => _gossip?.Set(
         NodeFacts.Key,
         new NodeFacts(
-            identity.Fingerprint, node.Software, node.Zone, lifecycle.IsDraining, listeners.AddressOf(ServerPort.Proxy).ToString(), lifecycle.StartedAt, node.Place).Encode());
+            identity.Fingerprint, node.Software, node.Zone, lifecycle.IsDraining, listeners.AddressOf(ServerPort.Proxy).ToString(), lifecycle.StartedAt, node.Place)
+        {
+            Lingering = lifecycle.Lingering,
+        }.Encode());
 
     /// <summary>Tells nothing more. Idempotent.</summary>
     public void Dispose()
@@ -39,5 +42,10 @@ internal sealed class NodeAnnouncer(
     }
 
     // The same value again says nothing.
-    private void AnnounceLoad() => _gossip?.Set(NodeLoad.Key, new NodeLoad(tunnels.All.Count(static t => t.IsInUse)).Encode());
+    private void AnnounceLoad()
+    {
+        _gossip?.Set(NodeLoad.Key, new NodeLoad(tunnels.All.Count(static t => t.IsInUse)).Encode());
+        if (lifecycle.Lingering is not null)
+            Announce();
+    }
 }

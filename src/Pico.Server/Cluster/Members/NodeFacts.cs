@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Pico.Server.Node;
 
 namespace Pico.Server.Cluster.Members;
 
@@ -18,6 +19,10 @@ internal sealed record NodeFacts(string Certificate, string Software, string Zon
 {
     /// <summary>The key in the gossip; no endpoint's name begins with a dot.</summary>
     public const string Key = ".node";
+
+    /// <summary>For how many sessions and until when it stays; null unless it lingers.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Lingering? Lingering { get; init; }
 
     /// <summary>As a value of the gossip.</summary>
     public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, NodeFactsJson.Default.NodeFacts);

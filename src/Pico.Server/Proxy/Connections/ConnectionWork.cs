@@ -1,5 +1,7 @@
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Pico.Options;
+using Pico.Server.Node;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Connections;
@@ -15,9 +17,13 @@ internal sealed class ConnectionWork(ConnectionContext connection)
     private volatile bool _isClosed;
     private int _requests;
     private int _long;
+    private IdleWatch _idle;
 
     /// <summary>False if it has only long streams, or no HTTP at all: TLS that is passed through, or a connection that a browser has opened in advance.</summary>
     public bool EndsByItself => _speaksHttp && (Volatile.Read(ref _long) == 0 || Volatile.Read(ref _requests) > 0);
+
+    /// <summary>True once <see cref="Cut"/> was called.</summary>
+    public bool IsCut { get; private set; }
 
     /// <summary>True once the connection has ended.</summary>
     public bool IsClosed => _isClosed;
@@ -45,6 +51,13 @@ internal sealed class ConnectionWork(ConnectionContext connection)
         Changed.Raise();
     }
 
+    /// <summary>For how long the looks have found only long HTTP streams that carry nothing. Always zero where the kernel counts no bytes.</summary>
+    public TimeSpan Look(TimeSpan now)
+    {
+        var socket = _speaksHttp && !EndsByItself ? connection.Features.Get<IConnectionSocketFeature>()?.Socket : null;
+        return _idle.Look(socket is null ? null : TcpState.CountBytes(socket), now);
+    }
+
     /// <summary>The connection has ended.</summary>
     public void RecordClosed()
     {
@@ -60,6 +73,7 @@ internal sealed class ConnectionWork(ConnectionContext connection)
     /// <summary>Resets the connection and ends its long stream. May be repeated.</summary>
     public void Cut(string reason)
     {
+        IsCut = true;
         connection.Abort(new ConnectionAbortedException(reason));
         _onCut?.Invoke();
     }

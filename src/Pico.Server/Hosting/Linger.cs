@@ -1,0 +1,62 @@
+using Microsoft.Extensions.Logging;
+using Pico.Server.Node;
+
+namespace Pico.Server.Hosting;
+
+/// <summary>
+/// What <see cref="ServerOptions.SessionGracePeriod"/> adds to a <see cref="Drain"/>. A client's connection ends at this node and cannot move. So the node,
+/// which has left service by now, stays while a session is in use. It closes those that are idle, since a pool would keep them for ever.
+/// </summary>
+internal sealed partial class Linger(Sessions sessions, NodeLifecycle lifecycle, ServerOptions options, TimeProvider time, ILogger<Linger> logger)
+{
+    /// <summary>A session that carries nothing for this long, and waits for no answer, is taken for a pool's.</summary>
+    public static readonly TimeSpan IdleLimit = TimeSpan.FromMinutes(3);
+
+    /// <summary>How often the sessions are looked at.</summary>
+    public static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>A pool's connections reach the limit together. They are closed over this time, so that the pool refills while the others still work.</summary>
+    private static readonly TimeSpan Spread = TimeSpan.FromSeconds(30);
+
+    /// <summary>At the very end, the drain closes busy TCP connections between an answer and the next request. It has this long, or a tenth of all.</summary>
+    private static readonly TimeSpan LastCall = TimeSpan.FromSeconds(10);
+
+    /// <summary>False without the option, and for a node that has failed: that one waits to be started again.</summary>
+    public bool IsWanted => options.SessionGracePeriod > TimeSpan.Zero && lifecycle.Failure is null;
+
+    /// <summary>The longest time that the whole drain may take.</summary>
+    public TimeSpan DrainLimit => IsWanted && options.SessionGracePeriod > options.GracePeriod ? options.SessionGracePeriod : options.GracePeriod;
+
+    /// <summary>
+    /// Lingers until <paramref name="finishing"/> completes, or until the drain's time is nearly over; <paramref name="left"/> is the rest of that time.
+    /// Gives false if all sessions must end now, because the node would not learn any more that access is withdrawn.
+    /// </summary>
+    public async Task<bool> RunAsync(TimeSpan left, Task finishing)
+    {
+        var (began, until) = (time.GetTimestamp(), time.GetUtcNow() + left);
+        var longest = left - (left / 10 < LastCall ? left / 10 : LastCall);
+        LogLingering(sessions.Count, until.UtcDateTime);
+        using var over = new CancellationTokenSource();
+        var failing = options.WhenWatchFails?.Invoke(over.Token) ?? new TaskCompletionSource<string>().Task;
+        var ending = Task.WhenAny(finishing, failing);
+        for (var now = TimeSpan.Zero; now < longest && !ending.IsCompleted; now = time.GetElapsedTime(began))
+        {
+            sessions.CloseIdle(now, IdleLimit, Spread);
+            lifecycle.Lingering = new(sessions.Count, until);
+            Task waiting = ending.WaitAsync(longest - now < LookInterval ? longest - now : LookInterval, time);
+            await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await over.CancelAsync();
+        if (!failing.IsCompletedSuccessfully)
+            return true;
+        LogWatchFailed(await failing);
+        return false;
+    }
+
+    [LoggerMessage(2013, LogLevel.Information, "The node has left service. It lingers for {Sessions} sessions, at the latest until {Until:u}.")]
+    private partial void LogLingering(int sessions, DateTime until);
+
+    [LoggerMessage(2014, LogLevel.Warning, "The node ends its sessions, because it would not learn that access is withdrawn: {Reason}.")]
+    private partial void LogWatchFailed(string reason);
+}
