@@ -21,6 +21,10 @@ internal sealed class CheckSettings
             "The servers' proxy port, for the test requests.")
         .AddServerTls(s => s.ServerTls, (s, v) => s.ServerTls = v, s => [s.Server, new Uri(s.Proxy)], "wss:// or https://")
         .Add(
+            "proxy-server-name", OptionTypes.Matching("name", "a host name", t => Uri.CheckHostName(t) != UriHostNameType.Unknown),
+            s => s.ProxyServerName, (s, v) => s.ProxyServerName = v,
+            "The name to expect in the proxy port's certificate, if it differs from the upstream port's.", defaultText: "server-tls.server-name")
+        .Add(
             "endpoint", OptionTypes.Matching("endpoint", EndpointId.Rule, t => EndpointId.IsValid(t)), s => s.Endpoint, (s, v) => s.Endpoint = v,
             "Endpoint to register. No other agent should serve it.")
         .Add("token-file", OptionTypes.ExistingFile, s => s.TokenFile, (s, v) => s.TokenFile = v, "File with the agent's token.")
@@ -38,6 +42,11 @@ internal sealed class CheckSettings
     public string Proxy { get; set; } = "http://localhost:8000";
 
     public TlsSettings ServerTls { get; set; } = TlsSettings.Default;
+
+    public string ProxyServerName { get; set; } = "";
+
+    /// <summary>How the proxy port's certificate is checked.</summary>
+    public TlsSettings ProxyTls => ProxyServerName.Length > 0 ? ServerTls with { ServerName = ProxyServerName } : ServerTls;
 
     public string Endpoint { get; set; } = "pico-check";
 

@@ -117,6 +117,10 @@ internal sealed class ControllerSettings
             "agent.server-ca", OptionTypes.Matching("source", ServerAuthorities.Rule, ServerAuthorities.IsValid), o => o.ServerCa, (o, v) => o.ServerCa = v,
             "CA certificates for wss:// servers, in each agent's namespace. The object can be created or changed later.", defaultText: "the system's authorities")
         .Add(
+            "agent.server-name", OptionTypes.Matching("name", "a host name", t => Uri.CheckHostName(t) != UriHostNameType.Unknown),
+            o => o.ServerName, (o, v) => o.ServerName = v,
+            "The name that agents expect in the certificate of agent.server.", defaultText: "the host of that URL")
+        .Add(
             "agent.token-audience", OptionTypes.Matching("text", "the audience that servers expect", t => t.Length > 0), o => o.TokenAudience, (o, v) => o.TokenAudience = v,
             "Audience of the agents' ServiceAccount tokens.")
         .Add(

@@ -20,6 +20,8 @@ internal static class AgentContainer
             ["bind-addr"] = string.Create(CultureInfo.InvariantCulture, $":{settings.Port}"),
             ["token-file"] = $"{TokenFolder}/{TokenFile}",
         };
+        if (settings.ServerName.Length > 0)
+            all["server-tls.server-name"] = settings.ServerName;
         foreach (var (name, value) in settings.Options.Concat(options))
             all[name] = value;
         List<V1VolumeMount> mounts = [new V1VolumeMount { Name = TokenVolume, MountPath = TokenFolder, ReadOnlyProperty = true }];

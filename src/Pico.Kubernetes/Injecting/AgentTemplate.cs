@@ -30,6 +30,9 @@ public sealed class AgentTemplate
     /// </summary>
     public string ServerCa { get; set; } = "";
 
+    /// <summary>The name that agents expect in the certificate of <see cref="Server"/>, and of no other server. Empty, the default: the URL's host.</summary>
+    public string ServerName { get; set; } = "";
+
     /// <summary>The audience of the projected ServiceAccount token. Default <c>pico</c>.</summary>
     public string TokenAudience { get; set; } = "pico";
 

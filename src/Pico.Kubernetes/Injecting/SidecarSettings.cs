@@ -28,6 +28,9 @@ internal sealed record SidecarSettings
     /// <summary>Whom it trusts for its server (<see cref="ServerAuthorities"/>); empty: the system's authorities.</summary>
     public string ServerCa { get; init; } = "";
 
+    /// <summary>The name that it expects in its server's certificate, unless <see cref="Options"/> has one; empty: the URL's host.</summary>
+    public string ServerName { get; init; } = "";
+
     /// <summary>True if the application's containers wait at their end until the agent has drained.</summary>
     public bool HoldsStop { get; init; } = true;
 
@@ -50,6 +53,7 @@ internal sealed record SidecarSettings
         MemoryLimit = template.MemoryLimit,
         TokenAudience = template.TokenAudience,
         ServerCa = template.ServerCa,
+        ServerName = template.ServerName,
         Options = new Dictionary<string, string>(StringComparer.Ordinal) { ["server"] = template.Server },
     };
 }

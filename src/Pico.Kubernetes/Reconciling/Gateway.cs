@@ -119,6 +119,7 @@ internal static class Gateway
             TokenSecret = spec.TokenSecretRef?.Name ?? "",
             TokenAudience = TokenAudience.Of(options["server"], template),
             ServerCa = spec.Server is null ? template.ServerCa : "",
+            ServerName = spec.Server is null ? template.ServerName : "",
         };
         return new V1PodSpec
         {
