@@ -52,9 +52,12 @@ server:
     format: json
   # -- How long requests and streams in flight may take to finish when a server stops.
   gracePeriod: 60s
+  # -- How long an old server lingers for TCP connections, WebSockets and downloads that are in use, such as 30m; at most 24h. A roll is no slower for it, but
+  # the drain of a node waits for the pod (docs/rolls.md). Empty: sessions end within the grace period.
+  sessionGracePeriod: ""
   # -- How long a stopping server still accepts connections, until load balancers have noticed; up to three times as long while clients still come. Part of the grace period.
   drainDelay: 5s
-  # -- What the kubelet waits before it kills: more than the grace period, in seconds.
+  # -- What the kubelet waits before it kills: more than the grace period, in seconds. It waits for sessionGracePeriod plus 15 s if that is longer.
   terminationGracePeriodSeconds: 75
   # -- How long a new server must be ready before a roll stops the next old one. Give a load balancer that long to start using it.
   minReadySeconds: 0
@@ -70,9 +73,17 @@ server:
   tls:
     proxySecret: ""
     upstreamSecret: ""
+    # -- The name that injected agents and helm test expect in the upstream certificate, such as agents.example.com. Default: the full name of the Service.
+    upstreamServerName: ""
     adminSecret: ""
     # -- The name that Prometheus and helm test expect in the admin certificate. Default: RELEASE-admin for Prometheus, RELEASE-admin.NAMESPACE.svc.DOMAIN for helm test.
     adminServerName: ""
+  # What stands in front of the upstream port, so that the status and the logs show an agent's own address (docs/tcp-balancer.md).
+  upstream:
+    # -- The networks of your balancers, as the servers see them. Their X-Forwarded-For header is believed. Leave out the addresses of pods.
+    trustedProxies: []
+    # -- Those balancers begin each connection with a PROXY protocol header.
+    proxyProtocol: false
   services:
     proxy:
       type: ClusterIP
@@ -310,6 +321,12 @@ rbac:
   create: true
   aggregate: true
 
+signUp:
+  # -- ServiceAccounts of your application, each as {name, namespace}, which may then create and watch PicoCustomers. See docs/sign-up.md.
+  serviceAccounts: []
+  # -- They may also change and delete every PicoCustomer.
+  mayChange: false
+
 ingress:
   # Requests of clients.
   proxy:
@@ -358,6 +375,8 @@ networkPolicy:
   proxyFrom: []
   upstreamFrom: []
   adminFrom: []
+  # -- Who may reach the Service of a customer or remote endpoint that has no from of its own, as NetworkPolicy peers. Empty: every pod of the cluster.
+  remoteFrom: []
 
 monitoring:
   podMonitor:
@@ -399,5 +418,6 @@ tests:
   operatorTokenSecret: ""
   # -- Whom the test trusts where the ports have TLS, as injector.agent.serverCa, which is the default.
   ca: ""
-  # -- The name that the test expects in the certificates of the proxy and upstream ports. Default: the full name of each Service.
+  # -- The name that the test expects in the certificates of the proxy and upstream ports.
+  # Default: server.tls.upstreamServerName for the upstream certificate, else the full name of each Service.
   serverName: ""

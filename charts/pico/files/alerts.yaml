@@ -23,7 +23,7 @@ groups:
           runbook_url: 'runbook.md#piconodenotready'
       - alert: PicoNodeDrainsLong
         expr: >-
-          pico_node_draining == 1
+          pico_node_draining == 1 unless pico_node_lingering_sessions > 0
         for: 15m
         labels: {severity: warning}
         annotations:

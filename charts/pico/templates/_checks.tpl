@@ -30,6 +30,33 @@
 {{- if gt (include "pico.milliseconds" $server.drainDelay | int64) $grace -}}
 {{- fail (printf "server.drainDelay (%s) is longer than server.gracePeriod (%s), which includes it: lower the first" $server.drainDelay $server.gracePeriod) -}}
 {{- end -}}
+{{- with include "pico.server.lingerSeconds" . -}}
+{{- if gt (int64 .) 86400 -}}
+{{- fail (printf "server.sessionGracePeriod is %s: give at most 24h" $server.sessionGracePeriod) -}}
+{{- end -}}
+{{- if not (include "pico.server.usesApi" $) -}}
+{{- fail "server.sessionGracePeriod needs the Kubernetes API, by which a lingering server learns of revoked tokens: set cluster.kubernetesDiscovery to true" -}}
+{{- end -}}
+{{- range $port := list "upstream" "proxy" "admin" -}}
+{{- range $file, $instead := dict "revoked-file" "the lists auth.*.revoked" "customers-file" "PicoCustomers" -}}
+{{- if dig $port "auth" $file "" $server.config -}}
+{{- fail (printf "server.sessionGracePeriod and server.config.%s.auth.%s are both set, but the kubelet renews no file of a lingering server: use %s instead" $port $file $instead) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- if hasKey $server.config "session-grace-period" -}}
+{{- fail "server.config.session-grace-period would not make the kubelet wait: set server.sessionGracePeriod instead" -}}
+{{- end -}}
+{{- if and $server.tls.upstreamServerName (not $server.tls.upstreamSecret) -}}
+{{- fail "server.tls.upstreamServerName is set, but the upstream port has no certificate: set server.tls.upstreamSecret" -}}
+{{- end -}}
+{{- if and (dig "upstream" "proxyProtocol" false $server) (not (dig "upstream" "trustedProxies" list $server)) -}}
+{{- fail "server.upstream.proxyProtocol alone would refuse sidecars and helm test, which send no header: name your balancers in server.upstream.trustedProxies" -}}
+{{- end -}}
+{{- if and .Values.networkPolicy.remoteFrom (not .Values.networkPolicy.enabled) -}}
+{{- fail "networkPolicy.remoteFrom is set, but would keep nobody out: set networkPolicy.enabled to true" -}}
+{{- end -}}
 {{- with $server.autoscaling -}}
 {{- if and (not .enabled) (eq (int $server.replicas) 0) -}}
 {{- fail "server.replicas is 0 and server.autoscaling.enabled is false, so no server would run: give 1 or more" -}}

@@ -130,6 +130,11 @@ up otherwise. The release's namespace is one that whoever installs can read; it 
 {{- if or .Values.cluster.kubernetesDiscovery (include "pico.server.hasAccounts" .) }}true{{ end }}
 {{- end -}}
 
+{{/* For how many seconds an old server may linger; empty if it does not. */}}
+{{- define "pico.server.lingerSeconds" -}}
+{{- with include "pico.milliseconds" (default "" .Values.server.sessionGracePeriod) | int64 }}{{ div (add . 999) 1000 }}{{ end -}}
+{{- end -}}
+
 {{/* The ports for the Services of remote endpoints; empty if this release serves none. The default is repeated for helm upgrade --reuse-values. */}}
 {{- define "pico.servicePorts" -}}
 {{- $watched := .Values.controller.watchNamespaces -}}
@@ -167,6 +172,11 @@ up otherwise. The release's namespace is one that whoever installs can read; it 
 {{- end -}}
 {{- .Values.injector.agent.serverCa -}}
 {{- end -}}
+{{- end -}}
+
+{{/* The name that those agents expect in the certificate; only where they dial this release's own Service. */}}
+{{- define "pico.agentServerName" -}}
+{{- if not .Values.injector.agent.server }}{{ default "" .Values.server.tls.upstreamServerName }}{{ end -}}
 {{- end -}}
 
 {{/* "true" if hooks are rendered. A tool that only renders would apply them at once, as ordinary objects. */}}

@@ -34,6 +34,7 @@ oneOf:
 {{- if .Values.crd.install }}
 {{- /* Templates, not in crds/, so that upgrades reach them; they are kept when the release goes. */ -}}
 {{- $customers := include "pico.customerDefinition" . | fromYaml }}
+{{- if semverCompare "<1.31-0" .Capabilities.KubeVersion.Version }}{{ $_ := unset (first $customers.spec.versions) "selectableFields" }}{{ end }}
 {{- if semverCompare ">=1.25-0" .Capabilities.KubeVersion.Version }}
 {{ .Files.Get "files/picoendpoints.yaml" }}
 {{- else }}

@@ -81,6 +81,9 @@ spec:
             {{- if $asksServers }}
             - --remote.server-labels={{ include "pico.server.selector" . }}
             - --remote.network-policy={{ $fullname }}-server
+            {{- with .Values.networkPolicy.remoteFrom }}
+            - {{ printf "--remote.default-from=%s" (toJson .) | quote }}
+            {{- end }}
             - --remote.token-file=/var/run/secrets/pico/admin/token
             {{- if .Values.server.tls.adminSecret }}
             - --remote.certificate-file=/var/run/secrets/pico/admin/tls.crt
@@ -98,6 +101,9 @@ spec:
             - --agent.server={{ include "pico.agentServer" . }}
             {{- with include "pico.agentServerCa" . }}
             - --agent.server-ca={{ . }}
+            {{- end }}
+            {{- with include "pico.agentServerName" . }}
+            - --agent.server-name={{ . }}
             {{- end }}
             {{- with .Values.images.agentPullSecrets }}
             - --agent.image-pull-secrets={{ join "," . }}

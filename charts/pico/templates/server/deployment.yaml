@@ -4,6 +4,9 @@
 {{- $authSecrets := dict "agents" .Values.auth.agents.keysSecret "clients" .Values.auth.clients.keysSecret "operators" .Values.auth.operators.keysSecret }}
 {{- $tlsSecrets := dict "proxy" $server.tls.proxySecret "upstream" $server.tls.upstreamSecret "admin" $server.tls.adminSecret }}
 {{- $replicas := include "pico.server.replicas" . }}
+{{- $linger := include "pico.server.lingerSeconds" . }}
+{{- /* A server that fails a probe must be started again, and not linger. */}}
+{{- $probesHaveGrace := and $linger (semverCompare ">=1.25-0" .Capabilities.KubeVersion.Version) }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -47,7 +50,7 @@ spec:
       serviceAccountName: {{ include "pico.server.serviceAccount" . }}
       automountServiceAccountToken: {{ ternary "true" "false" (eq (include "pico.server.usesApi" .) "true") }}
       enableServiceLinks: false
-      terminationGracePeriodSeconds: {{ $server.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ max $server.terminationGracePeriodSeconds (ternary (add $linger 15) 0 (ne $linger "")) }}
       securityContext:
         {{- include "pico.podSecurityContext" . | nindent 8 }}
       {{- include "pico.scheduling" (dict "root" . "component" "server" "values" $server) | trim | nindent 6 }}
@@ -73,6 +76,15 @@ spec:
             {{- if include "pico.server.usesApi" . }}
             - {name: PICO_CLUSTER_KUBERNETES_REVOKED_CONFIG_MAP, value: {{ include "pico.revokedConfigMap" . }}}
             {{- end }}
+            {{- if $linger }}
+            - {name: PICO_SESSION_GRACE_PERIOD, value: {{ quote $server.sessionGracePeriod }}}
+            {{- end }}
+            {{- with dig "upstream" "trustedProxies" list $server }}
+            - {name: PICO_UPSTREAM_TRUSTED_PROXIES, value: {{ join "," . | quote }}}
+            {{- end }}
+            {{- if dig "upstream" "proxyProtocol" false $server }}
+            - {name: PICO_UPSTREAM_PROXY_PROTOCOL, value: "true"}
+            {{- end }}
             {{- with $server.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -88,11 +100,17 @@ spec:
             periodSeconds: 1
             timeoutSeconds: 5
             failureThreshold: 60
+            {{- if $probesHaveGrace }}
+            terminationGracePeriodSeconds: {{ $server.terminationGracePeriodSeconds }}
+            {{- end }}
           livenessProbe:
             httpGet: {path: /health, port: admin, scheme: {{ $scheme }}}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            {{- if $probesHaveGrace }}
+            terminationGracePeriodSeconds: {{ $server.terminationGracePeriodSeconds }}
+            {{- end }}
           readinessProbe:
             httpGet: {path: /ready, port: admin, scheme: {{ $scheme }}}
             periodSeconds: 2

@@ -42,6 +42,11 @@ spec:
         - --timeout=60s
         {{- if and $tests.serverName (or $tls.upstreamSecret $tls.proxySecret) }}
         - --server-tls.server-name={{ $tests.serverName }}
+        {{- else if $tls.upstreamServerName }}
+        - --server-tls.server-name={{ $tls.upstreamServerName }}
+        {{- if and $tls.proxySecret (ne $tls.proxySecret $tls.upstreamSecret) }}
+        - --proxy-server-name={{ $fullname }}-proxy.{{ $domain }}
+        {{- end }}
         {{- end }}
         {{- if and $ca (or $tls.upstreamSecret $tls.proxySecret) }}
         - --server-tls.ca-file=/etc/pico/ca/ca.crt
