@@ -41,6 +41,9 @@ internal sealed record Invitation(
             ? Path.GetFileName(OutPath)
             : $"{Customer}.yaml";
 
+    /// <summary>The installed agent. The sudo of RHEL does not search its folder.</summary>
+    public static string InstalledAgent => "/usr/local/bin/pico-agent";
+
     /// <summary>The name of its containers and Secrets. It depends on the server too, since another vendor calls the customer by the same name.</summary>
     public string Name
     {
@@ -137,8 +140,9 @@ internal sealed record Invitation(
     [
         .. Secret is null ? [] : (string[])[$"Check:    sudo ./pico-agent check --config {FileName}"],
         $"Install:  sudo ./pico-agent install {FileName}{(Secret is null ? "   (makes the secret, and prints the hash to send)" : "")}",
-        "Status:   sudo pico-agent status",
-        $"Stop:     sudo pico-agent stop {Path.GetFileNameWithoutExtension(FileName)}",
-        $"Remove:   sudo pico-agent uninstall {Path.GetFileNameWithoutExtension(FileName)}",
+        $"Status:   sudo {InstalledAgent} status",
+        $"Stop:     sudo {InstalledAgent} stop {Path.GetFileNameWithoutExtension(FileName)}",
+        $"Remove:   sudo {InstalledAgent} uninstall {Path.GetFileNameWithoutExtension(FileName)}",
+        $@"On Windows (a preview), use PowerShell as administrator, and .\pico-agent.exe with the same words: .\pico-agent.exe install {FileName}",
     ];
 }

@@ -68,17 +68,22 @@ internal sealed class RecordDraft
         }
     }
 
-    /// <summary>Adds the entry for <paramref name="endpoint"/>, whose ID is the entry's name. An existing entry can only become public.</summary>
-    public void AddEndpoint(EndpointSpec endpoint, bool isPublic)
+    /// <summary>Adds the entry for <paramref name="endpoint"/>, whose ID is the entry's name. An existing entry keeps its port.</summary>
+    /// <param name="endpoint">The service.</param>
+    /// <param name="isPublic">True makes the entry public.</param>
+    /// <param name="hasService">True gives a new entry a port.</param>
+    /// <param name="from">Who may connect to its Service (<see cref="PeerSpec"/>); if empty, the entry keeps what it has.</param>
+    public void AddEndpoint(EndpointSpec endpoint, bool isPublic, bool hasService, IReadOnlyList<string> from)
     {
         var isTcp = endpoint.Protocol == EndpointProtocol.Tcp;
         var entries = ListOf("endpoints");
         if (entries.FirstOrDefault(other => $"{other!["name"]}" == endpoint.Id) is not { } entry)
         {
             entry = new JsonObject { ["name"] = endpoint.Id };
-            if (endpoint.Protocol != EndpointProtocol.Http)
-                entry["protocol"] = isTcp ? "TCP" : "H2C";
-            entry["port"] = endpoint.Allow is not null ? SocksPort : isTcp ? endpoint.Port : HttpPort;
+            if (endpoint.Protocol != EndpointProtocol.Http || !hasService)
+                entry["protocol"] = isTcp ? "TCP" : endpoint.Protocol == EndpointProtocol.Http ? "HTTP" : "H2C";
+            if (hasService)
+                entry["port"] = PortOf(endpoint);
             entries.Add(entry);
         }
         else if (Read().Endpoints.FirstOrDefault(other => other.Name == endpoint.Id) is { Protocol: { } protocol } known && known.IsTcp != isTcp)
@@ -88,6 +93,8 @@ internal sealed class RecordDraft
 
         if (isPublic)
             entry["public"] = true;
+        if (from.Count > 0)
+            entry["from"] = new JsonArray([.. from.Select(PeerSpec.Parse)]);
     }
 
     /// <summary>The record as a server reads it.</summary>
@@ -98,13 +105,29 @@ internal sealed class RecordDraft
     }
 
     /// <summary>The document. It begins with <c>---</c>, so that it can be appended to a customers file.</summary>
-    public string ToYaml() => "---\n" + Invitation.Yaml(new JsonObject
+    public string ToYaml() => "---\n" + Invitation.Yaml(ToJson());
+
+    /// <summary>The resource, as the API server takes it.</summary>
+    public JsonObject ToJson() => new()
     {
         ["apiVersion"] = CustomerRecord.ApiVersion,
         ["kind"] = CustomerRecord.Kind,
         ["metadata"] = _metadata.DeepClone(),
         ["spec"] = _spec.DeepClone(),
-    });
+    };
+
+    // A record with such a name that has a port already is in a customers file, which takes it.
+    private int PortOf(EndpointSpec endpoint)
+    {
+        if (!char.IsAsciiLetter(_customer[0]) && !ListOf("endpoints").Any(entry => entry!["port"] is not null))
+        {
+            throw new FormatException(
+                $"Kubernetes would refuse the record, since the name of the Service {_customer}-{endpoint.Id} must begin with a letter. "
+                + "Rename the customer, or give --no-services, which changes nothing for a customers file");
+        }
+
+        return endpoint.Allow is not null ? SocksPort : endpoint.Protocol == EndpointProtocol.Tcp ? endpoint.Port : HttpPort;
+    }
 
     private JsonArray ListOf(string key) => (_spec[key] ??= new JsonArray()).AsArray();
 }

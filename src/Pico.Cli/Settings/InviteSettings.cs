@@ -55,6 +55,17 @@ internal sealed class InviteSettings
         .Add(
             "public", OptionTypes.List(OptionTypes.AnyText), s => s.Public, (s, v) => s.Public = v,
             "The NAMEs that the proxy port and the passthrough port lead to as well.", defaultText: "none")
+        .Add(
+            "no-services", OptionTypes.Switch, s => s.HasNoServices, (s, v) => s.HasNoServices = v,
+            "Give new entries no port, and so no Service. Clients reach them through the proxy port, with a token that names the endpoint.")
+        .Add(
+            "from", OptionTypes.List(OptionTypes.Matching("peer", PeerSpec.Rule, text => PeerSpec.Parse(text) is not null)), s => s.From, (s, v) => s.From = v,
+            "Who may connect to the Services of the named endpoints: NAMESPACE, NAMESPACE/LABEL=VALUE or a network. Needs networkPolicy.enabled in the chart.",
+            defaultText: "the chart's networkPolicy.remoteFrom, or every pod")
+        .Add(
+            "output", OptionTypes.Matching("format", "yaml or json", _ => true), s => s.Output, (s, v) => s.Output = v,
+            "yaml prints the record. json prints the record, the secret and the customer's file, and writes that file only with --out. "
+            + "Only the flag counts, so that a variable meant for other commands prints no secret.")
         .Add("expires", OptionTypes.Duration(TimeSpan.FromSeconds(1), Longest, "never"), s => s.Lifetime, (s, v) => s.Lifetime = v, "The secret's lifetime.")
         .Add("namespace", Name, s => s.Namespace, (s, v) => s.Namespace = v, "The namespace of Pico's release, for a new record.")
         .Add("force", OptionTypes.Switch, s => s.Force, (s, v) => s.Force = v, "Replace an existing file atomically.")
@@ -99,6 +110,15 @@ internal sealed class InviteSettings
     /// <summary><c>public</c>.</summary>
     public IReadOnlyList<string> Public { get; set; } = [];
 
+    /// <summary><c>no-services</c>.</summary>
+    public bool HasNoServices { get; set; }
+
+    /// <summary><c>from</c>, each as <see cref="PeerSpec"/> reads it.</summary>
+    public IReadOnlyList<string> From { get; set; } = [];
+
+    /// <summary><c>output</c>, unchecked: it may come from a variable that is meant for another verb.</summary>
+    public string Output { get; set; } = "yaml";
+
     /// <summary><c>expires</c>; zero: never.</summary>
     public TimeSpan Lifetime { get; set; }
 
@@ -134,6 +154,10 @@ internal sealed class InviteSettings
             yield return ("overlap", "belongs to --new-secret");
         if (CaFile.Length > 0 && !(WritesInvitation && Servers.Any(server => server.Scheme == "wss")))
             yield return ("ca-file", "would not be used; give it with endpoints and a server that begins with wss://");
+        if (From.Count > 0 && (HasNoServices || Endpoints.Count == 0))
+            yield return ("from", "guards the Services of the endpoints that you name; name some, and leave out --no-services");
+        if (From.Count > PeerSpec.MaxPeers)
+            yield return ("from", $"has {From.Count} peers; give {PeerSpec.MaxPeers} at the most");
         if (Out == "-")
             yield return ("out", "standard output is for the record; give a file");
         if (Public.FirstOrDefault(name => !Endpoints.Any(endpoint => endpoint.Id == name)) is { } stray)

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Pico.Cli.Invitations;
 using Pico.Cli.Settings;
 using Pico.Cli.Tokens;
@@ -27,6 +28,8 @@ internal static class InviteVerb
             [
                 ("In Kubernetes", $"{Acme} web/localhost:4000 --server wss://agents.example.com --out acme.yaml | kubectl apply -f -"),
                 ("Without Kubernetes", $"{Acme} --server wss://agents.example.com >> customers.yaml"),
+                ("Only the pods of one namespace may connect", $"{Acme} --server wss://agents.example.com --from shop"),
+                ("For an application: no Service, no file, all as JSON", $"{Acme} --server wss://agents.example.com --no-services --output json"),
                 ("A new secret, in acme.token", "kubectl -n pico get pcu acme -o yaml | pico invite acme --record - --new-secret | kubectl apply -f -"),
                 ("The server has a private certificate", $"{Acme} --server wss://agents.example.com --ca-file ca.pem"),
                 ("The customer makes the secret, and runs Docker Compose", $"{Acme} --server wss://agents.example.com --own-secret --for compose"),
@@ -44,12 +47,14 @@ internal static class InviteVerb
     {
         try
         {
+            var isJson = WantsJson(settings, context);
             var secret = settings.HasOwnSecret || settings.Hash.Length > 0 ? null : CustomerSecret.Create();
             var draft = Draft(settings, secret is null ? settings.Hash : CustomerSecret.Hash(secret));
             var record = draft.Read();
-            if (settings.Hash.Length == 0)
-                await WriteFileAsync(settings, secret, context);
-            context.Out.Write(draft.ToYaml());
+            var file = settings.Hash.Length == 0 ? ComposeFile(settings, secret, context) : null;
+            if (file is not null && (!isJson || settings.Out.Length > 0))
+                await WriteFileAsync(file, settings, secret, context);
+            context.Out.Write(isJson ? Json(draft, record, secret, file) : draft.ToYaml());
             if (settings.ReplacesSecret)
                 TellOfEarlierSecrets(record, context);
             var lacking = record.Endpoints.Select(entry => entry.Name).Except(settings.Endpoints.Select(endpoint => endpoint.Id)).ToArray();
@@ -79,7 +84,7 @@ internal static class InviteVerb
         if (hash.Length > 0)
             draft.AddCredential(hash, settings.Lifetime > TimeSpan.Zero ? TimeProvider.System.GetUtcNow() + settings.Lifetime : null);
         foreach (var endpoint in settings.Endpoints)
-            draft.AddEndpoint(endpoint, settings.Public.Contains(endpoint.Id));
+            draft.AddEndpoint(endpoint, settings.Public.Contains(endpoint.Id), !settings.HasNoServices, settings.From);
         return draft;
     }
 
@@ -103,7 +108,14 @@ internal static class InviteVerb
 
     private static string Read(string path) => InputFile.Decode(path == "-" ? InputFile.ReadStandardInput() : InputFile.ReadBytes(path));
 
-    private static async Task WriteFileAsync(InviteSettings settings, string? secret, VerbContext context)
+    private static bool WantsJson(InviteSettings settings, VerbContext context)
+    {
+        if (!context.Effective.Any(option => option is { Name: "output", Source: ['-', '-', ..] }))
+            return false;
+        return settings.Output is "json" or "yaml" ? settings.Output == "json" : throw new FormatException("--output must be yaml or json");
+    }
+
+    private static CustomerFile ComposeFile(InviteSettings settings, string? secret, VerbContext context)
     {
         var path = settings.Out.Length > 0 ? settings.Out : $"{settings.Customer}.{(settings.WritesInvitation ? "yaml" : "token")}";
         var invitation = new Invitation(
@@ -112,18 +124,36 @@ internal static class InviteVerb
         {
             Authorities = settings.CaFile.Length > 0 ? ReadAuthorities(settings.CaFile) : null,
         };
-        var text = settings.WritesInvitation ? invitation.Write(settings.Form) : $"{secret}\n";
-        await SigningKeyFile.WriteAsync(path, text, isSecret: true, settings.Force, context.Warn, context.Stopping);
-
-        var fingerprint = secret is null ? null : CustomerSecret.Fingerprint(CustomerSecret.Hash(secret));
-        context.Error.WriteLine(fingerprint is null
-            ? $"Send {path} to {settings.Customer}. Add the hash that comes back with --record and --sha256."
-            : $"Send {path} to {settings.Customer} privately: it holds a secret, whose fingerprint is {fingerprint}.");
-        if (!settings.WritesInvitation)
-            context.Error.WriteLine($"The customer runs: sudo pico-agent install {settings.Customer}.token. Or it replaces the token in its own file by hand.");
         if (settings.Servers.FirstOrDefault(server => server is { Scheme: "ws" or "http", IsLoopback: false }) is { } plain)
             context.Warn($"{plain} has no TLS, so the secret and all traffic would travel in clear; give wss://");
         if (settings.Form != InvitationForm.Agent && settings.Image.Length == 0)
             context.Warn($"the file names the image {invitation.Image}; give --image if the customer pulls it from a registry");
+        return new(path, settings.WritesInvitation ? invitation.Write(settings.Form) : $"{secret}\n");
     }
+
+    private static async Task WriteFileAsync(CustomerFile file, InviteSettings settings, string? secret, VerbContext context)
+    {
+        await SigningKeyFile.WriteAsync(file.Path, file.Content, isSecret: true, settings.Force, context.Warn, context.Stopping);
+        context.Error.WriteLine(secret is null
+            ? $"Send {file.Path} to {settings.Customer}. Add the hash that comes back with --record and --sha256."
+            : $"Send {file.Path} to {settings.Customer} privately: it holds a secret, whose fingerprint is {FingerprintOf(secret)}.");
+        if (settings.WritesInvitation)
+            return;
+        context.Error.WriteLine(
+            $"The customer runs: sudo {Invitation.InstalledAgent} install {settings.Customer}.token. Or it replaces the token in its own file by hand.");
+    }
+
+    private static string FingerprintOf(string secret) => CustomerSecret.Fingerprint(CustomerSecret.Hash(secret));
+
+    private static string Json(RecordDraft draft, CustomerRecord record, string? secret, CustomerFile? file) => new JsonObject
+    {
+        ["customer"] = record.Name,
+        ["endpoints"] = new JsonArray([.. record.Endpoints.Select(entry => (JsonNode)entry.Id)]),
+        ["secret"] = secret,
+        ["fingerprint"] = secret is null ? null : FingerprintOf(secret),
+        ["file"] = file is null ? null : new JsonObject { ["name"] = Path.GetFileName(file.Path), ["content"] = file.Content },
+        ["record"] = draft.ToJson(),
+    }.ToJsonString(new() { WriteIndented = true, NewLine = "\n" }) + "\n";
+
+    private sealed record CustomerFile(string Path, string Content);
 }

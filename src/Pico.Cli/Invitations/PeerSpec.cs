@@ -1,0 +1,48 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+
+namespace Pico.Cli.Invitations;
+
+/// <summary>The short form of a NetworkPolicy's peer: <c>shop</c>, <c>shop/app=etl+tier=batch</c> or <c>10.0.0.0/8</c>.</summary>
+internal static partial class PeerSpec
+{
+    /// <summary>What it must be like.</summary>
+    public const string Rule = "a namespace such as shop, pods in it such as shop/app=etl+tier=batch, or a network such as 10.0.0.0/8";
+
+    /// <summary>The most peers of an entry, and the most labels of a peer, that the record's schema takes.</summary>
+    public const int MaxPeers = 64, MaxLabels = 32;
+
+    /// <summary>The peer as a record has it; null unless <paramref name="text"/> follows <see cref="Rule"/>.</summary>
+    public static JsonObject? Parse(string text)
+    {
+        if (IPNetwork.TryParse(text, out var network))
+            return $"{network}".Equals(text, StringComparison.OrdinalIgnoreCase) ? new() { ["ipBlock"] = new JsonObject { ["cidr"] = $"{network}" } } : null;
+        var parts = text.Split('/', 2);
+        if (!Namespace().IsMatch(parts[0]))
+            return null;
+        var peer = new JsonObject { ["namespaceSelector"] = Selector(new() { ["kubernetes.io/metadata.name"] = parts[0] }) };
+        if (parts.Length == 1)
+            return peer;
+
+        var labels = new JsonObject();
+        foreach (var label in parts[1].Split('+').Select(each => Label().Match(each)))
+        {
+            if (!label.Success || labels.Count == MaxLabels || !labels.TryAdd(label.Groups["key"].Value, label.Groups["value"].Value))
+                return null;
+        }
+
+        peer["podSelector"] = Selector(labels);
+        return peer;
+    }
+
+    private static JsonObject Selector(JsonObject labels) => new() { ["matchLabels"] = labels };
+
+    [GeneratedRegex(@"^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?\z")]
+    private static partial Regex Namespace();
+
+    [GeneratedRegex(
+        @"^(?<key>([a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?/)?[A-Za-z0-9]([-_.A-Za-z0-9]{0,61}[A-Za-z0-9])?)"
+        + @"=(?<value>([A-Za-z0-9]([-_.A-Za-z0-9]{0,61}[A-Za-z0-9])?)?)\z")]
+    private static partial Regex Label();
+}
