@@ -149,6 +149,10 @@ internal sealed class ControllerSettings
             "remote.certificate-file", SharedOptions.File, o => o.CertificateFile, (o, v) => o.CertificateFile = v,
             "The certificate (PEM) that the servers' admin port must present. If unset, the controller uses plain HTTP.")
         .Add(
+            "remote.default-from", NetworkPeers.OptionType, o => o.DefaultFrom, (o, v) => o.DefaultFrom = v,
+            "Who may connect to a remote endpoint's Service that has no from of its own. It counts while remote.network-policy exists.",
+            defaultText: "every pod")
+        .Add(
             "remote.network-policy", Name, o => o.NetworkPolicy, (o, v) => o.NetworkPolicy = v,
             "The NetworkPolicy that isolates the servers. While it exists, the controller writes a policy for each Service's port.");
 

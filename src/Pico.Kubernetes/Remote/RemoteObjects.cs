@@ -72,6 +72,10 @@ internal sealed class RemoteObjects(RemoteOptions options, string release)
         };
     }
 
+    /// <summary>Whom the endpoint's policy admits; null for everybody.</summary>
+    public IList<V1NetworkPolicyPeer>? PeersOf(PicoEndpoint endpoint) =>
+        endpoint.Spec.Service!.From ?? (options.DefaultFrom.Count > 0 ? [.. options.DefaultFrom] : null);
+
     /// <summary>
     /// The policy that admits clients to <paramref name="port"/>. Left alone, it would close all other ports of the servers. So its owner is
     /// <paramref name="servers"/>, and Kubernetes deletes it with that policy even if no controller runs.
@@ -85,7 +89,7 @@ internal sealed class RemoteObjects(RemoteOptions options, string release)
         {
             PodSelector = new() { MatchLabels = _selector },
             PolicyTypes = ["Ingress"],
-            Ingress = [new() { Ports = [new() { Protocol = "TCP", Port = port }], FromProperty = endpoint.Spec.Service!.From }],
+            Ingress = [new() { Ports = [new() { Protocol = "TCP", Port = port }], FromProperty = PeersOf(endpoint) }],
         },
     };
 

@@ -1,3 +1,5 @@
+using k8s.Models;
+
 namespace Pico.Kubernetes.Remote;
 
 /// <summary>How the controller finds and asks the servers, for remote endpoints.</summary>
@@ -14,4 +16,7 @@ public sealed class RemoteOptions
 
     /// <summary>The NetworkPolicy that isolates the servers. While it exists, each Service gets a policy for its port. Default: none.</summary>
     public string NetworkPolicy { get; set; } = "";
+
+    /// <summary>Who may connect to a Service without a <c>from</c> of its own, while <see cref="NetworkPolicy"/> exists. Default: every pod.</summary>
+    public IReadOnlyList<V1NetworkPolicyPeer> DefaultFrom { get; set; } = [];
 }

@@ -20,7 +20,7 @@ internal sealed record RemoteStatus(Programming Programming, int? Port, ServersS
     /// <summary>The reason while the agents cannot reach their service.</summary>
     public const string ServiceUnreachable = "ServiceUnreachable";
 
-    /// <summary>The message for <see cref="ServiceUnreachable"/>. Nobody probes a remote service, so only a client shows that it is back.</summary>
+    /// <summary>The message for <see cref="ServiceUnreachable"/>. Once a service has been reached, only a client shows that it is back.</summary>
     public static string DescribeService(string error) => $"{error.TrimEnd('.')}. This holds until a connection succeeds.";
 
     /// <summary>The status that the resource should have.</summary>

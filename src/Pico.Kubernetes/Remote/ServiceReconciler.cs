@@ -39,16 +39,18 @@ internal sealed partial class ServiceReconciler(KubeClient client, RemoteView vi
             return (servers.Range is null ? waiting : NoFreePort(servers), null);
 
         // A port that is open stays so through a failure, unless a restriction may be missing.
+        var isRestricted = isolation is not null && _objects.PeersOf(endpoint) is not null;
         var open = endpoint.Status?.TargetPort == port ? port : (int?)null;
         if (isolation is not null && await _writer.WriteAsync(ResourceTypes.NetworkPolicies, policy, _objects.Policy(endpoint, port, isolation), RemoteObjects.Patch, stop) is { } unguarded) // 3.
-            return (unguarded, wish.From is null ? open : null);
+            return (unguarded, isRestricted ? null : open);
         if (service is null && servers.Range is null)
             return (waiting, open);
         if (await _writer.WriteAsync(ResourceTypes.Services, service, _objects.Service(endpoint, port), RemoteObjects.Patch, stop) is { } refused) // 4.
             return (refused, open);
-        var who = wish.From is null ? "Every pod of the cluster may connect" : $"The NetworkPolicy {RemoteObjects.PolicyPrefix}{name} admits only spec.service.from";
+        var peers = wish.From is null ? "the chart's networkPolicy.remoteFrom" : "spec.service.from";
+        var who = isRestricted ? $"The NetworkPolicy {RemoteObjects.PolicyPrefix}{name} admits only {peers}" : "Every pod of the cluster may connect";
         var rule = endpoint.Spec.Setting("access") is null ? "without a token" : "subject to spec.access";
-        var caveat = wish.From is null ? "" : " The proxy port reaches the endpoint too: guard it with networkPolicy.proxyFrom or auth.clients.";
+        var caveat = !isRestricted ? "" : " The proxy port reaches the endpoint too: guard it with networkPolicy.proxyFrom or auth.clients.";
         return (new(true, "ServiceCreated", $"The Service {name} leads to port {port} of the servers. {who}, {rule}.{caveat}"), port);
     }
 
@@ -90,7 +92,9 @@ internal sealed partial class ServiceReconciler(KubeClient client, RemoteView vi
 
     private static ObjectKey PolicyKey(ObjectKey key) => key with { Name = RemoteObjects.PolicyPrefix + key.Name };
 
-    private static Programming Taken(string what) => new(false, Programming.NameTaken, $"The {what} exists and is not this resource's: remove it, or rename this resource.");
+    // It may be one of Pico's own, such as pico-proxy, so nobody is advised to remove it.
+    private static Programming Taken(string what) =>
+        new(false, Programming.NameTaken, $"The {what} exists and is not this resource's: rename this resource, or the customer's entry that it comes from.");
 
     private static Programming NoFreePort(ServersState servers) => new(
         false, Programming.NoFreePort, $"Every port of {servers.Range} is in use, or was freed within the last {PortLedger.Quarantine.TotalMinutes} minutes: widen server.servicePorts.");

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using k8s.Models;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -63,7 +64,8 @@ internal sealed class RemoteScene : IAsyncDisposable
         PutServer("new", "app: pico, pico.dev/service-ports: 'true'");
     }
 
-    public RunningLeader Lead() => new(Api, new() { Remote = { ServerLabels = ["app=pico"], NetworkPolicy = "pico-server" } });
+    public RunningLeader Lead(params V1NetworkPolicyPeer[] defaultFrom) =>
+        new(Api, new() { Remote = { ServerLabels = ["app=pico"], NetworkPolicy = "pico-server", DefaultFrom = defaultFrom } });
 
     public void PutServer(string name, string labels) => Api.Put($"/api/v1/namespaces/pico/pods/{name}", Manifests.Parse($$"""
         metadata:

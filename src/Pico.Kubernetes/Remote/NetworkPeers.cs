@@ -1,0 +1,36 @@
+using System.Net;
+using System.Text.Json;
+using k8s.Models;
+using Pico.Kubernetes.Resources.Client;
+using Pico.Options.Types;
+
+namespace Pico.Kubernetes.Remote;
+
+/// <summary>The peers of a NetworkPolicy as an option's value.</summary>
+public static class NetworkPeers
+{
+    /// <summary>A list of peers, as JSON or YAML.</summary>
+    public static OptionType<IReadOnlyList<V1NetworkPolicyPeer>> OptionType { get; } = OptionTypes.Objects(
+        "peers", """peers of a NetworkPolicy, such as [{"podSelector": {"matchLabels": {"app": "etl"}}}]""", Read, KubeJson.Serialize);
+
+    private static V1NetworkPolicyPeer? Read(JsonElement written, ICollection<string> problems)
+    {
+        var peer = KubeJson.Deserialize<V1NetworkPolicyPeer>(written);
+        // A misspelt key would leave an empty selector, which admits everybody.
+        if (CountValues(written) != CountValues(JsonElement.Parse(KubeJson.Serialize(peer))))
+            problems.Add($"{written.GetRawText()} has a key that the peer of a NetworkPolicy has not");
+        else if (peer.IpBlock is null == (peer.NamespaceSelector is null && peer.PodSelector is null))
+            problems.Add("a peer needs either ipBlock, or namespaceSelector and podSelector or one of them");
+        else if (peer.IpBlock is { } block && !IPNetwork.TryParse(block.Cidr, out _))
+            problems.Add($"ipBlock.cidr is \"{block.Cidr}\": give a network such as 10.0.0.0/8");
+        return peer;
+    }
+
+    private static int CountValues(JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.Object => 1 + value.EnumerateObject().Sum(member => CountValues(member.Value)),
+        JsonValueKind.Array => 1 + value.EnumerateArray().Sum(CountValues),
+        JsonValueKind.Null => 0,
+        _ => 1,
+    };
+}

@@ -1,0 +1,40 @@
+using Pico.Kubernetes.Remote;
+using static Pico.Tests.Kubernetes.Remote.RemoteScene;
+
+namespace Pico.Tests.Kubernetes.Remote;
+
+/// <summary>One option says who may connect to every Service that does not say it itself.</summary>
+public sealed class DefaultFromTests
+{
+    private const string Created = "Programmed True ServiceCreated";
+    private const string Shop = """[{"namespaceSelector":{"matchLabels":{"team":"shop"}}}]""";
+
+    [Fact]
+    public async Task Default_GuardsAServiceWithoutFrom_AndYieldsToItsOwn()
+    {
+        await using var scene = new RemoteScene();
+        await scene.StartAsync();
+        scene.Api.Put(Policies + "pico-server", Manifests.Parse("spec: {podSelector: {}}"));
+        scene.Put("plain");
+        scene.Put("own", "service: {port: 80, from: [{podSelector: {}}]}");
+        Assert.True(NetworkPeers.OptionType.TryParse(Shop, out var peers));
+
+        await using var leader = scene.Lead([.. peers]);
+
+        Assert.Contains("admits only the chart", $"{await scene.UntilAsync("plain", Created)}", StringComparison.Ordinal);
+        await scene.UntilAsync("own", Created);
+        Assert.Equal((Shop, """[{"podSelector":{}}]"""), (From("plain"), From("own")));
+
+        string From(string name) => scene.Api.Get($"{Policies}pico-remote-{name}")!["spec"]!["ingress"]![0]!["from"]!.ToJsonString();
+    }
+
+    [Theory]
+    [InlineData("[{}]")]
+    [InlineData("""[{"namespaceSelector": {"matchLabel": {"team": "shop"}}}]""")]
+    [InlineData("""[{"podSelector": {}, "namespace": "shop"}]""")]
+    [InlineData("""[{"podSelector": {}, "ipBlock": {"cidr": "10.0.0.0/8"}}]""")]
+    [InlineData("""[{"ipBlock": {"cidr": "10.0.0.1"}}]""")]
+    [InlineData("""[{"podSelector": "app=etl"}]""")]
+    [InlineData("shop")]
+    public void Peers_ThatWouldAdmitOthersThanMeant_AreRefused(string text) => Assert.False(NetworkPeers.OptionType.TryParse(text, out _));
+}
