@@ -25,6 +25,10 @@ spec:
       storage: true
       subresources:
         status: {}
+      # For kubectl get --field-selector. Kubernetes has them from 1.31 on.
+      selectableFields:
+        - jsonPath: .status.ready
+        - jsonPath: .status.connected
       additionalPrinterColumns:
         - name: Connected
           type: string
@@ -136,7 +140,7 @@ spec:
                         type: string
                         enum: [HTTP, H2C, HTTPS, H2, TCP]
                       port:
-                        description: The port of the Service CUSTOMER-NAME, which the controller creates. Without it, the entry only permits the ID.
+                        description: The port of the Service CUSTOMER-NAME, which the controller creates. Without it, the entry has no Service.
                         type: integer
                         format: int32
                         minimum: 1
@@ -156,6 +160,16 @@ spec:
                 release:
                   description: The release of Pico that serves it.
                   type: string
+                ready:
+                  description: True while the condition Ready is.
+                  type: boolean
+                connected:
+                  description: True while the condition Connected is.
+                  type: boolean
+                heldIds:
+                  description: The endpoint IDs that no workload's PicoEndpoint can take from this record.
+                  type: array
+                  items: {type: string}
                 readyEndpoints:
                   description: Ready and all endpoints.
                   type: string

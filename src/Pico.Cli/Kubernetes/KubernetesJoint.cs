@@ -55,14 +55,16 @@ internal static partial class KubernetesJoint
         server.WhenWatchFails = cancellationToken => access.WhenWatchFailsAsync(time, cancellationToken);
         server.Upstream.PlatformKeys = access.ReadIssuerKeysAsync;
         var home = kubernetes.Namespace.Length > 0 ? kubernetes.Namespace : access.Namespace;
+        EndpointClaims? claims = null;
         if (hasAccounts || hasServices)
         {
             var readsHome = hasServices || kubernetes.ClaimNamespaces.Count == 0 || kubernetes.ClaimNamespaces.Contains(home);
-            server.Upstream.Claims = new KubernetesClaims(new EndpointClaims(access, hasAccounts ? kubernetes.ClaimNamespaces : null, loggers, time, readsHome ? home : ""));
+            claims = new EndpointClaims(access, hasAccounts ? kubernetes.ClaimNamespaces : null, loggers, time, readsHome ? home : "");
+            server.Upstream.Claims = new KubernetesClaims(claims);
         }
 
         if (hasServices && server.Upstream.Auth.CustomersFile.Length == 0)
-            server.Upstream.Auth.CustomerSource = new KubernetesCustomers(new CustomerRecords(access, home, loggers, time));
+            server.Upstream.Auth.CustomerSource = new KubernetesCustomers(new CustomerRecords(access, home, loggers, time) { Claims = claims });
         else if (hasServices)
             LogCustomersFile(loggers.CreateLogger("Pico.Kubernetes"));
         if (followsRevoked)

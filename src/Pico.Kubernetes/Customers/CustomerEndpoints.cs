@@ -30,10 +30,13 @@ internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
             await writer.DeleteAsync(ResourceTypes.PicoEndpoints, endpoint, stop);
     }
 
+    /// <summary>The IDs that the record holds already, and those that it may take since no workload has them.</summary>
+    public List<string> IdsToHold(PicoCustomer customer) => [.. customer.Ids.Where(id => OwnerOf(customer, id) is not { IsRemote: false })];
+
     /// <summary>Makes the entry's PicoEndpoint as it should be. Gives what stands in the way; null if nothing does.</summary>
     public async Task<Programming?> KeepAsync(PicoCustomer customer, CustomerEndpoint entry, CancellationToken stop)
     {
-        var (key, owner) = (customer.Key with { Name = entry.Id }, view.Claims.Owner(entry.Id));
+        var (key, owner) = (customer.Key with { Name = entry.Id }, OwnerOf(customer, entry.Id));
         if (owner is { IsRemote: false })
             return new(false, "Conflict", $"The PicoEndpoint {owner.Key} has this ID and is not remote: rename the entry, or delete that resource.");
         if (entry.Port is null)
@@ -53,6 +56,13 @@ internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
 
     private static JsonElement? Field(JsonElement entry, string name) =>
         entry.ValueKind == JsonValueKind.Object && entry.TryGetProperty(name, out var field) ? field : null;
+
+    // The index learns of a hold a moment after the cache has the record.
+    private PicoEndpoint? OwnerOf(PicoCustomer customer, string endpointId)
+    {
+        var owner = view.Claims.Owner(endpointId);
+        return owner is { IsRemote: false } && customer.HeldIds.Contains(endpointId) ? null : owner;
+    }
 
     // An entry has a PicoEndpoint's settings under the same names. Its port and from belong to the Service.
     private PicoEndpoint Build(PicoCustomer customer, CustomerEndpoint entry, ObjectKey key)

@@ -47,6 +47,9 @@ internal sealed record CustomerFindings(
     {
         ObservedGeneration = customer.Metadata.Generation,
         Conditions = [.. new[] { StatusWriter.Accepted, Ready }.Select(type => Condition(customer, type, ("False", verdict.Reason, verdict.Message), now))],
+        Ready = false,
+        Connected = false,
+        HeldIds = customer.Status?.HeldIds,
         LastSeen = customer.Status?.LastSeen,
         LastRefusal = customer.Status?.LastRefusal,
     };
@@ -66,6 +69,7 @@ internal sealed record CustomerFindings(
         // With an agent, each entry says for itself what it misses.
         var whyOffline = admitted is { Status: "True" } or { Reason: Pending or NotRegistered } ? null : admitted.Reason;
         var entries = Entries.Zip(health.Endpoints, (entry, verdict) => Describe(entry, verdict, whyOffline)).ToList();
+        var ready = Readiness(accepted, admitted, entries);
         return new()
         {
             ObservedGeneration = Customer.Metadata.Generation,
@@ -73,9 +77,11 @@ internal sealed record CustomerFindings(
             [
                 Condition(Customer, StatusWriter.Accepted, accepted, now),
                 Condition(Customer, RemoteStatus.Connected, connected, now),
-                Condition(Customer, Ready, Readiness(accepted, admitted, entries), now),
+                Condition(Customer, Ready, ready, now),
                 .. Warnings(health, now),
             ],
+            Ready = ready.Status == "True",
+            Connected = connected.Status == "True",
             ReadyEndpoints = $"{entries.Count(entry => entry.State == Ready)}/{Customer.Entries.Length}",
             Endpoints = entries,
             Agents = agents,

@@ -82,7 +82,11 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
         }
 
         var (problems, presence) = (view.Customers.ProblemsOf(customer), survey.PresenceOf(customer.Key.Name));
-        return survey.State is { } servers ? new CustomerFindings(customer, problems, entries, servers, presence).Write(time.GetUtcNow()) : null;
+        if (survey.State is not { } servers)
+            return null;
+        var status = new CustomerFindings(customer, problems, entries, servers, presence).Write(time.GetUtcNow());
+        status.HeldIds = endpoints.IdsToHold(customer);
+        return status;
     }
 
     private TimeSpan? UntilNextExpiry(PicoCustomer customer)

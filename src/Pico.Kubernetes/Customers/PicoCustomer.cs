@@ -43,6 +43,14 @@ internal sealed class PicoCustomer : IKubernetesObject<V1ObjectMeta>
             ? [.. entries.EnumerateArray()]
             : [];
 
+    /// <summary>The IDs of its entries, also of the wrong ones.</summary>
+    [JsonIgnore]
+    public IEnumerable<string> Ids => Record.Endpoints.Select(entry => entry.Id).Concat(Record.WrongIds).Distinct();
+
+    /// <summary>The IDs that it holds against workloads. An entry that is removed holds nothing, even before the status says so.</summary>
+    [JsonIgnore]
+    public IReadOnlyList<string> HeldIds => Status?.HeldIds is { } held ? [.. Ids.Intersect(held)] : [];
+
     /// <summary>What is worth keeping of a resource; null once its deletion has begun, since a finalizer of somebody else must not prolong access.</summary>
     public static PicoCustomer? Trim(PicoCustomer customer)
     {

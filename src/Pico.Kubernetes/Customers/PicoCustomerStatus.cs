@@ -14,6 +14,15 @@ internal sealed class PicoCustomerStatus
     /// <summary>Accepted, Connected, Ready, and Warning while there is one.</summary>
     public IList<V1Condition>? Conditions { get; set; }
 
+    /// <summary>True while the condition Ready is. A field selector cannot look into conditions.</summary>
+    public bool? Ready { get; set; }
+
+    /// <summary>The same for the condition Connected.</summary>
+    public bool? Connected { get; set; }
+
+    /// <summary>The IDs that no workload's PicoEndpoint had when the controller saw their entries. None can get them any more.</summary>
+    public IList<string>? HeldIds { get; set; }
+
     /// <summary>Ready and all endpoints, such as <c>1/2</c>.</summary>
     public string? ReadyEndpoints { get; set; }
 

@@ -16,6 +16,9 @@ public sealed class CustomerRecords(KubeAccess access, string home, ILoggerFacto
 {
     private readonly ILogger _logger = loggers.CreateLogger("Pico.Kubernetes");
 
+    /// <summary>Learns which IDs the records hold; null if the server reads no PicoEndpoints.</summary>
+    public EndpointClaims? Claims { get; init; }
+
     /// <summary>Follows the records until <paramref name="stop"/>.</summary>
     /// <param name="apply">Takes all records, after the first full list and after each change of a spec or of labels.</param>
     /// <param name="stop">Ends the work.</param>
@@ -26,6 +29,7 @@ public sealed class CustomerRecords(KubeAccess access, string home, ILoggerFacto
         var store = new ObjectStore<PicoCustomer>();
         store.Changed += (_, before, after) =>
         {
+            Claims?.NoteCustomer(before, after);
             // A change of labels does not raise the generation.
             if (!PicoCustomer.HaveSameSpec(before, after) || !before!.Record.Equals(after!.Record))
                 changes.Writer.TryWrite(true);
@@ -52,7 +56,7 @@ public sealed class CustomerRecords(KubeAccess access, string home, ILoggerFacto
 
     private static PicoCustomer? Trim(PicoCustomer customer)
     {
-        customer.Status = null;
+        customer.Status = customer.Status?.HeldIds is { } held ? new() { HeldIds = held } : null;
         return PicoCustomer.Trim(customer);
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Customers;
 using Pico.Kubernetes.Reconciling;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
@@ -102,6 +103,13 @@ public sealed partial class EndpointClaims
     /// <summary>Follows the claims until <paramref name="stop"/>.</summary>
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(_informers.Select(i => i.RunAsync(stop)));
 
+    /// <summary>Notes that a record of the release's namespace changed, since its entries hold their IDs against workloads.</summary>
+    internal void NoteCustomer(PicoCustomer? before, PicoCustomer? after)
+    {
+        foreach (var endpointId in _index.NoteHolds(before, after))
+            Renew(endpointId);
+    }
+
     private void Note(PicoEndpoint? before, PicoEndpoint? after)
     {
         _index.Note(before, after);
@@ -120,9 +128,9 @@ public sealed partial class EndpointClaims
 
     private void Renew(string endpointId)
     {
-        var policy = _index.Policy(endpointId);
         lock (_renewing)
         {
+            var policy = _index.Policy(endpointId);
             if (_index.Owner(endpointId) is { IsRemote: true } owner)
                 _remotes[endpointId] = (owner.Spec.Protocol == "TCP", owner.Status?.TargetPort ?? 0);
             else
@@ -130,7 +138,7 @@ public sealed partial class EndpointClaims
 
             if (policy != EndpointPolicy.None)
                 _policies[endpointId] = policy;
-            else if (OwnerOf(endpointId) is null && PolicyOf(endpointId).Access is { Restricts: true } access)
+            else if (OwnerOf(endpointId) is null && !_index.IsHeld(endpointId) && PolicyOf(endpointId).Access is { Restricts: true } access)
                 _ = ForgetLaterAsync(endpointId, _policies[endpointId] = new() { Access = access });
             else
                 _policies.TryRemove(endpointId, out _);

@@ -17,6 +17,7 @@ internal sealed class ClusterView
 {
     private readonly List<IInformer> _informers = [];
     private readonly string _connectsTo;
+    private readonly Task _customersTried = Task.CompletedTask;
 
     // By namespace; the empty name stands for all. Closed: its PicoEndpoints may not be read, as when it was deleted together with its Role.
     private readonly Dictionary<string, Task> _synced = [];
@@ -31,7 +32,12 @@ internal sealed class ClusterView
         Claims = new(options.Namespace);
         Remote = new(client, options, time, logger);
         Customers = new(options.Namespace);
-        Customers.Resources.Changed += (key, before, after) => Remote.NoteUse(key, before is not null, after is not null);
+        Customers.Resources.Changed += (key, before, after) =>
+        {
+            Remote.NoteUse(key, before is not null, after is not null);
+            foreach (var endpointId in key.Namespace == Claims.Home ? Claims.NoteHolds(before, after) : [])
+                HoldChanged?.Invoke(endpointId);
+        };
         Endpoints.Changed += (key, before, after) =>
         {
             Claims.Note(before, after);
@@ -55,8 +61,12 @@ internal sealed class ClusterView
             }
 
             _synced[@namespace ?? ""] = Task.WhenAll(_informers.Skip(first).Select(i => i.Synced));
-            // An upgrade may bring their CRD or permission later, so nothing waits for them.
-            Watch(ResourceTypes.PicoCustomers, everything, PicoCustomer.Trim, Customers.Resources);
+            // Records hold IDs, so the work waits for them. But an upgrade may bring their CRD or permission later.
+            var failed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _informers.Add(new Informer<PicoCustomer, PicoCustomer>(
+                client, ResourceTypes.PicoCustomers, everything, PicoCustomer.Trim, Customers.Resources, time, logger, _ => failed.TrySetResult()));
+            if (@namespace is null || @namespace == Claims.Home)
+                _customersTried = Task.WhenAny(_informers[^1].Synced, failed.Task);
             // Only audits read these, so nothing waits for them.
             Watch(ResourceTypes.Deployments, everything, Workload.Of, deployments);
             Watch(ResourceTypes.StatefulSets, everything, Workload.Of, statefulSets);
@@ -78,6 +88,9 @@ internal sealed class ClusterView
             }
         }
     }
+
+    /// <summary>A customer's record has taken or given up this endpoint ID.</summary>
+    public event Action<string>? HoldChanged;
 
     /// <summary>Which release looks after what.</summary>
     public ReleaseDirectory Releases { get; }
@@ -117,7 +130,9 @@ internal sealed class ClusterView
     public EndpointIndex Claims { get; }
 
     /// <summary>Completes when everything is known for the first time. A watched namespace that is closed holds up no other.</summary>
-    public Task Synced => Task.WhenAll(_synced.Select(s => _closed.TryGetValue(s.Key, out var closed) ? Task.WhenAny(s.Value, closed.Task) : s.Value).Append(Releases.Synced));
+    public Task Synced => Task.WhenAll(_synced
+        .Select(s => _closed.TryGetValue(s.Key, out var closed) ? Task.WhenAny(s.Value, closed.Task) : s.Value)
+        .Concat([Releases.Synced, _customersTried]));
 
     /// <summary>False until a namespace that was closed at the start has been read in full.</summary>
     public bool Knows(string @namespace) => _synced.GetValueOrDefault(@namespace)?.IsCompleted != false;

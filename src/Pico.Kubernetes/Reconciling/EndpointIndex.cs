@@ -1,3 +1,4 @@
+using Pico.Kubernetes.Customers;
 using Pico.Kubernetes.Resources;
 using Pico.Options.Endpoints;
 
@@ -5,13 +6,15 @@ namespace Pico.Kubernetes.Reconciling;
 
 /// <summary>
 /// Who claims which endpoint ID. Of several claims the oldest wins: by creation, then namespace, then name, so that every observer names the same one.
-/// A remote endpoint comes before all others, or a tenant could take its ID by editing an older resource. From any thread.
+/// A remote endpoint comes before all others, or a tenant could take its ID by editing an older resource. For the same reason
+/// only remote endpoints claim an ID that a customer's record holds. From any thread.
 /// </summary>
 /// <param name="home">The release's own namespace. A remote endpoint elsewhere claims nothing.</param>
 internal sealed class EndpointIndex(string home = "")
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<string, List<PicoEndpoint>> _claims = new(StringComparer.OrdinalIgnoreCase);
+    private readonly HashSet<string> _held = new(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>The only namespace in which remote endpoints count.</summary>
     public string Home => home;
@@ -37,23 +40,43 @@ internal sealed class EndpointIndex(string home = "")
         }
     }
 
-    /// <summary>The other resources that claim the same ID as <paramref name="endpoint"/>.</summary>
-    public IReadOnlyList<ObjectKey> Rivals(PicoEndpoint? endpoint)
+    /// <summary>Notes that a record of <see cref="Home"/> changed. Gives the IDs that it has taken or given up.</summary>
+    public IReadOnlyList<string> NoteHolds(PicoCustomer? before, PicoCustomer? after)
     {
+        var (former, present) = (before?.HeldIds ?? [], after?.HeldIds ?? []);
         lock (_lock)
         {
-            return endpoint?.Spec.EndpointId is { } id && _claims.TryGetValue(id, out var claims)
-                ? [.. claims.Select(c => c.Key).Where(k => k != endpoint.Key)]
-                : [];
+            _held.ExceptWith(former);
+            _held.UnionWith(present);
         }
+
+        return [.. former.Except(present), .. present.Except(former)];
     }
+
+    /// <summary>True if a customer's record holds the ID.</summary>
+    public bool IsHeld(string endpointId)
+    {
+        lock (_lock)
+            return _held.Contains(endpointId);
+    }
+
+    /// <summary>All resources that name the ID, whether they get it or not.</summary>
+    public IReadOnlyList<ObjectKey> Claimants(string endpointId)
+    {
+        lock (_lock)
+            return [.. (_claims.GetValueOrDefault(endpointId) ?? []).Select(c => c.Key)];
+    }
+
+    /// <summary>The other resources that claim the same ID as <paramref name="endpoint"/>.</summary>
+    public IReadOnlyList<ObjectKey> Rivals(PicoEndpoint? endpoint) =>
+        endpoint?.Spec.EndpointId is { } id ? [.. Claimants(id).Where(k => k != endpoint.Key)] : [];
 
     /// <summary>The resource that has the ID; null if nobody claims it. A remote one keeps its ID while it is invalid.</summary>
     public PicoEndpoint? Owner(string endpointId)
     {
         lock (_lock)
         {
-            return _claims.TryGetValue(endpointId, out var claims)
+            return ClaimsOf(endpointId) is { } claims
                 ? claims.Where(c => c.IsRemote && IsValidClaim(c)).MinBy(Age, ByAge)
                     ?? claims.Where(c => c is { IsRemote: true, Metadata.DeletionTimestamp: null } || IsValidClaim(c)).MinBy(Age, ByAge)
                 : null;
@@ -70,7 +93,7 @@ internal sealed class EndpointIndex(string home = "")
         PicoEndpoint? oldest;
         lock (_lock)
         {
-            oldest = _claims.GetValueOrDefault(endpointId)?
+            oldest = ClaimsOf(endpointId)?
                 .Where(c => IsValidClaim(c) || (c.Spec.Setting("access") is not null && (owner is null || owner.Key.Namespace == c.Key.Namespace)))
                 .MinBy(Age, ByAge);
         }
@@ -81,6 +104,9 @@ internal sealed class EndpointIndex(string home = "")
         var isInDoubt = PicoEndpointRules.Problems(oldest.Spec).Count > 0 || (oldest.Metadata.DeletionTimestamp is not null && owner is not null);
         return isInDoubt ? new() { Access = AccessRule.Nobody } : PicoEndpointPolicy.ForServers(oldest);
     }
+
+    private List<PicoEndpoint>? ClaimsOf(string endpointId) =>
+        _claims.GetValueOrDefault(endpointId) is not { } claims ? null : _held.Contains(endpointId) ? claims.FindAll(c => c.IsRemote) : claims;
 
     private static Comparer<Rank> ByAge { get; } = Comparer<Rank>.Create(
         (a, b) => a.IsRemote != b.IsRemote ? b.IsRemote.CompareTo(a.IsRemote)

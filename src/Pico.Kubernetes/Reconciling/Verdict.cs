@@ -13,10 +13,10 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
         if (problems.Count > 0)
             return new Verdict(false, "Invalid", string.Join("; ", problems) + ".");
         var owner = index.Owner(endpoint.Spec.EndpointId!);
+        if (!endpoint.IsRemote && (owner is { IsRemote: true } || index.IsHeld(endpoint.Spec.EndpointId!)))
+            return new Verdict(false, "Conflict", $"The endpoint ID \"{endpoint.Spec.EndpointId}\" is reserved for a remote endpoint: give another spec.endpointId.");
         if (owner is null || owner.Key == endpoint.Key)
             return new Verdict(true, "Accepted", "The spec is valid and nobody else has the endpoint ID.");
-        if (owner.IsRemote && !endpoint.IsRemote)
-            return new Verdict(false, "Conflict", $"The endpoint ID \"{endpoint.Spec.EndpointId}\" is reserved for a remote endpoint: give another spec.endpointId.");
         // Another namespace's names are nobody's business here.
         return owner.Key.Namespace == endpoint.Key.Namespace
             ? new Verdict(false, "Conflict", $"The older PicoEndpoint {owner.Key.Name} has the endpoint ID \"{endpoint.Spec.EndpointId}\": give another spec.endpointId, or delete that one.")

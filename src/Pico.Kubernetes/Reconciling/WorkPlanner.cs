@@ -37,6 +37,7 @@ internal sealed class WorkPlanner
         };
         view.Remote.Survey.CustomerChanged += name => AddCustomer(new ObjectKey(view.Claims.Home, name));
         view.Customers.Changed += key => _queue.Add(new WorkItem(WorkKind.Customer, key));
+        view.HoldChanged += id => AddClaimants(view.Claims.Claimants(id));
         view.Pods.Changed += OnPod;
         view.Services.Changed += (key, _, _) => AddWhere(key.Namespace, e => e.Spec.ServiceRef?.Name == key.Name);
         view.Backends.Changed += (key, before, after) => AddWhere(key.Namespace, e => e.Spec.ServiceRef?.Name == (after ?? before)!.Service);
@@ -89,7 +90,12 @@ internal sealed class WorkPlanner
         }
 
         _queue.Add(WorkItem.OfNamespace(key.Namespace));
-        foreach (var other in _view.Claims.Rivals(before).Concat(_view.Claims.Rivals(after)))
+        AddClaimants(_view.Claims.Rivals(before).Concat(_view.Claims.Rivals(after)));
+    }
+
+    private void AddClaimants(IEnumerable<ObjectKey> claimants)
+    {
+        foreach (var other in claimants)
         {
             Add(other, _view.Endpoints.Get(other));
             _queue.Add(WorkItem.OfNamespace(other.Namespace));
