@@ -14,6 +14,8 @@ public static class AgentVersions
         (new(0, 3, 0), "dialling the next address while one hangs"),
         (new(0, 3, 0), "returning the credit of idle connections"),
         (new(0, 3, 0), "reporting when the certificate of an ingress ends"),
+        (new(0, 3, 0), "the door, and failing over between the agents of a proxy:// endpoint"),
+        (new(0, 3, 0), "trying its services when it starts"),
     ];
 
     /// <summary>The version of this program, which the servers of one installation share outside a roll.</summary>

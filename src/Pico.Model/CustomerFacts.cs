@@ -46,9 +46,11 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
         var health = EndpointHealth.Assess(endpoint, Presence.ServiceErrorOf(endpoint.Id));
         if (Record.IsSuspended)
             return health with { Cause = HealthCause.Suspended };
+        if (Suspension.IsNamedIn(health.Reason))
+            health = health with { Cause = HealthCause.RecordChanged, Reason = Suspension.Lifted };
         if (endpoint.IsServed || !HasAgent)
             return health;
-        var reason = health.Cause == HealthCause.NeverSeen ? "The connected agent has not registered it." : health.Reason;
+        var reason = health.Cause is HealthCause.NeverSeen or HealthCause.RecordChanged ? "The connected agent has not registered it." : health.Reason;
         return health with { Cause = WhyUnregistered(now), Reason = reason };
     }
 
@@ -66,13 +68,15 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
         // A tunnel that ended long before, because it moved, is no cause. Nor is a refusal from before the loss.
         var departure = Presence.LastSeen?.At < loss?.Since - Outage.Slack ? null : Presence.LastSeen;
         var refusal = Presence.LastRefusal?.At < (loss?.Since ?? departure?.At) ? null : Presence.LastRefusal;
-        var answer = refusal is { IsOutdated: false } ? refusal.Reason : null;
+        var answer = refusal is { IsOutdated: false } && !Suspension.IsNamedIn(refusal.Reason) ? refusal.Reason : null;
         if (HasAgent)
             return (WhyUnregistered(now), answer ?? "Its agent is connected, but has registered none of its endpoints.");
         if (NodeWithoutRecords is { } node)
             return (HealthCause.RecordsNotRead, $"The node {node} has not read the records, so it admits no customer.");
         if (Record.Credentials.All(credential => credential.Expires <= now))
             return (HealthCause.NoCredential, answer ?? Mistake ?? "Its record has no secret that is valid now.");
+        if (Suspension.IsNamedIn(refusal?.Reason ?? departure?.Reason ?? loss?.Explain()))
+            return (HealthCause.RecordChanged, Suspension.Lifted);
         if (refusal is not null)
             return WhyRefused(refusal);
         if ((departure?.Reason ?? loss?.Explain()) is { } reason)

@@ -78,8 +78,10 @@ internal sealed class AgentHistory(
     /// <summary>The last agent that gave up the endpoint at this node.</summary>
     public Departure? DepartureOfEndpoint(string endpointId) => _withdrawals.Find(endpointId) switch
     {
-        { End.Value: { } end } last when last.IsLeaving || end.At - last.Departure.At < StopTime => last.Departure with { Reason = end.Reason },
-        var last => last?.Departure,
+        { End.Value: { } end } last when last.IsLeaving || end.At - last.Departure.At < StopTime =>
+            Current(endpointId, last.Departure with { Reason = end.Reason }),
+        { } last => Current(endpointId, last.Departure),
+        null => null,
     };
 
     /// <summary>The last refusal of an agent that wanted the endpoint, or whose token permits it by name or prefix.</summary>
@@ -112,6 +114,16 @@ internal sealed class AgentHistory(
         };
     }
 
+    // Agents of every release end a tunnel with these words when another has taken over.
+    private static bool WasReplaced(TunnelRecord tunnel) =>
+        tunnel.Connection.Completion is { IsCompletedSuccessfully: true, Result: { Error: TunnelError.None } end }
+        && end.Message.Contains("replaced by another tunnel", StringComparison.Ordinal);
+
+    private Departure Current(string endpointId, Departure departure) =>
+        Suspension.IsNamedIn(departure.Reason) && customers.List.FindEndpoint(endpointId) is { Customer.IsSuspended: false }
+            ? departure with { Reason = Suspension.Lifted }
+            : departure;
+
     private Departure DepartureOf(TunnelRecord tunnel, string reason)
     {
         var agent = tunnel.Connection.Remote;
@@ -120,9 +132,11 @@ internal sealed class AgentHistory(
 
     private void OnEnded(TunnelRecord tunnel)
     {
-        var departure = DepartureOf(tunnel, ReasonOf(tunnel));
+        var wasReplaced = WasReplaced(tunnel);
+        var departure = DepartureOf(tunnel, wasReplaced ? "The agent moved to another tunnel, which is gone too." : ReasonOf(tunnel));
         _ends.GetOrCreateValue(tunnel).Value = departure;
-        if (tunnel.Token.Customer.Length > 0)
+        // A replaced tunnel can end long after its successor, whose end is the cause.
+        if (tunnel.Token.Customer.Length > 0 && !wasReplaced)
             _customerDepartures.Set(tunnel.Token.Customer, departure);
         changes.Raise();
     }

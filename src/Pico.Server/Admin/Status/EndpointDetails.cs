@@ -35,7 +35,10 @@ internal sealed class EndpointDetails(EndpointReporter reporter, RouteTable rout
         var policy = asked with { MaxStreams = asked.MaxStreams == most ? most : null, Access = asked.Access with { ExpectsOpen = false } };
         var declared = routes.Policies.Declared(endpoint.EndpointId).Values.ToDictionary();
         foreach (var (name, value) in policy.Values)
-            yield return new(name, value, !declared.TryGetValue(name, out var same) ? "agent" : same == value ? "PicoEndpoint" : "PicoEndpoint and agent");
+        {
+            var source = routes.Policies.SourceOf(endpoint.EndpointId, name);
+            yield return new(name, value, !declared.TryGetValue(name, out var same) ? "agent" : same == value ? source : $"{source} and agent");
+        }
 
         var isTcp = endpoint.Protocol == EndpointProtocol.Tcp;
         if (!policy.Access.NeedsToken && gates.AsksClientsOf(endpoint.EndpointId))

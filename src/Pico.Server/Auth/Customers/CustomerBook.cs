@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Pico.Model;
 using Pico.Options;
 using Pico.Options.Customers;
 using Pico.Options.Files;
@@ -152,7 +153,7 @@ internal sealed partial class CustomerBook : IDisposable
         if (list.HoldersOf(hash).Count > 1)
             return TokenResult.Refused(TokenFailure.UnknownSecret, $"{secret} stands in two customers' records, so it admits neither");
         if (record.IsSuspended)
-            return Refuse(TokenFailure.Suspended, $"the customer {record.Name} is suspended; the server's operator can lift that");
+            return Refuse(TokenFailure.Suspended, Suspension.Explain(record.Name));
         return credential.Expires <= _time.GetUtcNow()
             ? Refuse(TokenFailure.Expired, $"{secret} of the customer {record.Name} expired at {credential.Expires:u}")
             : null;

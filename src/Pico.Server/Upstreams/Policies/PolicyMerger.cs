@@ -17,6 +17,15 @@ internal sealed class PolicyMerger(EndpointDefaults defaults, IEndpointClaims? c
     /// <summary>What the PicoEndpoint and the customer's entry of <paramref name="endpointId"/> ask for.</summary>
     public EndpointPolicy Declared(string endpointId) => WithEntry(claims?.PolicyOf(endpointId) ?? EndpointPolicy.None, endpointId);
 
+    /// <summary>Which of them gives the setting <paramref name="name"/> of <see cref="Declared"/>. A record's own PicoEndpoint only repeats its entry.</summary>
+    public string SourceOf(string endpointId, string name)
+    {
+        var entered = ValueIn(ownership?.FindEntry(endpointId)?.Endpoint.Policy);
+        return entered is null ? "PicoEndpoint" : entered == ValueIn(Declared(endpointId)) ? "PicoCustomer" : "PicoEndpoint and PicoCustomer";
+
+        string? ValueIn(EndpointPolicy? policy) => policy?.Values.ToDictionary().GetValueOrDefault(name);
+    }
+
     /// <summary>What they say of the streams that are open to <paramref name="endpointId"/>.</summary>
     public StreamTerms TermsOf(string endpointId)
     {

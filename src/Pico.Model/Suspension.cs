@@ -1,0 +1,16 @@
+namespace Pico.Model;
+
+/// <summary>The words for a suspension. Released nodes and stored statuses have only these words, so readers recognize a suspension by them.</summary>
+public static class Suspension
+{
+    /// <summary>Stands in for a reason that names a suspension which is over.</summary>
+    public const string Lifted = "Its suspension was lifted. A running agent is back within 15 s, or within a minute if it is older than 0.3.0.";
+
+    private const string Words = "is suspended; the server's operator can lift that";
+
+    /// <summary>What a suspended customer's agent is told.</summary>
+    public static string Explain(string customer) => $"the customer {customer} {Words}";
+
+    /// <summary>True if <paramref name="reason"/> says that an agent was refused or disconnected because its customer is suspended.</summary>
+    public static bool IsNamedIn(string? reason) => reason?.Contains(Words, StringComparison.Ordinal) == true;
+}
