@@ -21,8 +21,8 @@ internal sealed record QuietCost(double NodeMicroseconds, double Packets, double
 /// </summary>
 internal sealed partial class QuietFleet(ScaleContext context, int index, int tunnels) : IAsyncDisposable
 {
-    /// <summary>The idle sessions of each tunnel, while there is a pool.</summary>
-    public const int SessionsPerTunnel = 4;
+    /// <summary>The idle sessions of each tunnel, while there is a pool. With more, two large fleets would need over 20,000 open files here.</summary>
+    public const int SessionsPerTunnel = 3;
 
     /// <summary>Each tunnel gets one request in this time, while there are requests.</summary>
     public static readonly TimeSpan RequestInterval = TimeSpan.FromSeconds(10);
