@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Pico.Tests;
 
-/// <summary>What a reader of the pages can click leads somewhere, and the manual stays short.</summary>
+/// <summary>Whatever a reader can click in the manual, and each address of it that a program prints, leads somewhere.</summary>
 public sealed partial class DocsTests
 {
     public static TheoryData<string> Pages { get; } =
@@ -49,12 +49,39 @@ public sealed partial class DocsTests
     }
 
     [Fact]
-    public void Readme_LeadsToEveryPage()
+    public void Readme_LeadsToTheIndex_AndThatToEveryPage()
     {
-        var readme = File.ReadAllText(Path.Combine(Repository.Root, "README.md"));
-        Assert.All(
-            Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md"),
-            page => Assert.Contains($"(docs/{Path.GetFileName(page)})", readme, StringComparison.Ordinal));
+        var index = File.ReadAllText(Path.Combine(Repository.Root, "docs", "README.md"));
+        var pages = Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md").Select(Path.GetFileName).Where(page => page != "README.md");
+
+        Assert.Contains("(docs/README.md)", File.ReadAllText(Path.Combine(Repository.Root, "README.md")), StringComparison.Ordinal);
+        Assert.All(pages, page => Assert.Matches($@"(?m)^\* \[[^\]]+\]\({Regex.Escape(page!)}\)", index));
+    }
+
+    [Fact]
+    public void Address_ThatTheProgramsOrTheChartName_LeadsToAPageAndAHeadingOfIt()
+    {
+        var files = Sources.Value.Where(file => file.StartsWith("src", StringComparison.Ordinal)).Select(file => Path.Combine(Repository.Root, file))
+            .Concat(Directory.EnumerateFiles(Path.Combine(Repository.Root, "charts"), "*", SearchOption.AllDirectories));
+        var addresses = files.SelectMany(file => Address().Matches(File.ReadAllText(file))).Select(m => m.Groups["address"].Value).Distinct().ToArray();
+
+        Assert.Contains("runbook.md#piconoserver", addresses); // the pattern finds them
+        Assert.All(addresses, AssertIsInTheManual);
+    }
+
+    [Theory]
+    [InlineData("concepts.md configuration.md customers.md endpoints.md kubernetes.md metrics.md observability.md operations.md")]
+    [InlineData("aspnetcore.md remote-services.md runbook.md security.md")]
+    [InlineData("observability.md#dashboards-and-alerts operations.md#configure-a-server-and-an-agent operations.md#read-files-again")]
+    public void Address_ThatAReleasedProgramPrints_IsStillThere(string addresses) => Assert.All(addresses.Split(' '), AssertIsInTheManual);
+
+    private static void AssertIsInTheManual(string address)
+    {
+        var parts = address.Split('#', 2);
+        var page = Path.Combine(Repository.Root, "docs", parts[0]);
+
+        Assert.True(File.Exists(page), $"docs/ has no {parts[0]}.");
+        Assert.True(parts.Length == 1 || Anchors(page).Contains(parts[1]), $"docs/{parts[0]} has no heading for {address}.");
     }
 
     // As GitHub makes them: small letters, no punctuation, hyphens for blanks, a number at repeated ones.
@@ -84,6 +111,9 @@ public sealed partial class DocsTests
     private static string WithoutBlocks(string text) => CodeBlock().Replace(text, "");
 
     private static string WithoutCode(string text) => Code().Replace(WithoutBlocks(text), "");
+
+    [GeneratedRegex(@"docs/(?<address>[a-z-]+\.md(#[\w-]+)?)|(?<address>[a-z-]+\.md#[\w-]+)")]
+    private static partial Regex Address();
 
     [GeneratedRegex(@"`(?<path>[\w./-]+\.cs)`")]
     private static partial Regex SourceFile();

@@ -8,7 +8,7 @@ internal static class DistanceSummary
     private static readonly string[] Shown =
         ["beside-0.5-download-8", "beside-2-download-8", "loss-1", "loss-8", "loss-8-cubic", "clean-100-download"];
 
-    /// <summary>The first figure of some cases, and how many goals of all cases were met.</summary>
+    /// <summary>The first figure of some cases.</summary>
     public static string Of(IReadOnlyList<CaseResult> results)
     {
         var rows =
@@ -16,7 +16,6 @@ internal static class DistanceSummary
             where Shown.Contains(result.Case.Name)
             let figure = result.Figures[0]
             select new[] { $"{result.Case.Shape}", figure.What, Figure.Text(figure.Direct), Figure.Text(figure.Pico) };
-        Figure[] goals = [.. results.SelectMany(result => result.Figures).Where(figure => figure.Goal.Length > 0)];
-        return MarkdownTable.Of(["line", "what", "direct", "Pico"], rows) + $"\nThe whole run met {goals.Count(goal => goal.IsMet)} of {goals.Length} goals.";
+        return MarkdownTable.Of(["line", "what", "direct", "Pico"], rows);
     }
 }

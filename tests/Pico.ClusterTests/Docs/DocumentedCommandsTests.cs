@@ -17,14 +17,18 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     /// <summary>Where the pages' own services are.</summary>
     private const string Namespace = "shop";
 
-    /// <summary>Its commands need the files of a release, which these tests do not build.</summary>
-    private const string ReleasePage = "docs/install.md";
-
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(6);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    /// <summary>In this order: the first ends where it began, the last looks at what the second has installed.</summary>
-    private static readonly string[] Pages = ["docs/getting-started.md", "docs/kubernetes.md", "docs/observability.md"];
+    /// <summary>In this order: the first ends where it began, the last two look at what the second has installed.</summary>
+    private static readonly string[] Pages = ["docs/getting-started.md", "docs/kubernetes.md", "docs/observability.md", "docs/logs.md"];
+
+    /// <summary>Pages whose commands are not run here, beside those of <see cref="Remote.Page"/>.</summary>
+    private static readonly Dictionary<string, string> NotHere = new()
+    {
+        ["docs/install.md"] = "needs the files of a release: PackagedChartTests",
+        ["docs/upgrade.md"] = "needs the files of two releases: UpgradeTests",
+    };
 
     /// <summary>Commands that are not run here, by how they begin.</summary>
     private static readonly (string Pattern, string Why)[] Left =
@@ -61,7 +65,8 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     [Fact]
     public void EveryCommandThatNeedsACluster_IsOnOneOfThesePages()
     {
-        var elsewhere = DocumentedCommand.Pages.Except([.. Pages, ReleasePage, Remote.Page.Name]).SelectMany(DocumentedCommand.Of).Where(c => NeedsCluster().IsMatch(c.Text));
+        var elsewhere = DocumentedCommand.Pages.Except([.. Pages, .. NotHere.Keys, .. Remote.Page.Names])
+            .SelectMany(DocumentedCommand.Of).Where(c => NeedsCluster().IsMatch(c.Text));
         var all = Pages.SelectMany(DocumentedCommand.Of).ToArray();
 
         Assert.Empty(elsewhere);

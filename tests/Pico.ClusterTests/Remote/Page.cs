@@ -4,23 +4,27 @@ using Pico.Tests;
 
 namespace Pico.ClusterTests.Remote;
 
-/// <summary>The commands, files and recipes of the page on remote services. The tests take them from there, so the page cannot drift.</summary>
+/// <summary>The commands, files and recipes of the pages on customers' services. The tests take them from there, so the pages cannot drift.</summary>
 internal static partial class Page
 {
-    public const string Name = "docs/remote-services.md";
+    private const string RecipePage = "docs/remote-recipes.md";
+
+    /// <summary>The pages, from the repository's root.</summary>
+    public static IReadOnlyList<string> Names { get; } = ["docs/remote-services.md", "docs/customer-credentials.md", "docs/records.md", RecipePage];
 
     /// <summary>The arguments for <c>pico invite</c> in the table of recipes.</summary>
     public static IEnumerable<string> Recipes =>
-        Recipe().Matches(File.ReadAllText(Path.Combine(Repository.Root, Name))).Select(row => row.Groups["argument"].Value);
+        Recipe().Matches(File.ReadAllText(Path.Combine(Repository.Root, RecipePage))).Select(row => row.Groups["argument"].Value);
 
     /// <summary>The one command that begins with <paramref name="start"/>.</summary>
-    public static string Command(string start) => Assert.Single(DocumentedCommand.Of(Name), c => c.Text.StartsWith(start, StringComparison.Ordinal)).Text;
+    public static string Command(string start) =>
+        Assert.Single(Names.SelectMany(DocumentedCommand.Of), c => c.Text.StartsWith(start, StringComparison.Ordinal)).Text;
 
     /// <summary>That command for another customer than the page's.</summary>
     public static string Command(string start, string customer) => Command(start).Replace("acme", customer, StringComparison.Ordinal);
 
     /// <summary>The content of a file that the page shows.</summary>
-    public static string Yaml(string name) => Assert.Single(DocumentedCommand.FilesOf(Name), file => file.Name == name).Text;
+    public static string Yaml(string name) => Assert.Single(Names.SelectMany(DocumentedCommand.FilesOf), file => file.Name == name).Text;
 
     [GeneratedRegex(@"\| `(?<argument>[a-z]+/[^`]+)` \| `acme-[a-z]+\.pico:\d+` \|")]
     private static partial Regex Recipe();

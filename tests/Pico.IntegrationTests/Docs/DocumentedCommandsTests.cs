@@ -19,10 +19,12 @@ public sealed class DocumentedCommandsTests
         ["docs/kubernetes.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/getting-started.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/remote-services.md"] = "needs a cluster: RemoteServiceTests of Pico.ClusterTests",
+        ["docs/customer-credentials.md"] = "needs a cluster: RemoteServiceTests of Pico.ClusterTests",
         ["docs/install.md"] = "needs the files of a release",
         ["docs/customers.md"] = "installs a service: ServiceTests run its commands in a root of their own",
         ["docs/aspnetcore.md"] = "needs the files of a release: LibraryTests",
         ["docs/development.md"] = "builds, and runs these tests",
+        ["docs/testing.md"] = "builds, and runs these tests",
         ["docs/benchmarks.md"] = "builds and measures for minutes: the benchmarks",
         ["docs/configuration.md"] = "is made of the options' definitions; the help of each verb is tested",
     };
@@ -43,9 +45,9 @@ public sealed class DocumentedCommandsTests
     /// <summary>What a page takes for granted. nginx answers on port 4000 in any case.</summary>
     private static readonly Dictionary<string, string[]> Before = new()
     {
-        ["docs/security.md"] =
+        ["docs/replace-credentials.md"] =
         [
-            "pico token key --out keys --name 2026-11", // the key that is replaced, and files to replace others by
+            "pico token key --out keys", // the key that is replaced, and files to replace others by
             "touch new.key new.pem",
         ],
         ["docs/observability.md"] =
@@ -53,7 +55,8 @@ public sealed class DocumentedCommandsTests
             "pico server",
             "pico agent --name edge-berlin --endpoints printers/localhost:1,my-endpoint/localhost:4000",
         ],
-        ["docs/endpoints.md"] = ["pico server"],
+        ["docs/expose.md"] = ["pico server"],
+        ["docs/logs.md"] = ["pico server"],
         ["docs/admin-api.md"] = ["pico server --node-id pico-1"],
         ["docs/runbook.md"] = ["pico server", "pico agent --endpoints my-endpoint/localhost:4000"],
     };
@@ -65,7 +68,8 @@ public sealed class DocumentedCommandsTests
 
         var results = await Task.WhenAll(pages.Select(p => RunAsync(p.Page, p.Commands)));
 
-        Assert.Superset(new HashSet<string>(["README.md", "docs/clustering.md", "docs/observability.md", "docs/security.md", "docs/endpoints.md", WalkThrough]), pages.Select(p => p.Page).ToHashSet());
+        string[] expected = ["README.md", "docs/clustering.md", "docs/observability.md", "docs/security.md", "docs/expose.md", "docs/records.md", WalkThrough];
+        Assert.Superset(expected.ToHashSet(), pages.Select(p => p.Page).ToHashSet());
         Assert.All(results, r => Assert.True(r.ExitCode == 0, $"{r.Error}\nIt ran until there:\n{r.Text}\nA command that cannot run on one machine belongs in DocumentedCommandsTests, with the reason."));
     }
 
