@@ -175,6 +175,64 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         await RunAsync("journalctl -u pico-agent@acme -p warning -o cat | grep -v '^<'", part: "Access to old has ended");
     }
 
+    /// <summary>The systemd that runs the unit is Debian's. SystemdUnitTests show that the unit has no setting that 239 lacks.</summary>
+    [Fact]
+    public async Task Systemd239_RunsTheAgentWithoutRoot_KeepsItsSecret_AndTheInvitationsCommandsWorkUnderRhelsSudo()
+    {
+        const string Sudo = "sudo() { env PATH=/sbin:/bin:/usr/sbin:/usr/bin \"$@\"; }";
+        const string Copy = "/run/pico-agent@acme/credentials/config";
+        await PretendSystemdAsync(239);
+        (await PicoProgram.RunAsync(
+            "invite", "acme", $"web/{_web.Port}", "--server", $"wss://localhost:{_server.Upstream.Port}", "--out", _root.File("/root/acme.yaml"))).Succeeded();
+        await RunAsync($"sed -i 's/^token: .*/token: {_secret}/' acme.yaml");
+        var printed = PrintedCommand().Matches(await File.ReadAllTextAsync(_root.File("/root/acme.yaml"))).Select(match => match.Value).ToArray();
+        Assert.Equal(["check", "install", "status", "stop", "uninstall"], printed.Select(command => command.Split(' ')[2]));
+        var before = await RunAsync(AllFiles);
+
+        await RunAsync($"{Sudo}; {printed[0]}; {printed[1]}", part: "systemd 239 may drop lines of the connection log");
+        await RequestAsync();
+
+        await RunAsync("if grep LoadCredential /etc/systemd/system/pico-agent@acme.service; then false; fi");
+        await RunAsync($"grep -v '^Uid:\\s0\\s' /proc/$({Process})/status | grep Uid; test $(stat -c %a%U /etc/pico-agent/acme.yaml) = 600root");
+        await RunAsync($"grep -q {_secret} {Copy}; setpriv --reuid nobody --regid nogroup --clear-groups cat {Copy}", exitCode: 1, "Permission denied");
+        await RunAsync($"nsenter --target $({Process}) --mount rm {Copy}", exitCode: 1, "Read-only file system");
+
+        // After a crash the agent gets new copies.
+        await RunAsync($"old=$({Process}); kill -9 $old; sleep 1; until pico-agent status >/dev/null; do sleep 0.2; done; test $old != $({Process})");
+        await RunAsync("echo '    until: 2099-01-01T00:00Z' >>/etc/pico-agent/acme.yaml; pico-agent install /etc/pico-agent/acme.yaml", part: "narrows");
+        await RequestAsync();
+
+        await RunAsync($"{Sudo}; {printed[2]}; {printed[3]}; test ! -e {Copy}; {printed[4]}");
+        Assert.Equal(before, await RunAsync(AllFiles));
+    }
+
+    [Fact]
+    public async Task Systemd_ThatIsTooOld_IsNamedBeforeAnythingIsCheckedOrWritten()
+    {
+        await PretendSystemdAsync(219);
+        WriteFile("");
+        var before = await RunAsync(AllFiles);
+
+        var text = await RunAsync("./pico-agent install acme.yaml", exitCode: 2, "this machine has systemd 219, and install needs 239 or later");
+
+        Assert.DoesNotContain("WebSocket", text, StringComparison.Ordinal);
+        Assert.Equal(before, await RunAsync(AllFiles));
+    }
+
+    // Only the answers to the two questions about its abilities are those of an old systemctl.
+    private Task<string> PretendSystemdAsync(int version) => RunAsync($"""
+        mv /bin/systemctl /bin/systemctl.debian
+        cat >/bin/systemctl <<'END'
+        #!/bin/bash
+        case $* in
+          --version) echo 'systemd {version}' ;;
+          *LogRateLimit*) ;;
+          *) exec -a systemctl /bin/systemctl.debian "$@" ;;
+        esac
+        END
+        chmod +x /bin/systemctl
+        """);
+
     // The request's body never comes, so its connection to the service stays open.
     private async Task StopWithARunningRequestAsync()
     {
@@ -234,6 +292,9 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
 
     [GeneratedRegex(@"\d+\.\d")]
     private static partial Regex Rating();
+
+    [GeneratedRegex(@"sudo \S*pico-agent .*")]
+    private static partial Regex PrintedCommand();
 
     [GeneratedRegex("sha256: ([0-9a-f]{64})")]
     private static partial Regex Hash();

@@ -33,6 +33,9 @@ internal static class Machine
     /// <summary>The same for a question, or for a command that fails when it has nothing to do. True if it succeeds.</summary>
     public static async Task<bool> TrySystemctlAsync(string arguments) => (await RunAsync("systemctl", arguments, CommandTimeout)).IsDone;
 
+    /// <summary>The same for a question. Gives what it prints.</summary>
+    public static async Task<string> AskSystemctlAsync(string arguments) => (await RunAsync("systemctl", arguments, CommandTimeout)).Output;
+
     /// <summary>The last lines that <paramref name="service"/> has logged.</summary>
     public static async Task<string> ReadJournalAsync(string service) =>
         (await RunAsync("journalctl", $"--unit {service} --lines 10 --output cat --no-pager", CommandTimeout)).Output;

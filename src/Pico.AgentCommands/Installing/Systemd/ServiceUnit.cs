@@ -6,14 +6,21 @@ namespace Pico.AgentCommands.Installing.Systemd;
 /// <summary>
 /// The systemd unit of an installed agent. Its user exists only while it runs, and owns no file.
 /// systemd reads the files that hold secrets, and hands them over as credentials, so they stay root's.
+/// Where it has no credentials, root copies these files at each start into the service's folder in <c>/run</c>, which goes when the service stops.
 /// </summary>
 internal static class ServiceUnit
 {
+    private const string NoLogLimit = """
+
+        # The journal must drop no line of the connection log. An interval of 0 would mean the journal's own limit.
+        LogRateLimitIntervalSec=1us
+        """;
+
     // What systemd gives the agent beyond its own grace period.
     private static readonly TimeSpan StopMargin = TimeSpan.FromSeconds(30);
 
     /// <summary>The unit's text. <see cref="ServiceFiles"/> must have found nothing wrong with <paramref name="settings"/>.</summary>
-    public static string Write(SystemdAgent agent, AgentSettings settings)
+    public static string Write(SystemdAgent agent, AgentSettings settings, SystemdVersion systemd)
     {
         (string Option, string Path)[] files =
         [
@@ -22,14 +29,20 @@ internal static class ServiceUnit
             ("server-tls.key-file", settings.Agent.ServerTls.KeyFile),
             ("server-tls.certificate-file", settings.Agent.ServerTls.CertificateFile), // a renewed one would not fit the copy of the key
         ];
+        var folder = systemd.HasCredentials ? "${CREDENTIALS_DIRECTORY}" : agent.Copies;
         var (flags, credentials) = (new StringBuilder(), new StringBuilder());
         foreach (var (option, path) in files)
         {
             if (path.Length == 0)
                 continue;
-            flags.Append(" --").Append(option).Append(" ${CREDENTIALS_DIRECTORY}/").Append(option);
-            credentials.Append("\nLoadCredential=").Append(option).Append(':').Append(path);
+            flags.Append(" --").Append(option).Append(' ').Append(folder).Append('/').Append(option);
+            // The + runs the command as root.
+            credentials.Append(
+                systemd.HasCredentials ? $"\nLoadCredential={option}:{path}" : $"\nExecStartPre=+/usr/bin/install -D -m 0444 {path} {folder}/{option}");
         }
+
+        if (!systemd.HasCredentials)
+            credentials.Append("\nReadOnlyPaths=-").Append(folder);
 
         // Without a name of its own, all agents would share one user. A user's name has at most 31 characters.
         var user = $"pico-agent-{CustomerSecret.Hash(agent.Name)[..8]}";
@@ -42,7 +55,7 @@ internal static class ServiceUnit
             StartLimitIntervalSec=0
 
             [Service]
-            Type=exec
+            Type={(systemd.Number >= 240 ? "exec" : "simple")}
             ExecStart={agent.Program} agent --status-socket {agent.StatusSocket}{flags}{credentials}
             RuntimeDirectory={agent.Service}
             RuntimeDirectoryMode=0700
@@ -51,9 +64,7 @@ internal static class ServiceUnit
             # 2 means a wrong configuration.
             RestartPreventExitStatus=2
             TimeoutStopSec={(long)(settings.Agent.GracePeriod + StopMargin).TotalSeconds}
-            SyslogIdentifier={agent.Service}
-            # The journal must drop no line of the connection log. An interval of 0 would mean the journal's own limit.
-            LogRateLimitIntervalSec=1us
+            SyslogIdentifier={agent.Service}{(systemd.HasLogLimitPerService ? NoLogLimit : "")}
 
             DynamicUser=yes
             User={user}
@@ -61,12 +72,8 @@ internal static class ServiceUnit
             CapabilityBoundingSet=
             NoNewPrivileges=yes
             PrivateDevices=yes
-            ProtectHome=yes
-            ProtectProc=invisible
-            ProtectClock=yes
+            ProtectHome=yes{ListNewerProtections(systemd.Number)}
             ProtectControlGroups=yes
-            ProtectHostname=yes
-            ProtectKernelLogs=yes
             ProtectKernelModules=yes
             ProtectKernelTunables=yes
             RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX
@@ -84,4 +91,10 @@ internal static class ServiceUnit
 
             """.ReplaceLineEndings("\n");
     }
+
+    private static string ListNewerProtections(int version) => string.Concat(
+        version >= 242 ? "\nProtectHostname=yes" : "",
+        version >= 244 ? "\nProtectKernelLogs=yes" : "",
+        version >= 245 ? "\nProtectClock=yes" : "",
+        version >= 247 ? "\nProtectProc=invisible" : "");
 }

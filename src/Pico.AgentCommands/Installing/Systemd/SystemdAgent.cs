@@ -35,15 +35,19 @@ internal sealed class SystemdAgent(string name) : InstalledAgent(name)
 
     public override string PreviousConfig => $"{PreviousFolder}/{Name}.yaml";
 
-    /// <summary>systemd's copy, which is there while the service runs.</summary>
-    public override string ConfigInForce => $"/run/credentials/{Service}.service/config";
+    /// <summary>Where the unit puts the files with secrets if systemd has no credentials. Only the service's user can enter the folder above.</summary>
+    public string Copies => $"/run/{Service}/credentials";
+
+    /// <summary>The copy that the agent has read, which is there while the service runs.</summary>
+    public override string ConfigInForce =>
+        $"/run/credentials/{Service}.service/config" is var credential && File.Exists(credential) ? credential : $"{Copies}/config";
 
     /// <summary>A socket in a folder that systemd makes and removes.</summary>
     public override string StatusSocket => $"/run/{Service}/status";
 
     public override string StartAgain => $"sudo systemctl enable --now {Service}";
 
-    public override string Restart => $"systemctl restart {Service}";
+    public override string Restart => $"sudo systemctl restart {Service}";
 
     public override string Inspect => $"systemctl status {Service}";
 
@@ -51,7 +55,8 @@ internal sealed class SystemdAgent(string name) : InstalledAgent(name)
     public static string[] FindNames() => Array.ConvertAll(
         Directory.Exists(Units) ? Directory.GetFiles(Units, $"{Prefix}*.service") : [], unit => Path.GetFileNameWithoutExtension(unit)[Prefix.Length..]);
 
-    public override string CommandLine(string arguments) => $"sudo pico-agent {arguments}";
+    // RHEL's sudo does not search /usr/local/bin.
+    public override string CommandLine(string arguments) => $"sudo {Command} {arguments}";
 
     public override IServiceSetup CreateSetup(TimeProvider time) =>
         OperatingSystem.IsLinux() ? new SystemdSetup(this, time) : throw new IOException(Machine.NoSystemd);

@@ -15,9 +15,17 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
     // The unit that is installed bounds its stop. Its grace period is not known here.
     private static readonly TimeSpan LongestStop = TimeSpan.FromHours(1);
 
+    // Only install asks for it: stop and uninstall work with every version.
+    private SystemdVersion Version => field ??= SystemdVersion.FindAsync().GetAwaiter().GetResult();
+
     public string? FindObstacle() => Machine.Problem;
 
-    public List<string> FindProblems(AgentSettings settings) => ServiceFiles.FindProblems(settings);
+    public List<string> FindProblems(AgentSettings settings) => Version.Problem is { } problem ? [problem] : ServiceFiles.FindProblems(settings);
+
+    public string? FindWarning(AgentSettings settings) => Version.HasLogLimitPerService || settings.Agent.ConnectionLog.Length == 0
+        ? null
+        : $"systemd {Version.Number} may drop lines of the connection log in a burst. To keep all, set RateLimitBurst=0 in /etc/systemd/journald.conf, "
+            + "and run: sudo systemctl restart systemd-journald";
 
     public Task<bool> IsRunningAsync() => Machine.TrySystemctlAsync($"is-active {agent.Service}");
 
@@ -37,7 +45,7 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
 
     public async Task<AgentState> InstallAsync(AgentSettings settings, byte[] config, byte[]? previous, Predicate<AgentState> isStarted)
     {
-        var unit = ServiceUnit.Write(agent, settings);
+        var unit = ServiceUnit.Write(agent, settings, Version);
         var wantsBbr = settings.Agent.CongestionControl == CongestionControl.Default;
         var wasInstalled = agent.IsInstalled;
         var wasEnabled = await StartsAtBootAsync();

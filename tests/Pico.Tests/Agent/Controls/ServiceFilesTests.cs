@@ -33,7 +33,7 @@ public sealed class ServiceFilesTests
     {
         var settings = new AgentSettings { Agent = { Token = "s3cret", GracePeriod = TimeSpan.FromMinutes(5), ServerTls = new() { KeyFile = "/etc/me.key" } } };
 
-        var unit = ServiceUnit.Write(new("acme"), settings);
+        var unit = ServiceUnit.Write(new("acme"), settings, new(252, HasLogLimitPerService: true));
 
         Assert.Contains(
             """
@@ -45,7 +45,7 @@ public sealed class ServiceFilesTests
             StringComparison.Ordinal);
         Assert.Contains("\nTimeoutStopSec=330\n", unit, StringComparison.Ordinal);
         Assert.DoesNotContain("s3cret", unit, StringComparison.Ordinal);
-        Assert.NotEqual(User(unit), User(ServiceUnit.Write(new("globex"), settings)));
+        Assert.NotEqual(User(unit), User(ServiceUnit.Write(new("globex"), settings, new(252, HasLogLimitPerService: true))));
 
         static string User(string text) => text.Split('\n').Single(line => line.StartsWith("User=", StringComparison.Ordinal));
     }
