@@ -21,12 +21,15 @@ internal sealed class DemoService : IAsyncDisposable
 
     public int Port { get; }
 
-    public static async Task<DemoService> StartAsync(CancellationToken cancellationToken)
+    public static Task<DemoService> StartAsync(CancellationToken cancellationToken) => StartAsync(AnswerAsync, cancellationToken);
+
+    /// <summary>Starts one that gives another answer.</summary>
+    public static async Task<DemoService> StartAsync(RequestDelegate answer, CancellationToken cancellationToken)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
         var app = builder.Build();
-        app.Run(AnswerAsync);
+        app.Run(answer);
         await app.StartAsync(cancellationToken);
         var address = app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single();
         return new DemoService(app, new Uri(address).Port);

@@ -13,7 +13,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Cli.Verbs;
 
-/// <summary><c>pico demo</c>: server, agent and a small service in one process, on loopback.</summary>
+/// <summary><c>pico demo</c>: a server, an agent with a small service, and a customer, in one process on loopback.</summary>
 internal static class DemoVerb
 {
     private const string EndpointId = "demo";
@@ -25,10 +25,10 @@ internal static class DemoVerb
         new VerbText
         {
             Name = "demo",
-            Summary = "Try it out: a server, an agent and a small service on this machine.",
+            Summary = "Try it out: a server, a small service and a customer on this machine.",
             Details =
-                "Runs a server, an agent and a small service (the endpoint demo) in one process on loopback. Shows one request through the "
-                + "tunnel, then runs until Ctrl-C.",
+                "Runs a server, an agent and a small service (the endpoint demo) in one process on loopback. The customer acme has an invitation, "
+                + "and an agent and a service of its own. Shows a request through each tunnel, then runs until Ctrl-C.",
             Examples =
             [
                 ("On the default ports", "pico demo"),
@@ -49,25 +49,35 @@ internal static class DemoVerb
         using var loggers = Logging.Start(settings.Log, levels, context);
         try
         {
+            await using var service = await DemoService.StartAsync(context.Stopping);
+            await using var customerService = await DemoService.StartAsync(DemoCustomer.AnswerAsync, context.Stopping);
+            using var customer = new DemoCustomer(settings.Server, EndpointAt(customerService.Port));
             await using var server = new PicoServer(settings.Server, loggers, TimeProvider.System);
             await server.StartAsync(context.Stopping);
-            await using var service = await DemoService.StartAsync(context.Stopping);
-            await using var agent = new PicoAgent(Serve(service.Port, DemoHints.Reachable(server.UpstreamAddress)), loggers, TimeProvider.System);
-            await context.Out.WriteLineAsync(
-                $"server   clients {server.ProxyAddress}, agents {server.UpstreamAddress}, admin {server.AdminAddress}\nservice  127.0.0.1:{service.Port}\nagent    serves the endpoint {EndpointId}\n");
-            using var stopAgent = CancellationTokenSource.CreateLinkedTokenSource(context.Stopping);
-            var running = agent.RunAsync(stopAgent.Token);
+            Uri[] servers = [new($"ws://{DemoHints.Reachable(server.UpstreamAddress)}")];
+            await using var agent = new PicoAgent(Serve(service.Port, servers), loggers, TimeProvider.System);
+            await using var customerAgent = new PicoAgent(customer.Configure(Serve(customerService.Port, servers)), loggers, TimeProvider.System);
+            await context.Out.WriteLineAsync($"""
+                server   clients {server.ProxyAddress}, agents {server.UpstreamAddress}, admin {server.AdminAddress}
+                service  127.0.0.1:{service.Port}
+                agent    serves the endpoint {EndpointId}
+                customer {DemoCustomer.Name}, whose own agent serves 127.0.0.1:{customerService.Port} as the endpoint {DemoCustomer.EndpointId}
+
+                """);
+            using var stopAgents = CancellationTokenSource.CreateLinkedTokenSource(context.Stopping);
+            var running = Task.WhenAll(agent.RunAsync(stopAgents.Token), customerAgent.RunAsync(stopAgents.Token));
             try
             {
-                await agent.WhenReady.WaitAsync(context.Stopping);
-                await SendAsync(DemoHints.Reachable(server.ProxyAddress), context);
-                await context.Out.WriteLineAsync(DemoHints.For(EndpointId, server.ProxyAddress, server.UpstreamAddress, server.AdminAddress));
+                customer.WriteInvitation(servers);
+                await Task.WhenAll(agent.WhenReady, customerAgent.WhenReady).WaitAsync(context.Stopping);
+                await ShowRequestsAsync(DemoHints.Reachable(server.ProxyAddress), customer.Address, context);
+                await context.Out.WriteLineAsync(DemoHints.For(EndpointId, customer, server.ProxyAddress, server.UpstreamAddress, server.AdminAddress));
                 await context.WaitForStopAsync();
             }
             finally
             {
-                // The agent leaves first, so that the server has nothing left to wait for.
-                await stopAgent.CancelAsync();
+                // The agents leave first, so that the server has nothing left to wait for.
+                await stopAgents.CancelAsync();
                 await running;
                 await server.StopAsync(CancellationToken.None);
             }
@@ -81,22 +91,30 @@ internal static class DemoVerb
         }
     }
 
-    private static AgentOptions Serve(int port, IPEndPoint server) => new()
+    private static EndpointSpec EndpointAt(int port) => new() { Id = EndpointId, Protocol = EndpointProtocol.Http, Host = "127.0.0.1", Port = port };
+
+    private static AgentOptions Serve(int port, Uri[] servers) => new()
     {
-        Endpoints = [new EndpointSpec { Id = EndpointId, Protocol = EndpointProtocol.Http, Host = "127.0.0.1", Port = port }],
-        Servers = [new Uri($"ws://{server}")],
+        Endpoints = [EndpointAt(port)],
+        Servers = servers,
         // There is one node.
         Connections = 1,
         GracePeriod = TimeSpan.FromSeconds(5),
     };
 
-    private static async Task SendAsync(IPEndPoint proxy, VerbContext context)
+    private static async Task ShowRequestsAsync(IPEndPoint proxy, IPEndPoint customer, VerbContext context)
     {
         using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(10) };
-        using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{proxy}/hello");
-        request.Headers.Add("x-pico-endpoint", EndpointId);
-        using var response = await client.SendAsync(request, context.Stopping);
-        var body = await response.Content.ReadAsStringAsync(context.Stopping);
-        await context.Out.WriteLineAsync($"GET /hello through the tunnel: {(int)response.StatusCode} {response.ReasonPhrase}\n{body}");
+        using var toDemo = new HttpRequestMessage(HttpMethod.Get, $"http://{proxy}/hello") { Headers = { { "x-pico-endpoint", EndpointId } } };
+        using var toCustomer = new HttpRequestMessage(HttpMethod.Get, $"http://{customer}/");
+        await ShowAsync("GET /hello through the tunnel", toDemo);
+        await ShowAsync($"GET / at the port of {DemoCustomer.EndpointId}", toCustomer);
+
+        async Task ShowAsync(string title, HttpRequestMessage request)
+        {
+            using var response = await client.SendAsync(request, context.Stopping);
+            var body = await response.Content.ReadAsStringAsync(context.Stopping);
+            await context.Out.WriteLineAsync($"{title}: {(int)response.StatusCode} {response.ReasonPhrase}\n{body}");
+        }
     }
 }

@@ -24,11 +24,11 @@ public sealed class DemoTests
         var curl = await Command.RunAsync(Tool.Curl, "-sS", "--noproxy", "*", "-H", "x-pico-endpoint: demo", $"localhost:{proxy}/some/path?q=1");
         Assert.Contains("You sent: GET /some/path?q=1", curl.Succeeded().Text, StringComparison.Ordinal);
 
-        var tables = await PicoProgram.RunAsync("status", "--server", $"http://localhost:{admin}");
+        var tables = await PicoProgram.RunAsync("status", "--server", $"http://localhost:{admin}", "--timeout", "1m");
         Assert.All(["NODE", "ENDPOINT", "demo"], word => Assert.Contains(word, tables.Succeeded().Text, StringComparison.Ordinal));
-        var json = await PicoProgram.RunAsync("status", "upstreams", "--server", $"http://localhost:{admin}", "--output", "json");
+        var json = await PicoProgram.RunAsync("status", "upstreams", "--server", $"http://localhost:{admin}", "--output", "json", "--timeout", "1m");
         using var upstreams = JsonDocument.Parse(json.Succeeded().Text);
-        Assert.Equal("demo", Assert.Single(upstreams.RootElement.EnumerateArray()).GetProperty("endpoint").GetString());
+        Assert.Equal(["acme-web", "demo"], upstreams.RootElement.EnumerateArray().Select(upstream => upstream.GetProperty("endpoint").GetString()).Order());
 
         demo.Signal(Terminate);
         Assert.Equal(0, await demo.WaitForExitAsync(TimeSpan.FromSeconds(30)));
@@ -53,6 +53,30 @@ public sealed class DemoTests
 
         Assert.Contains("<title>Pico</title>", page.Succeeded().Text, StringComparison.Ordinal);
         Assert.Equal("my own", answer.Succeeded().Text);
+    }
+
+    [Fact]
+    public async Task Demo_HasACustomer_WhoseEndpointIsPrivate_AndWhoseInvitationWorks()
+    {
+        const string Greeting = "Hello from the network of the customer acme.";
+        using var folder = new TempFolder();
+        await using var demo = await StartAsync("localhost:0");
+        string Printed(string pattern) => Assert.Single(Regex.Matches(demo.Log, $"^  ({pattern})$", RegexOptions.Multiline)).Groups[1].Value;
+        var environment = new Dictionary<string, string> { ["PATH"] = ProgramFolder.Fill(folder.File("programs")), ["no_proxy"] = "*" };
+        async Task<string> RunAsync(string command) => (await new Command(Tool.Bash, "-c", command) { Environment = environment }.RunAsync()).Succeeded().Text;
+        var invitation = Printed("cat .*")["cat ".Length..].Trim('"');
+
+        Assert.Contains($"GET / at the port of acme-web: 200 OK\n{Greeting}", demo.Log, StringComparison.Ordinal);
+        Assert.Equal($"{Greeting}\n", await RunAsync(Printed("curl localhost.*")));
+        Assert.Matches("acme +connected", await RunAsync($"{Printed(".* status customers .*")} --timeout 1m"));
+        var byProxyPort = Printed("curl .* demo.*").Replace(" demo", " acme-web", StringComparison.Ordinal);
+        Assert.DoesNotContain(Greeting, await RunAsync(byProxyPort), StringComparison.Ordinal);
+        await using (var second = PicoProgram.Start("agent", "--config", invitation))
+            await second.WaitForLogAsync("Registered acme-web");
+
+        demo.Signal(Terminate);
+        Assert.Equal(0, await demo.WaitForExitAsync(TimeSpan.FromSeconds(30)));
+        Assert.False(Directory.Exists(Path.GetDirectoryName(invitation)));
     }
 
     [Fact]
