@@ -85,7 +85,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
         if (ListenPoint.Parse(options.BindAddress) is { } address)
             _local = new LocalServer(address, pages.Value.AnswerAsync, time, _logger);
         if (options.StatusSocket.Length > 0)
-            _status = new LocalServer([StatusSocket.Listen(options.StatusSocket)], pages.Value.AnswerOwnerAsync, time, _logger);
+            _status = StatusSocket.Serve(options.StatusSocket, pages.Value.AnswerOwnerAsync, time, _logger);
         if (_table.Endpoints.Count == 0)
             _readiness.SetReady();
     }

@@ -1,3 +1,4 @@
 using Pico.AgentCommands;
+using Pico.AgentCommands.Installing.Windows;
 
-return await AgentVerbs.CreateProgram().RunAsync(args);
+return OperatingSystem.IsWindows() && args is [ServiceHost.Verb, var name] ? ServiceHost.Run(name) : await AgentVerbs.CreateProgram().RunAsync(args);

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Pico.Agent.Local;
 using Pico.Configuration.Commands;
 using Pico.Options;
 
@@ -34,9 +35,9 @@ internal static class OwnPort
             var head = await ExchangeAsync(address, request, StatusLineStart, either.Token) is { Length: StatusLineStart } start ? start : "nothing";
             return head.EndsWith(" 200", StringComparison.Ordinal) ? ExitCode.Clean : context.Fail($"the agent at {address} answered {head}");
         }
-        catch (SocketException e)
+        catch (Exception e) when (e is SocketException or IOException)
         {
-            return context.Fail($"the agent at {address} (--bind-addr) is not reached: {Cause.Of(e)}");
+            return context.Fail($"the agent at {address} (--bind-addr) is not reached: {Cause.Of(e.GetBaseException())}");
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
@@ -58,36 +59,54 @@ internal static class OwnPort
     {
         using var timeout = new CancellationTokenSource(PageTimeout, TimeProvider.System);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        string answer;
         try
         {
-            var answer = await ExchangeAsync(address, $"GET {path}", MaxPageLength, either.Token);
-            return answer.StartsWith("HTTP/1.1 200", StringComparison.Ordinal) && answer.Split("\r\n\r\n", 2) is [_, var body]
-                ? body
-                : throw new IOException($"what answers at {address} is no agent");
+            answer = await ExchangeAsync(address, $"GET {path}", MaxPageLength, either.Token);
         }
-        catch (SocketException e)
+        catch (Exception e) when (e is SocketException or IOException)
         {
-            var cause = address is UnixDomainSocketEndPoint && !File.Exists(address.ToString()) ? "no such file" : Cause.Of(e);
+            var cause = address is UnixDomainSocketEndPoint && !File.Exists(address.ToString()) ? "no such file" : Cause.Of(e.GetBaseException());
             throw new IOException($"the agent at {address} is not reached: {cause}", e);
         }
         catch (OperationCanceledException e) when (timeout.IsCancellationRequested)
         {
             throw new IOException($"the agent at {address} has not answered within {PageTimeout.TotalSeconds} s", e);
         }
+
+        return answer.StartsWith("HTTP/1.1 200", StringComparison.Ordinal) && answer.Split("\r\n\r\n", 2) is [_, var body]
+            ? body
+            : throw new IOException($"what answers at {address} is no agent");
     }
 
     /// <summary>Sends one request, and gives the answer up to <paramref name="maxLength"/> bytes.</summary>
     private static async Task<string> ExchangeAsync(EndPoint address, string request, int maxLength, CancellationToken cancellationToken)
     {
-        using var socket = new Socket(address.AddressFamily, SocketType.Stream, address is IPEndPoint ? ProtocolType.Tcp : ProtocolType.Unspecified);
-        await socket.ConnectAsync(address, cancellationToken);
+        await using var stream = await ConnectAsync(address, cancellationToken);
         var host = address is IPEndPoint ? address.ToString() : "localhost";
         var head = $"{request} HTTP/1.1\r\nHost: {host}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
-        await socket.SendAsync(Encoding.ASCII.GetBytes(head), cancellationToken);
+        await stream.WriteAsync(Encoding.ASCII.GetBytes(head), cancellationToken);
         var buffer = new byte[maxLength];
         var length = 0;
-        while (length < buffer.Length && await socket.ReceiveAsync(buffer.AsMemory(length), cancellationToken) is > 0 and var received)
+        while (length < buffer.Length && await stream.ReadAsync(buffer.AsMemory(length), cancellationToken) is > 0 and var received)
             length += received;
         return Encoding.UTF8.GetString(buffer, 0, length);
+    }
+
+    private static async Task<Stream> ConnectAsync(EndPoint address, CancellationToken cancellationToken)
+    {
+        if (OperatingSystem.IsWindows() && address is StatusPipe.Address pipe)
+            return await pipe.ConnectAsync(cancellationToken);
+        var socket = new Socket(address.AddressFamily, SocketType.Stream, address is IPEndPoint ? ProtocolType.Tcp : ProtocolType.Unspecified);
+        try
+        {
+            await socket.ConnectAsync(address, cancellationToken);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
     }
 }

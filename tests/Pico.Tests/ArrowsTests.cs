@@ -20,6 +20,7 @@ public sealed partial class ArrowsTests
         ["Pico.AspNetCore"] = ["Pico.Agent"],
         ["Pico.AgentCommands"] = ["Pico.Agent", "Pico.Configuration"],
         ["Pico.AgentCli"] = ["Pico.AgentCommands"],
+        ["Pico.WindowsCli"] = ["Pico.AgentCommands"],
         ["Pico.Cli"] = ["Pico.AgentCommands", "Pico.Kubernetes", "Pico.Server"],
     };
 

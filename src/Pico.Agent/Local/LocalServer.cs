@@ -58,12 +58,17 @@ internal sealed partial class LocalServer : IDisposable
     /// <summary>Where it listens.</summary>
     public IPEndPoint Address => (IPEndPoint)_listeners[0].LocalEndPoint!;
 
+    /// <summary>What it listens on in place of sockets. It owns it.</summary>
+    public StatusPipe? Pipe { get; init; }
+
     /// <summary>Answers until <paramref name="stop"/>.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         using var connections = new SemaphoreSlim(MaxConnections);
         try
         {
+            if (OperatingSystem.IsWindows() && Pipe is not null)
+                await Pipe.AcceptAsync(client => ServeAsync(client, stop), _time, stop);
             await Task.WhenAll(_listeners.Select(listener => AcceptAsync(listener, connections, stop)));
         }
         catch (OperationCanceledException)
@@ -77,6 +82,8 @@ internal sealed partial class LocalServer : IDisposable
     {
         foreach (var listener in _listeners)
             listener.Dispose();
+        if (OperatingSystem.IsWindows())
+            Pipe?.Dispose();
     }
 
     private async Task AcceptAsync(Socket listener, SemaphoreSlim connections, CancellationToken stop)
@@ -100,7 +107,7 @@ internal sealed partial class LocalServer : IDisposable
         try
         {
             _withoutRequest.TryAdd(socket, 0);
-            var head = await InTimeAsync(token => ReadHeadAsync(socket, token), stop);
+            var head = await InTimeAsync(token => ReadHeadAsync(buffer => socket.ReceiveAsync(buffer, SocketFlags.None, token)), stop);
             _withoutRequest.TryRemove(socket, out _);
             if (head is null)
                 return;
@@ -122,6 +129,29 @@ internal sealed partial class LocalServer : IDisposable
         }
     }
 
+    private async Task ServeAsync(Stream pipe, CancellationToken stop)
+    {
+        await using var owned = pipe;
+        try
+        {
+            if (await InTimeAsync(token => ReadHeadAsync(buffer => pipe.ReadAsync(buffer, token)), stop) is not { } head)
+                return;
+            var response = Write(await AnswerAsync(head, isLocal: false, stop));
+            await InTimeAsync(
+                async token =>
+                {
+                    await pipe.WriteAsync(response, token);
+                    return response.Length;
+                },
+                stop);
+        }
+        catch (Exception e)
+        {
+            var cause = Cause.Of(e);
+            LogFailed(cause);
+        }
+    }
+
     private async Task<T> InTimeAsync<T>(Func<CancellationToken, Task<T>> exchange, CancellationToken stop)
     {
         using var timeout = new CancellationTokenSource(RequestTimeout, _time);
@@ -132,12 +162,12 @@ internal sealed partial class LocalServer : IDisposable
     private static bool IsLocal(Socket socket) =>
         socket.RemoteEndPoint is IPEndPoint remote && (IPAddress.IsLoopback(remote.Address) || remote.Address.Equals((socket.LocalEndPoint as IPEndPoint)?.Address));
 
-    private static async Task<string?> ReadHeadAsync(Socket socket, CancellationToken cancellationToken)
+    private static async Task<string?> ReadHeadAsync(Func<Memory<byte>, ValueTask<int>> receive)
     {
         var head = new byte[MaxRequestHead];
         for (var length = 0; length < head.Length;)
         {
-            var received = await socket.ReceiveAsync(head.AsMemory(length), SocketFlags.None, cancellationToken);
+            var received = await receive(head.AsMemory(length));
             if (received == 0)
                 return null;
             length += received;

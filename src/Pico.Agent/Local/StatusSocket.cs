@@ -1,13 +1,21 @@
+using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
 using Pico.Options;
 
 namespace Pico.Agent.Local;
 
-/// <summary>A Unix socket for the agent's pages. It needs no port, and the file's permissions say who may ask.</summary>
+/// <summary>A Unix socket for the agent's pages. It needs no port, and the file's permissions say who may ask. On Windows it is a pipe.</summary>
 internal static class StatusSocket
 {
+    /// <summary>Where a client reaches the agent that listens at <paramref name="path"/>.</summary>
+    public static EndPoint AddressOf(string path) => OperatingSystem.IsWindows() ? new StatusPipe.Address(path) : new UnixDomainSocketEndPoint(path);
+
     /// <summary>Listens at <paramref name="path"/>. Throws <see cref="AgentConfigurationException"/> if that fails.</summary>
-    public static Socket Listen(string path)
+    public static LocalServer Serve(string path, Func<LocalRequest, CancellationToken, Task<LocalResponse?>> answer, TimeProvider time, ILogger logger) =>
+        OperatingSystem.IsWindows() ? new([], answer, time, logger) { Pipe = new(path) } : new([Listen(path)], answer, time, logger);
+
+    private static Socket Listen(string path)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try

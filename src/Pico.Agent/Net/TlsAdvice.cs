@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Security.Cryptography.X509Certificates;
 using Pico.Agent.Endpoints;
 using Pico.Options;
@@ -16,8 +17,14 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
 
     private const string NoAuthorities = ". This system knows no authorities: /etc/ssl/certs/ca-certificates.crt is missing. Install ca-certificates, or set SSL_CERT_FILE";
 
+    private const string WindowsCiphers = "Windows chooses them, and Get-TlsCipherSuite lists those that it allows";
+
+    // SEC_E_ILLEGAL_MESSAGE and SEC_E_ALGORITHM_MISMATCH. Schannel's words depend on the system's language.
+    private const int SchannelAlert = unchecked((int)0x80090326);
+    private const int SchannelNoCommonCipher = unchecked((int)0x80090331);
+
     public static TlsAdvice Service { get; } =
-        new("add ?ca=FILE, or ?insecure=true to try", "add ?server-name=NAME", "http://") { Ciphers = "add ?ciphers=legacy" };
+        new("add ?ca=FILE, or ?insecure=true to try", "add ?server-name=NAME", "http://") { Ciphers = OperatingSystem.IsWindows() ? WindowsCiphers : "add ?ciphers=legacy" };
 
     public static TlsAdvice Server { get; } = new("add --server-tls.ca-file FILE, or --server-tls.insecure to try", "add --server-tls.server-name NAME", "ws://");
 
@@ -26,7 +33,9 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
     public static TlsAdvice Proxy { get; } = new("add --http-proxy-ca-file FILE", "give the proxy by that name", "http://");
 
     /// <summary>How older cipher suites are allowed.</summary>
-    public string Ciphers { get; init; } = "allow them with CipherString=DEFAULT in OpenSSL's configuration (OPENSSL_CONF)";
+    public string Ciphers { get; init; } = OperatingSystem.IsWindows()
+        ? WindowsCiphers
+        : "allow them with CipherString=DEFAULT in OpenSSL's configuration (OPENSSL_CONF)";
 
     /// <summary>The cause and the remedy. The framework tells the cause only in its message, by the same words with and without its texts.</summary>
     /// <param name="failure">What the handshake has thrown.</param>
@@ -45,7 +54,7 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
                 _ => refused.Message,
             };
         if (Says("UntrustedRoot") || Says("PartialChain") || Says("ChainErrors"))
-            return $"its certificate is not trusted: {Trust}{(LacksAuthorities() ? NoAuthorities : "")}";
+            return $"its certificate is not trusted: {Trust}{(!OperatingSystem.IsWindows() && LacksAuthorities() ? NoAuthorities : "")}";
         if (Says("NotTimeValid"))
             return RefusedCertificateException.Expired;
         if (Says("NameMismatch"))
@@ -54,7 +63,7 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
             return $"its certificate is not valid:{cause.Message.Split(',', 2)[^1]}";
         if (Says("no application protocol"))
             return NoHttp2;
-        if (Says("handshake failure") || Says("insufficient security"))
+        if (Says("handshake failure") || Says("insufficient security") || cause is Win32Exception { NativeErrorCode: SchannelAlert or SchannelNoCommonCipher })
         {
             return settings is { OffersLegacyCiphers: true }
                 ? "it refuses the handshake: it may want a client certificate or another server name, or have no cipher suite with AES"

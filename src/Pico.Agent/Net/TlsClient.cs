@@ -66,7 +66,8 @@ internal static class TlsClient
         try
         {
             var chain = PemCertificates.Read(InputFile.ReadBytes(settings.CertificateFile));
-            return SslStreamCertificateContext.Create(PemCertificates.WithKey(chain, InputFile.ReadBytes(settings.KeyFile)), chain, offline: true);
+            var certificate = PemCertificates.WithKey(chain, InputFile.ReadBytes(settings.KeyFile));
+            return SslStreamCertificateContext.Create(OperatingSystem.IsWindows() ? SchannelKeys.Store(certificate) : certificate, chain, offline: true);
         }
         catch (Exception e) when (e is FormatException or CryptographicException or ArgumentException or IOException or UnauthorizedAccessException)
         {

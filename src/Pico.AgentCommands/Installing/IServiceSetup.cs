@@ -14,6 +14,9 @@ internal interface IServiceSetup
     /// <summary>The files of a configuration that an administrator could use in the check, but the service could not. A message for each.</summary>
     List<string> FindProblems(AgentSettings settings);
 
+    /// <summary>What the service cannot promise on this machine, although it works; null if there is nothing.</summary>
+    string? FindWarning(AgentSettings settings) => null;
+
     /// <summary>True if the service runs.</summary>
     Task<bool> IsRunningAsync();
 

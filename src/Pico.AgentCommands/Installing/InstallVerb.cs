@@ -19,16 +19,20 @@ namespace Pico.AgentCommands.Installing;
 internal static class InstallVerb
 {
     /// <summary>Makes the verb for <paramref name="program"/>.</summary>
-    public static Verb Create(string program) => new Verb<InstallSettings>(
+    public static Verb Create(string program) => Create(program, agent => agent.CreateSetup(TimeProvider.System));
+
+    /// <summary>The same, with the setup that <paramref name="createSetup"/> gives for an agent.</summary>
+    public static Verb Create(string program, Func<InstalledAgent, IServiceSetup> createSetup) => new Verb<InstallSettings>(
         new VerbText
         {
             Name = "install",
-            Summary = "Check a configuration, and run it as a systemd service.",
+            Summary = "Check a configuration, and run it as a service of systemd or Windows.",
             Details =
                 "Checks NAME.yaml, copies it and this program, starts the hardened service pico-agent@NAME without root, and waits until its endpoints "
                 + "are registered. If the file has no secret, it makes one and prints its hash. Run it again with a new file or program: HTTP requests "
                 + "wait for the restart, and TCP connections end. It shows what changes, asks if access widens, and keeps the previous file. If anything "
-                + "fails, the earlier agent stays. A file with only a secret replaces the installed token, and keeps all other settings. It needs root.",
+                + "fails, the earlier agent stays. A file with only a secret replaces the installed token, and keeps all other settings. It needs root. "
+                + "On Windows it needs an administrator, and the service is pico-agent-NAME.",
             Examples =
             [
                 ("Install, or update", $"{program} install acme.yaml"),
@@ -38,19 +42,19 @@ internal static class InstallVerb
             Docs = "docs/customers.md",
         },
         () => InstallSettings.Definitions,
-        RunAsync)
+        (settings, context) => RunAsync(settings, createSetup, context))
         .Argument(
             "file", OptionTypes.ExistingFile, s => s.File, (s, v) => s.File = v, "The agent's configuration, or a new secret. Its name becomes the service's.");
 
-    private static async Task<int> RunAsync(InstallSettings install, VerbContext context)
+    private static async Task<int> RunAsync(InstallSettings install, Func<InstalledAgent, IServiceSetup> createSetup, VerbContext context)
     {
         if (InstalledAgent.OfFile(install.File) is not { } agent)
             return context.Fail($"the file's name becomes the service's, so rename {install.File} to one such as acme.yaml: {EndpointId.Rule}", ExitCode.Usage);
-        var setup = agent.CreateSetup(TimeProvider.System);
+        var setup = createSetup(agent);
         if (setup.FindObstacle() is { } problem)
             return context.Fail(problem);
         if (File.Exists(Path.Combine(AppContext.BaseDirectory, "pico-agent.dll")))
-            return context.Fail("this program needs .NET and other files; install the one of the archive pico-agent-VERSION-linux-ARCH.tar.gz");
+            return context.Fail("this program needs .NET and other files; install the one of the release's archive for this system");
 
         var config = InputFile.ReadBytes(install.File, YamlText.MaxSize); // (1)
         var secret = NewSecret.Find(config);
@@ -105,7 +109,9 @@ internal static class InstallVerb
 
         // The service will not have this shell's variables.
         var ignoresProxy = options.HttpProxy.Url.Length == 0 && options.Servers.Any(HasProxyInEnvironment);
-        if (options.HttpProxy.Url.Length == 0)
+        if (OperatingSystem.IsWindows())
+            ProxyChoice.ForgetVariables(); // it will have the system's proxy
+        else if (options.HttpProxy.Url.Length == 0)
             options.HttpProxy = options.HttpProxy with { Url = HttpProxySettings.None };
         var report = await AgentCheck.RunAsync(settings, context.Out, TimeProvider.System, context.Stopping); // (4)
         isForced |= plan?.Outweighs(report) == true;
@@ -130,6 +136,8 @@ internal static class InstallVerb
         var mustRegister = report.Failed.Count == 0;
         var state = await setup.InstallAsync(settings, config, plan?.Previous, state => state.IsRegistered || !mustRegister); // (5)
         await context.Out.WriteLineAsync($"\n{agent.Service} runs, and starts at each boot. Its configuration is {agent.Config}.");
+        if (setup.FindWarning(settings) is { } warning)
+            context.Warn(warning);
         if (plan?.Previous is not null)
             await context.Out.WriteLineAsync($"The previous one is {agent.PreviousConfig}.");
         if ((secret is null && options.TokenFile.Length > 0) || options.ServerTls.KeyFile.Length > 0)
@@ -154,7 +162,7 @@ internal static class InstallVerb
     {
         try
         {
-            return new ProxyChoice().For(server) is not null;
+            return new ProxyChoice("", Environment.GetEnvironmentVariable).For(server) is not null;
         }
         catch (FormatException)
         {

@@ -1,4 +1,5 @@
 using Pico.AgentCommands.Installing.Systemd;
+using Pico.AgentCommands.Installing.Windows;
 using Pico.AgentCommands.Status;
 using Pico.Options.Customers;
 using Pico.Options.Types;
@@ -13,7 +14,7 @@ namespace Pico.AgentCommands.Installing;
 /// <param name="name">The name of its configuration file, without the extension.</param>
 internal abstract class InstalledAgent(string name)
 {
-    /// <summary>What the name of each agent's service begins with.</summary>
+    /// <summary>What the name of each agent's service begins with on Linux.</summary>
     public const string Prefix = "pico-agent@";
 
     /// <summary>How long a service may take from its start until its endpoints are registered.</summary>
@@ -28,7 +29,7 @@ internal abstract class InstalledAgent(string name)
     public string Name => name;
 
     /// <summary>The name that the service manager knows it by.</summary>
-    public string Service => Prefix + Name;
+    public virtual string Service => Prefix + Name;
 
     /// <summary>True if the service manager knows it.</summary>
     public abstract bool IsInstalled { get; }
@@ -58,7 +59,7 @@ internal abstract class InstalledAgent(string name)
     public abstract string Inspect { get; }
 
     /// <summary>The agent of that name, whether it is installed or not.</summary>
-    public static InstalledAgent Named(string name) => new SystemdAgent(name);
+    public static InstalledAgent Named(string name) => OperatingSystem.IsWindows() ? new WindowsAgent(name) : new SystemdAgent(name);
 
     /// <summary>The agent that the configuration at <paramref name="path"/> is for; null if the file's name is no agent's name.</summary>
     public static InstalledAgent? OfFile(string path) =>
@@ -67,7 +68,7 @@ internal abstract class InstalledAgent(string name)
     /// <summary>Those that are installed, by name.</summary>
     public static InstalledAgent[] All()
     {
-        var names = Array.FindAll(SystemdAgent.FindNames(), IsName);
+        var names = Array.FindAll(OperatingSystem.IsWindows() ? WindowsAgent.FindNames() : SystemdAgent.FindNames(), IsName);
         Array.Sort(names, StringComparer.Ordinal);
         return Array.ConvertAll(names, Named);
     }

@@ -14,7 +14,8 @@ internal static class StopVerb
             Summary = "End all access through an installed agent at once, and keep its files.",
             Details =
                 "Ends the open connections of the service pico-agent@NAME, stops it, and keeps it from starting at boot. systemctl stop, in contrast, "
-                + "lets the agent serve on while requests are running. To let the vendor in again: systemctl enable --now pico-agent@NAME. It needs root.",
+                + "lets the agent serve on while requests are running. To let the vendor in again: systemctl enable --now pico-agent@NAME. It needs root. "
+                + "On Windows it needs an administrator, and prints the command that lets the vendor in again.",
             Examples = [("End the access that install acme.yaml has opened", $"{program} stop acme")],
             Docs = "docs/customers.md",
         },

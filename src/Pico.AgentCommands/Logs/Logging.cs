@@ -20,7 +20,7 @@ public static partial class Logging
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(context);
-        var log = new ConsoleLog(levels, options.Format, Console.OpenStandardError(), TimeProvider.System) { IsForJournal = Journal.TakesStandardError() };
+        var log = new ConsoleLog(levels, options.Format, StandardStreams.OpenError(), TimeProvider.System) { IsForJournal = Journal.TakesStandardError() };
         var logger = log.CreateLogger("Pico.Configuration");
         log.Companion = new FileWatcher(Timeout.InfiniteTimeSpan, TimeProvider.System, () => ReadingFiles(logger));
         context.OnTerminalClosed(() => TerminalClosed(logger));

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 using System.Text.Json;
 using Pico.Agent.Local;
 using Pico.Options;
@@ -75,7 +74,9 @@ internal sealed class AgentState
     {
         try
         {
-            return File.Exists(path) ? await AskAsync(new UnixDomainSocketEndPoint(path), "/status", cancellationToken) : null;
+            // To look for a pipe would connect to it.
+            var mayAnswer = OperatingSystem.IsWindows() ? path.Length > 0 : File.Exists(path);
+            return mayAnswer ? await AskAsync(StatusSocket.AddressOf(path), "/status", cancellationToken) : null;
         }
         catch (IOException)
         {

@@ -1,5 +1,5 @@
 using System.Net;
-using System.Net.Sockets;
+using Pico.Agent.Local;
 using Pico.AgentCommands.Installing;
 using Pico.Configuration.Commands;
 
@@ -36,7 +36,7 @@ internal static class AgentStatusVerb
     private static async Task<int> RunAsync(AgentStatusSettings settings, VerbContext context)
     {
         if (settings is { Name: "", StatusSocket: [_, ..] path })
-            return await ShowAsync(new UnixDomainSocketEndPoint(path), null, settings, context);
+            return await ShowAsync(StatusSocket.AddressOf(path), null, settings, context);
         if (settings.Name.Length == 0 && OwnPort.AddressOf(settings.BindAddress) is { } address)
             return await ShowAsync(address, null, settings, context);
 
@@ -44,13 +44,18 @@ internal static class AgentStatusVerb
         if (agents.Length == 0)
             return context.Fail(settings.Name is "" ? "no agent is installed; for another, give its --bind-addr" : InstalledAgent.Missing(settings.Name));
         if (!Environment.IsPrivilegedProcess)
-            return context.Fail("only root may ask an installed agent: run this with sudo");
+        {
+            return context.Fail(OperatingSystem.IsWindows()
+                ? "only an administrator may ask an installed agent: start PowerShell with \"Run as administrator\""
+                : $"only root may ask an installed agent: run {agents[0].CommandLine("status")}");
+        }
+
         var exitCode = ExitCode.Clean;
         foreach (var agent in agents)
         {
             if (!settings.PrintsJson)
                 await context.Out.WriteLineAsync($"{"service",-10}{agent.Service}");
-            exitCode = Math.Max(exitCode, await ShowAsync(new UnixDomainSocketEndPoint(agent.StatusSocket), agent, settings, context));
+            exitCode = Math.Max(exitCode, await ShowAsync(StatusSocket.AddressOf(agent.StatusSocket), agent, settings, context));
         }
 
         return exitCode;

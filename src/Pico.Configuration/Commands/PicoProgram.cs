@@ -27,6 +27,9 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
     /// <summary>Options of another program that may stand in the same environment, and are left alone. A name that ends in a dot is a whole group.</summary>
     public IReadOnlyList<string> ForeignOptions { get; init; } = [];
 
+    /// <summary>Each counts as one SIGTERM when it is cancelled. They are for a service manager that sends no signals.</summary>
+    public IReadOnlyList<CancellationToken> Signals { get; set; } = [];
+
     /// <summary>Runs with the process's environment and console.</summary>
     public Task<int> RunAsync(IReadOnlyList<string> args)
     {
@@ -36,6 +39,9 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
             SetDefault(InlineCompletions, "1");
             SetDefault(SocketThreads, DefaultSocketThreads.ToString(CultureInfo.InvariantCulture));
         }
+
+        if (OperatingSystem.IsWindows())
+            WindowsConsole.UseUtf8();
 
         // TLS looks for certificates in the home folder, and throws for a user who has none, such as a dynamic user of systemd.
         if (!OperatingSystem.IsWindows() && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("HOME")))
@@ -55,7 +61,10 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
     {
         ArgumentNullException.ThrowIfNull(args);
         ArgumentNullException.ThrowIfNull(error);
-        var environment = new VerbEnvironment(name, variables, WithGroups().SelectMany(v => v.Options).Concat(ForeignOptions.Select(OptionDefinition.Foreign)), output, error);
+        var environment = new VerbEnvironment(name, variables, WithGroups().SelectMany(v => v.Options).Concat(ForeignOptions.Select(OptionDefinition.Foreign)), output, error)
+        {
+            Signals = Signals,
+        };
         if (args is [Completer.Request, var line])
         {
             await new Completer(verbs, environment, time).WriteAsync(line, output);

@@ -16,13 +16,15 @@ internal sealed class ShutdownSignals : IDisposable
     private int _received;
 
     /// <summary>Takes the signals. Without <paramref name="isLongRunning"/>, SIGHUP ends the process as it ends any command.</summary>
-    public ShutdownSignals(bool isLongRunning)
+    public ShutdownSignals(bool isLongRunning, IReadOnlyList<CancellationToken>? others = null)
     {
         // A process that logs to a file is meant to outlive its shell.
-        _hadTerminal = isLongRunning && !Console.IsErrorRedirected && HasTerminal();
+        _hadTerminal = isLongRunning && !OperatingSystem.IsWindows() && !Console.IsErrorRedirected && HasTerminal();
         _hangUp = isLongRunning && !OperatingSystem.IsWindows() ? PosixSignalRegistration.Create(PosixSignal.SIGHUP, OnHangUp) : null;
         _interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
         _terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
+        for (var i = 0; i < others?.Count; i++)
+            others[i].Register(OnSignal);
     }
 
     /// <summary>Raised just before <see cref="Stopping"/> is cancelled because the terminal has closed.</summary>
@@ -45,6 +47,11 @@ internal sealed class ShutdownSignals : IDisposable
     private void OnSignal(PosixSignalContext context)
     {
         context.Cancel = true;
+        OnSignal();
+    }
+
+    private void OnSignal()
+    {
         var received = Interlocked.Increment(ref _received);
         if (received == 2)
             Halting?.Invoke();

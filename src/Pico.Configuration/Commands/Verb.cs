@@ -66,4 +66,8 @@ public abstract class Verb
 /// <param name="Out">Standard output.</param>
 /// <param name="Error">Standard error.</param>
 internal sealed record VerbEnvironment(
-    string Program, IReadOnlyDictionary<string, string> Variables, IEnumerable<OptionDefinition> Others, TextWriter Out, TextWriter Error);
+    string Program, IReadOnlyDictionary<string, string> Variables, IEnumerable<OptionDefinition> Others, TextWriter Out, TextWriter Error)
+{
+    /// <inheritdoc cref="PicoProgram.Signals"/>
+    public IReadOnlyList<CancellationToken> Signals { get; init; } = [];
+}

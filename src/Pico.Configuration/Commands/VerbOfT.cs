@@ -128,7 +128,7 @@ public sealed class Verb<T> : Verb
             return ExitCode.Clean;
         }
 
-        using var signals = new ShutdownSignals(isLongRunning: _options.Value.HasLog);
+        using var signals = new ShutdownSignals(isLongRunning: _options.Value.HasLog, environment.Signals);
         try
         {
             var context = new VerbContext(verb, environment.Out, environment.Error, loaded.Effective, isLogged ? loaded.Warnings : [], signals.Stopping);

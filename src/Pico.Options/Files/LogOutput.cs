@@ -88,7 +88,7 @@ public sealed class LogOutput(string output, TimeProvider time) : IDisposable
         if (!_isFile)
         {
             _handle = OperatingSystem.IsLinux() ? Descriptor.StandardOutput() : null;
-            return _handle is null ? Console.OpenStandardOutput() : Stream.Null;
+            return _handle is null ? StandardStreams.OpenOutput() : Stream.Null;
         }
 
         var file = new FileStream(output, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);

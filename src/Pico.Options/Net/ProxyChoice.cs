@@ -1,7 +1,7 @@
 namespace Pico.Options.Net;
 
 /// <summary>
-/// Chooses the proxy for each of Pico's clients: the one that is set, or else the one of the environment.
+/// Chooses the proxy for each of Pico's clients: the one that is set, or else the one of the environment, or else that of Windows.
 /// <c>HTTPS_PROXY</c> wins over <c>https_proxy</c>, but <c>no_proxy</c> over <c>NO_PROXY</c>, as for curl.
 /// The environment's proxy is never used for loopback.
 /// </summary>
@@ -15,10 +15,21 @@ public sealed class ProxyChoice(string url, Func<string, string?> environment)
     private static readonly string[] ForTls = ["HTTPS_PROXY", "https_proxy", "ALL_PROXY", "all_proxy"];
     private static readonly string[] ForClear = ["HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"];
 
+    private readonly Func<SystemProxy?>? _readSystem;
+
     /// <summary>Chooses by <paramref name="url"/> and the environment of this process.</summary>
     public ProxyChoice(string url = "")
         : this(url, Environment.GetEnvironmentVariable)
     {
+        if (OperatingSystem.IsWindows())
+            _readSystem = SystemProxy.Read;
+    }
+
+    /// <summary>Removes the proxy's variables from this process.</summary>
+    public static void ForgetVariables()
+    {
+        foreach (var variable in (string[])[.. ForTls, .. ForClear, "NO_PROXY", "no_proxy"])
+            Environment.SetEnvironmentVariable(variable, null);
     }
 
     /// <summary>The proxy to <paramref name="target"/>; null for none. Throws <see cref="FormatException"/> when what is set is no proxy.</summary>
@@ -31,15 +42,16 @@ public sealed class ProxyChoice(string url, Func<string, string?> environment)
             return Parse("the proxy that is set", url);
         if (target.IsLoopback)
             return null;
+        var exceptions = environment("no_proxy") is { Length: > 0 } lower ? lower : environment("NO_PROXY") ?? "";
+        if (NoProxyList.Contains(exceptions, target.IdnHost, target.Port))
+            return null;
         foreach (var variable in target.Scheme is "wss" or "https" ? ForTls : ForClear)
         {
-            if (environment(variable) is not { Length: > 0 } value)
-                continue;
-            var exceptions = environment("no_proxy") is { Length: > 0 } lower ? lower : environment("NO_PROXY") ?? "";
-            return NoProxyList.Contains(exceptions, target.IdnHost, target.Port) ? null : Parse(variable, value);
+            if (environment(variable) is { Length: > 0 } value)
+                return Parse(variable, value);
         }
 
-        return null;
+        return OperatingSystem.IsWindows() && _readSystem?.Invoke()?.For(target) is { } system ? Parse("the proxy of netsh winhttp", system) : null;
     }
 
     private static HttpProxy Parse(string source, string text) =>

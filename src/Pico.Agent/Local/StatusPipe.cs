@@ -1,0 +1,108 @@
+using System.IO.Pipes;
+using System.Net;
+using System.Runtime.Versioning;
+using System.Security.AccessControl;
+using System.Security.Principal;
+using Pico.Options;
+
+namespace Pico.Agent.Local;
+
+/// <summary>What the status socket is on Windows: a named pipe for the agent's own account and for administrators. Server 2016 has no Unix sockets.</summary>
+[SupportedOSPlatform("windows")]
+internal sealed class StatusPipe : IDisposable
+{
+    private const int MaxClients = 8;
+
+    // A client cannot tell a pipe that is missing from one whose instances are all taken.
+    private const int ConnectMilliseconds = 500;
+
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+
+    private readonly Address _address;
+    private NamedPipeServerStream _waiting;
+
+    /// <summary>Listens at <paramref name="path"/>. Throws <see cref="AgentConfigurationException"/> if that fails, as when another process has the name.</summary>
+    public StatusPipe(string path)
+    {
+        _address = new(path);
+        try
+        {
+            _waiting = Create(PipeOptions.FirstPipeInstance);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new AgentConfigurationException([$"The status pipe {_address} cannot be made: {Cause.Of(e)}. Another process may have that name."]);
+        }
+    }
+
+    /// <summary>Gives each client to <paramref name="serve"/>, which owns it and must not throw, until <paramref name="stop"/> cancels it.</summary>
+    public async Task AcceptAsync(Func<Stream, Task> serve, TimeProvider time, CancellationToken stop)
+    {
+        while (true)
+        {
+            // It fails if the client has left already. Then so does the first read.
+            await _waiting.WaitForConnectionAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            stop.ThrowIfCancellationRequested();
+            // The next instance comes first: while there is none, another process could take the name.
+            var client = _waiting;
+            _waiting = await CreateNextAsync(time, stop);
+            _ = serve(client);
+        }
+    }
+
+    public void Dispose() => _waiting.Dispose();
+
+    private async Task<NamedPipeServerStream> CreateNextAsync(TimeProvider time, CancellationToken stop)
+    {
+        while (true)
+        {
+            try
+            {
+                return Create(PipeOptions.None);
+            }
+            catch (IOException)
+            {
+                await Task.Delay(RetryDelay, time, stop); // all instances are taken, each for a bounded time
+            }
+        }
+    }
+
+    private NamedPipeServerStream Create(PipeOptions options)
+    {
+        using var self = WindowsIdentity.GetCurrent();
+        var rights = new PipeSecurity();
+        rights.AddAccessRule(new(self.User!, PipeAccessRights.FullControl, AccessControlType.Allow));
+        rights.AddAccessRule(new(new SecurityIdentifier(WellKnownSidType.BuiltinAdministratorsSid, null), PipeAccessRights.FullControl, AccessControlType.Allow));
+        return NamedPipeServerStreamAcl.Create(
+            _address.Name, PipeDirection.InOut, MaxClients + 1, PipeTransmissionMode.Byte, PipeOptions.Asynchronous | options, 0, 0, rights);
+    }
+
+    /// <summary>A pipe of this machine.</summary>
+    /// <param name="path">Its name, with or without <c>\\.\pipe\</c>.</param>
+    public sealed class Address(string path) : EndPoint
+    {
+        private const string Prefix = @"\\.\pipe\";
+
+        /// <summary>The name without the prefix.</summary>
+        public string Name { get; } = path.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase) ? path[Prefix.Length..] : path;
+
+        /// <summary>Connects. Throws <see cref="IOException"/> with the reason if that fails.</summary>
+        public async Task<Stream> ConnectAsync(CancellationToken cancellationToken)
+        {
+            // Whoever answers there must not be able to act as the administrator who asks.
+            var pipe = new NamedPipeClientStream(".", Name, PipeDirection.InOut, PipeOptions.Asynchronous, TokenImpersonationLevel.Identification);
+            try
+            {
+                await pipe.ConnectAsync(ConnectMilliseconds, cancellationToken);
+                return pipe;
+            }
+            catch (Exception e) when (e is TimeoutException or UnauthorizedAccessException)
+            {
+                await pipe.DisposeAsync();
+                throw new IOException(e is TimeoutException ? "no such pipe" : Cause.Of(e));
+            }
+        }
+
+        public override string ToString() => Prefix + Name;
+    }
+}

@@ -1,0 +1,42 @@
+using System.Runtime.Versioning;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Pico.Agent.Net;
+
+/// <summary>
+/// Windows's TLS runs in another process, and cannot use a key that is only in this one's memory. So a client's key goes into the account's
+/// key store: once for each certificate, and not at each connect. It is deleted from there when the process ends.
+/// </summary>
+[SupportedOSPlatform("windows")]
+internal static class SchannelKeys
+{
+    // It grows by one with each renewal. An earlier certificate stays, since a connection may still use it.
+    private static readonly Dictionary<string, X509Certificate2> Stored = CreateStore();
+
+    /// <summary>The same certificate with a key that Schannel can use. It disposes of <paramref name="certificate"/>.</summary>
+    public static X509Certificate2 Store(X509Certificate2 certificate)
+    {
+        using var owned = certificate;
+        var hash = certificate.GetCertHashString(HashAlgorithmName.SHA256);
+        lock (Stored)
+        {
+            if (!Stored.TryGetValue(hash, out var stored))
+                Stored[hash] = stored = X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null, X509KeyStorageFlags.UserKeySet);
+            return stored;
+        }
+    }
+
+    private static Dictionary<string, X509Certificate2> CreateStore()
+    {
+        AppDomain.CurrentDomain.ProcessExit += static (_, _) =>
+        {
+            lock (Stored)
+            {
+                foreach (var certificate in Stored.Values)
+                    certificate.Dispose();
+            }
+        };
+        return [];
+    }
+}

@@ -1,0 +1,80 @@
+using System.Runtime.Versioning;
+using System.Security.AccessControl;
+using System.Security.Principal;
+
+namespace Pico.AgentCommands.Installing.Windows;
+
+/// <summary>Sets and reads the access control lists. By default every user can read below <c>%ProgramData%</c>, and make files there.</summary>
+[SupportedOSPlatform("windows")]
+internal sealed class FolderRights(string service) : IFolderRights
+{
+    private const string Everyone = "S-1-1-0";
+    private const AccessControlSections Sections = AccessControlSections.Owner | AccessControlSections.Access;
+
+    private readonly string _account = RightsRules.AccountOf(service);
+
+    public void Protect(string folder, string logs)
+    {
+        var root = new DirectoryInfo(folder);
+        Prepare(root, isWritable: false);
+        Verify(root, logs);
+        // The logs hold no secret, so an administrator may let a collector read them.
+        Prepare(new DirectoryInfo(logs), isWritable: true);
+    }
+
+    private void Prepare(DirectoryInfo folder, bool isWritable)
+    {
+        var rights = new DirectorySecurity();
+        rights.SetSecurityDescriptorSddlForm(RightsRules.Describe(_account, isWritable), Sections);
+        if (!folder.Exists)
+            folder.Create(rights); // in one step, so it is never open
+        folder.Refresh();
+
+        // An administrator may have made the folder, to put a key there. A stranger's folder is not taken over: it may hold anything.
+        var found = Read(folder);
+        if (!RightsRules.IsTrusted(found.Owner?.Value))
+            throw Refusal(folder, $"it belongs to {NameOf(found.Owner?.Value ?? Everyone)}");
+        if (!found.ControlFlags.HasFlag(ControlFlags.DiscretionaryAclProtected))
+            folder.SetAccessControl(rights);
+    }
+
+    private void Verify(FileSystemInfo entry, string logs)
+    {
+        var found = Read(entry);
+        // No list at all allows everything. An entry of an unknown kind may do so too.
+        var grants = found.DiscretionaryAcl?.Cast<GenericAce>()
+            .Where(ace => ace is not QualifiedAce { AceQualifier: AceQualifier.AccessDenied })
+            .Select(ace => ace is KnownAce known ? new Grant(known.SecurityIdentifier.Value, (uint)known.AccessMask) : new(Everyone, uint.MaxValue));
+        if (RightsRules.FindStranger(found.Owner?.Value ?? Everyone, grants ?? [new(Everyone, uint.MaxValue)], _account) is { } stranger)
+            throw Refusal(entry, $"{NameOf(stranger)} can read or change it");
+        foreach (var child in (entry as DirectoryInfo)?.GetFileSystemInfos() ?? [])
+        {
+            if (!child.FullName.Equals(logs, StringComparison.OrdinalIgnoreCase))
+                Verify(child, logs);
+        }
+    }
+
+    private static RawSecurityDescriptor Read(FileSystemInfo entry)
+    {
+        if (entry.Attributes.HasFlag(FileAttributes.ReparsePoint))
+            throw Refusal(entry, "it is a link");
+        FileSystemSecurity rights = entry is DirectoryInfo folder ? folder.GetAccessControl(Sections) : ((FileInfo)entry).GetAccessControl(Sections);
+        return new(rights.GetSecurityDescriptorBinaryForm(), 0);
+    }
+
+    private static IOException Refusal(FileSystemInfo entry, string cause) => new(
+        $"{entry.FullName} is not safe for a secret or a program: {cause}. Only administrators and the service may have rights there. "
+        + "Delete it, or correct its owner and rights with icacls, and install again. The drive must keep rights, as NTFS does.");
+
+    private static string NameOf(string account)
+    {
+        try
+        {
+            return new SecurityIdentifier(account).Translate(typeof(NTAccount)).Value;
+        }
+        catch (SystemException)
+        {
+            return account; // a deleted account, or a domain that does not answer
+        }
+    }
+}

@@ -1,0 +1,47 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Pico.AgentCommands.Installing.Windows;
+
+/// <summary>An entry of an access control list that allows something.</summary>
+/// <param name="Account">Its security identifier.</param>
+/// <param name="Mask">What it allows.</param>
+internal readonly record struct Grant(string Account, uint Mask);
+
+/// <summary>Who may do what with an agent's files. Accounts are security identifiers, since their names depend on the system's language.</summary>
+internal static class RightsRules
+{
+    /// <summary>The group of administrators.</summary>
+    public const string Administrators = "S-1-5-32-544";
+
+    /// <summary>The system itself.</summary>
+    public const string LocalSystem = "S-1-5-18";
+
+    // FILE_GENERIC_READ and FILE_GENERIC_EXECUTE.
+    private const uint ReadAndExecute = 0x1200A9;
+
+    /// <summary>The virtual account of <paramref name="service"/>. Windows derives it from the name, so it is known before the service exists.</summary>
+    public static string AccountOf(string service)
+    {
+#pragma warning disable CA5350 // Windows prescribes this hash.
+        var hash = SHA1.HashData(Encoding.Unicode.GetBytes(service.ToUpperInvariant()));
+#pragma warning restore CA5350
+        return "S-1-5-80-" + string.Join('-', hash.Chunk(sizeof(uint)).Select(part => BinaryPrimitives.ReadUInt32LittleEndian(part)));
+    }
+
+    /// <summary>The rights of a folder and of all that is made in it, in SDDL. It inherits none.</summary>
+    public static string Describe(string account, bool isWritable) =>
+        $"O:BAD:P(A;OICI;FA;;;SY)(A;OICI;FA;;;BA)(A;OICI;0x{(isWritable ? 0x1301BF : ReadAndExecute):x};;;{account})";
+
+    /// <summary>True for those who may do everything on the machine anyway.</summary>
+    public static bool IsTrusted(string? account) => account is Administrators or LocalSystem;
+
+    /// <summary>The first account that may do more with a file than it should; null if there is none. An owner can give itself any right.</summary>
+    /// <param name="owner">The file's owner.</param>
+    /// <param name="grants">What its list allows. Entries that deny do not count, since what they take away depends on order and on groups.</param>
+    /// <param name="account">The service's account, which may read and run the file.</param>
+    public static string? FindStranger(string owner, IEnumerable<Grant> grants, string account) => !IsTrusted(owner)
+        ? owner
+        : grants.FirstOrDefault(grant => !IsTrusted(grant.Account) && (grant.Mask & ~(grant.Account == account ? ReadAndExecute : 0)) != 0).Account;
+}

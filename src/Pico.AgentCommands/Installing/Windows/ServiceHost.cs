@@ -1,0 +1,119 @@
+using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
+using Pico.Configuration.Commands;
+using Pico.Configuration.Loading;
+using Pico.Options.Files;
+using Pico.Options.Net;
+
+namespace Pico.AgentCommands.Installing.Windows;
+
+/// <summary>
+/// What Windows's service manager starts: <c>pico-agent.exe service NAME</c>. It runs the verb <c>agent</c> with the installed file.
+/// A stop takes the place of SIGTERM, and log files that of the journal.
+/// </summary>
+[SupportedOSPlatform("windows")]
+public sealed class ServiceHost : IDisposable
+{
+    /// <summary>The first argument.</summary>
+    public const string Verb = "service";
+
+    /// <summary>The name of the files with the agent's own log.</summary>
+    internal const string AgentLog = "agent";
+
+    private const string ConnectionLog = "connections";
+    private const int AcceptsStopAndShutdown = 0x5;
+    private const int NotImplemented = 120;
+    private const int HasOwnExitCode = 1066;
+
+    private readonly WindowsAgent _agent;
+    private readonly ServiceApi.ServiceMain _main;
+    private readonly ServiceApi.ControlHandler _handler;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly CancellationTokenSource _halt = new();
+    private readonly TaskCompletionSource _ended = new();
+    private TimeSpan _stopTime = TimeSpan.FromSeconds(30);
+    private nint _handle;
+
+    // The fields keep the delegates alive while Windows may call them.
+    private ServiceHost(WindowsAgent agent) => (_agent, _main, _handler) = (agent, (_, _) => Serve(), (control, _, _, _) => Obey(control));
+
+    /// <summary>Serves until the service has stopped.</summary>
+    public static int Run(string name)
+    {
+        using var host = new ServiceHost(new(name));
+        var unusedName = Marshal.StringToHGlobalUni("");
+        var isService = ServiceApi.Dispatch([unusedName, Marshal.GetFunctionPointerForDelegate(host._main), 0, 0]);
+        Marshal.FreeHGlobal(unusedName);
+        if (isService)
+            return ExitCode.Clean;
+        Console.Error.WriteLine($"pico-agent {Verb}: only Windows's service manager runs this. To set up a service, run: pico-agent install FILE");
+        return ExitCode.Usage;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _stop.Dispose();
+        _halt.Dispose();
+    }
+
+    private void Serve()
+    {
+        _handle = ServiceApi.RegisterHandler(_agent.Service, _handler, 0);
+        Report(ServiceState.Running);
+        // A halt ends the process from within the verb.
+        AppDomain.CurrentDomain.ProcessExit += (_, _) =>
+        {
+            if (_halt.IsCancellationRequested)
+                Report(ServiceState.Stopped);
+        };
+        var exitCode = RunAgentAsync().GetAwaiter().GetResult();
+
+        // Windows starts a service again that ends without a report. That is no cure for a wrong configuration.
+        if (!_stop.IsCancellationRequested && exitCode != ExitCode.Usage)
+            Environment.Exit(exitCode);
+        Report(ServiceState.Stopped, _halt.IsCancellationRequested ? ExitCode.Clean : exitCode);
+    }
+
+    private async Task<int> RunAgentAsync()
+    {
+        var log = new LogFiles(_agent.Logs, AgentLog);
+        StandardStreams.Replace(new LogFiles(_agent.Logs, ConnectionLog), log);
+        var messages = TextWriter.Synchronized(new StreamWriter(log) { AutoFlush = true });
+
+        // Only the file counts, as in the check of install. The machine's variables are not meant for one vendor's agent.
+        ProxyChoice.ForgetVariables();
+        List<string> arguments = ["agent", "--config", _agent.Config, "--status-socket", _agent.StatusSocket];
+        var settings = OptionsFile.Read(AgentSettings.Definitions, _agent.Config, out var mistakes);
+        if (mistakes.Count == 0 && !settings.HasCredential)
+            arguments.AddRange(["--token-file", _agent.SecretFor(settings.Agent.Servers)]);
+        _stopTime += settings.Agent.GracePeriod;
+
+        var program = AgentVerbs.CreateProgram();
+        program.Signals = [_stop.Token, _halt.Token];
+        return await program.RunAsync(arguments, new Dictionary<string, string>(), messages, messages, TimeProvider.System);
+    }
+
+    // Windows waits for the answer, so the verb is told on another thread.
+    private int Obey(ServiceControl control)
+    {
+        if (control is not (ServiceControl.Stop or ServiceControl.Shutdown or ServiceControl.Halt))
+            return control == ServiceControl.Interrogate ? 0 : NotImplemented;
+        Report(ServiceState.Stopping);
+        _ = _stop.CancelAsync();
+        // At a shutdown Windows waits only for seconds. They are needed for the lines of the open connections.
+        if (control != ServiceControl.Stop)
+            _ = _halt.CancelAsync();
+        return 0;
+    }
+
+    private void Report(ServiceState state, int exitCode = ExitCode.Clean)
+    {
+        // The first report of the end closes the handle.
+        if (state == ServiceState.Stopped ? !_ended.TrySetResult() : _ended.Task.IsCompleted)
+            return;
+        var accepted = state == ServiceState.Running ? AcceptsStopAndShutdown : 0;
+        var waitHint = state == ServiceState.Stopping ? (int)Math.Min(_stopTime.TotalMilliseconds, int.MaxValue) : 0;
+        _ = ServiceApi.Report(_handle, new(ServiceApi.OwnProcess, state, accepted, exitCode == ExitCode.Clean ? 0 : HasOwnExitCode, exitCode, 0, waitHint));
+    }
+}

@@ -1,0 +1,157 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
+
+namespace Pico.AgentCommands.Installing.Windows;
+
+/// <summary>One service, as Windows's service manager has it. What fails throws <see cref="IOException"/> with the system's words.</summary>
+[SupportedOSPlatform("windows")]
+internal sealed class WindowsService(string name, TimeProvider time)
+{
+    /// <summary>How long after a failure Windows starts the service again.</summary>
+    public static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(2);
+
+    private const int Connect = 0x1;
+    private const int MayCreate = 0x2;
+    private const int MayQuery = 0x5;
+    private const int MayDoAll = 0xF01FF;
+    private const int Unchanged = -1;
+    private const int UnknownSetting = 124;
+    private const int AlreadyRunning = 1056;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>When it starts.</summary>
+    public StartType StartType
+    {
+        get
+        {
+            using var service = Open(MayQuery);
+            var config = new int[2048]; // the largest QUERY_SERVICE_CONFIGW
+            Require(ServiceApi.QueryConfig(service, config, config.Length * sizeof(int), out _), "read");
+            return (StartType)config[1];
+        }
+
+        set
+        {
+            using var service = Open(MayDoAll);
+            Require(ServiceApi.Change(service, Unchanged, value, Unchanged, 0, 0, 0, 0, 0, 0, 0), "changed");
+        }
+    }
+
+    /// <summary>True if it runs, or is about to.</summary>
+    public bool IsRunning => Query().State is not (ServiceState.Stopped or ServiceState.Stopping);
+
+    /// <summary>True if there is a service of that name. Every user may ask.</summary>
+    public static bool Exists(string name)
+    {
+        using var manager = ServiceApi.OpenManager(null, null, Connect);
+        using var service = ServiceApi.Open(manager, name, MayQuery);
+        return !service.IsInvalid;
+    }
+
+    /// <summary>Creates it, disabled. It will run <paramref name="command"/> with a virtual account, which has no password.</summary>
+    public void Create(string displayName, string command)
+    {
+        const int LogsFailures = 1;
+        using var manager = OpenManager(MayCreate);
+        using var service = ServiceApi.Create(
+            manager, name, displayName, MayDoAll, ServiceApi.OwnProcess, StartType.Disabled, LogsFailures, command, null, 0, null, $@"NT SERVICE\{name}", null);
+        Require(!service.IsInvalid, "created");
+    }
+
+    /// <summary>Has Windows start it again after each failure, and takes away the privileges that every service gets, such as that to impersonate.</summary>
+    public void Configure()
+    {
+        const int OnFailure = 2, Privileges = 6, Restart = 1;
+        using var service = Open(MayDoAll);
+        // Windows repeats the last action for all further failures.
+        var actions = GC.AllocateArray<int>(2, pinned: true);
+        (actions[0], actions[1]) = (Restart, (int)RestartDelay.TotalMilliseconds);
+        var onFailure = new ServiceApi.FailureActions(0, 0, 0, Count: 1, Marshal.UnsafeAddrOfPinnedArrayElement(actions, 0));
+        Require(ServiceApi.Change(service, OnFailure, onFailure), "changed");
+        GC.KeepAlive(actions);
+        // A service manager that lacks the setting still runs the agent.
+        var privileges = new ServiceApi.RequiredPrivileges("SeChangeNotifyPrivilege\0");
+        Require(ServiceApi.Change(service, Privileges, privileges) || Marshal.GetLastPInvokeError() == UnknownSetting, "changed");
+    }
+
+    /// <summary>Starts it, and does not wait until it serves.</summary>
+    public void Start()
+    {
+        using var service = Open(MayDoAll);
+        Require(ServiceApi.Start(service, 0, 0) || Marshal.GetLastPInvokeError() == AlreadyRunning, "started");
+    }
+
+    /// <summary>Gives it <paramref name="control"/>, and waits until its process has gone. After <paramref name="patience"/> it kills the process.</summary>
+    public async Task StopAsync(ServiceControl control, TimeSpan patience)
+    {
+        var began = time.GetTimestamp();
+        using var service = Open(MayDoAll);
+        using var process = FindProcess();
+        var isTold = false;
+        // A service that starts or stops takes no control. Its program stays locked for a moment after it has reported its end.
+        while (Query().State is var state && (state != ServiceState.Stopped || process is { HasExited: false }))
+        {
+            isTold = isTold || ServiceApi.Control(service, control, out _);
+            var drainsOn = control == ServiceControl.Halt && !isTold && state == ServiceState.Stopping;
+            if (drainsOn || time.GetElapsedTime(began) > patience)
+                process?.Kill();
+            if (time.GetElapsedTime(began) > patience + InstalledAgent.StartTimeout)
+                throw new IOException($"the service {name} does not stop");
+            await Task.Delay(PollInterval, time);
+        }
+    }
+
+    /// <summary>Removes it. Windows finishes that when the last program that looks at it has closed, such as the Services console.</summary>
+    public void Delete()
+    {
+        using var service = Open(MayDoAll);
+        Require(ServiceApi.Delete(service), "removed");
+    }
+
+    private Process? FindProcess()
+    {
+        try
+        {
+            if (Query() is not { State: not ServiceState.Stopped, ProcessId: > 0 and var id })
+                return null;
+            var process = Process.GetProcessById(id);
+            _ = process.SafeHandle; // while that is open, no other process gets the ID
+            return process;
+        }
+        catch (Exception e) when (e is ArgumentException or InvalidOperationException or Win32Exception)
+        {
+            return null; // it has just ended
+        }
+    }
+
+    private ServiceApi.Status Query()
+    {
+        using var service = Open(MayQuery);
+        Require(ServiceApi.QueryStatus(service, 0, out var status, Marshal.SizeOf<ServiceApi.Status>(), out _), "read");
+        return status;
+    }
+
+    private ServiceApi.Handle Open(int access)
+    {
+        using var manager = OpenManager(Connect);
+        var service = ServiceApi.Open(manager, name, access);
+        Require(!service.IsInvalid, "opened");
+        return service;
+    }
+
+    private ServiceApi.Handle OpenManager(int access)
+    {
+        var manager = ServiceApi.OpenManager(null, null, access);
+        Require(!manager.IsInvalid, "reached");
+        return manager;
+    }
+
+    private void Require(bool isDone, string what)
+    {
+        if (!isDone)
+            throw new IOException($"the service {name} cannot be {what}: {Marshal.GetLastPInvokeErrorMessage()}");
+    }
+}

@@ -1,0 +1,198 @@
+using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
+using Pico.AgentCommands.Status;
+using Pico.Options.Files;
+
+namespace Pico.AgentCommands.Installing.Windows;
+
+/// <summary>The service of one agent on Windows. Nothing is written into its folder before the folder's rights have been read back.</summary>
+/// <param name="agent">The agent.</param>
+/// <param name="rights">What protects its folder.</param>
+/// <param name="program">The file that becomes its program.</param>
+/// <param name="time">The clock.</param>
+[SupportedOSPlatform("windows")]
+internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, string program, TimeProvider time) : IServiceSetup
+{
+    // An agent that has not ended by then hangs.
+    private static readonly TimeSpan HaltTimeout = AgentVerb.HaltTimeout + TimeSpan.FromSeconds(3);
+
+    // The agent that runs bounds its stop. Its grace period is not known here.
+    private static readonly TimeSpan LongestStop = TimeSpan.FromHours(1);
+
+    private readonly WindowsService _service = new(agent.Service, time);
+
+    public string? FindObstacle() =>
+        Environment.IsPrivilegedProcess ? null : "only an administrator may change services: start PowerShell with \"Run as administrator\"";
+
+    public List<string> FindProblems(AgentSettings settings)
+    {
+        var options = settings.Agent;
+        var problems = new List<string>();
+        if (options.ConnectionLog.Length > 0 && !LogOutput.IsStandardOutput(options.ConnectionLog))
+            problems.Add($"connection-log: the service can write no file of your choice; give stdout, which is kept in {agent.Logs}");
+        (string Option, string Path)[] files =
+        [
+            ("token-file", options.TokenFile), ("server-tls.key-file", options.ServerTls.KeyFile),
+            ("server-tls.certificate-file", options.ServerTls.CertificateFile), ("server-tls.ca-file", options.ServerTls.CaFile),
+            ("http-proxy-ca-file", options.HttpProxy.CaFile), ("endpoints-file", settings.EndpointsFile),
+            .. options.Endpoints.Select(endpoint => ($"ca of {endpoint.Id}", endpoint.Tls?.CaFile ?? "")),
+        ];
+        foreach (var (option, path) in files.Where(file => file.Path.Length > 0 && !IsProtected(file.Path)))
+            problems.Add($"{option}: {path} is not in the folder whose rights install sets; copy it into {agent.Folder}, and give its whole path");
+        return problems;
+    }
+
+    public Task<bool> IsRunningAsync() => Task.FromResult(agent.IsInstalled && _service.IsRunning);
+
+    public Task<bool> StartsAtBootAsync() => Task.FromResult(agent.IsInstalled && _service.StartType == StartType.AtBoot);
+
+    public Task WriteSecretAsync(string path, byte[] secret)
+    {
+        Protect();
+        new FileChanges().Write(path, secret, FileChanges.Private);
+        return Task.CompletedTask;
+    }
+
+    public Task WriteConfigAsync(byte[] config, byte[]? previous)
+    {
+        Protect();
+        WriteConfig(new FileChanges(), config, previous);
+        return Task.CompletedTask;
+    }
+
+    public async Task<AgentState> InstallAsync(AgentSettings settings, byte[] config, byte[]? previous, Predicate<AgentState> isStarted)
+    {
+        Protect();
+        var content = await File.ReadAllBytesAsync(program);
+        var isNewProgram = !File.Exists(agent.Program) || !(await File.ReadAllBytesAsync(agent.Program)).AsSpan().SequenceEqual(content);
+        StartType? startType = agent.IsInstalled ? _service.StartType : null;
+        var wasRunning = await IsRunningAsync();
+        var changes = new FileChanges();
+        var isTouched = false;
+        try
+        {
+            WriteConfig(changes, config, previous);
+            Protect();
+            if (startType is null)
+                _service.Create($"Pico agent for {agent.Name}", $"\"{agent.Program}\" {ServiceHost.Verb} {agent.Name}");
+            isTouched = true;
+            // Windows does not replace a program that runs.
+            await _service.StopAsync(ServiceControl.Stop, LongestStop);
+            if (isNewProgram)
+                changes.Write(agent.Program, content, FileChanges.Executable);
+            _service.Configure();
+            _service.StartType = StartType.AtBoot;
+            _service.Start();
+            return await agent.WaitAsync(isStarted, time) ?? throw new IOException(
+                $"{agent.Service} has not registered its endpoints within {InstalledAgent.StartTimeout.TotalSeconds} s. Its last lines:\n"
+                + LogFiles.ReadLastLines(agent.Logs, ServiceHost.AgentLog));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            if (isTouched)
+                await TakeBackAsync(changes, startType, wasRunning);
+            else
+                changes.Undo();
+            Tidy();
+            throw new IOException($"{e.Message}\n{(startType is null ? "Nothing is installed." : "The earlier program and file are in place again.")}", e);
+        }
+    }
+
+    public Task EndAccessAsync()
+    {
+        // First, since this command may run in a session through the agent, and end with it.
+        _service.StartType = StartType.Disabled;
+        return _service.StopAsync(ServiceControl.Halt, HaltTimeout);
+    }
+
+    public async Task RemoveAsync()
+    {
+        // Without a service, nothing shows that the folder is not a stranger's. So only what install writes is deleted then.
+        var isInstalled = agent.IsInstalled;
+        if (isInstalled)
+            await EndAccessAsync();
+        if (agent.Program.Equals(Environment.ProcessPath, StringComparison.OrdinalIgnoreCase))
+            DeleteOwnProgram();
+        foreach (var file in agent.Files)
+            File.Delete(file);
+        if (isInstalled && Directory.Exists(agent.Folder))
+            Directory.Delete(agent.Folder, recursive: true);
+        if (isInstalled)
+            _service.Delete();
+        Tidy();
+    }
+
+    private async Task TakeBackAsync(FileChanges changes, StartType? startType, bool wasRunning)
+    {
+        // Windows cannot cancel a restart that it has planned. That must pass while the service is disabled,
+        // or an agent that the administrator has stopped would come back with its earlier file.
+        _service.StartType = StartType.Disabled;
+        await _service.StopAsync(ServiceControl.Stop, LongestStop);
+        if (!wasRunning)
+            await Task.Delay(WindowsService.RestartDelay * 1.5, time);
+        await _service.StopAsync(ServiceControl.Stop, LongestStop);
+        changes.Undo();
+        if (startType is not { } earlier)
+        {
+            _service.Delete();
+            Directory.Delete(agent.Logs, recursive: true);
+            return;
+        }
+
+        if (wasRunning)
+        {
+            _service.StartType = StartType.AtBoot;
+            _service.Start();
+        }
+
+        _service.StartType = earlier;
+    }
+
+    private void Protect()
+    {
+        try
+        {
+            rights.Protect(agent.Folder, agent.Logs);
+        }
+        catch (IOException)
+        {
+            Tidy();
+            throw;
+        }
+    }
+
+    private void WriteConfig(FileChanges changes, byte[] config, byte[]? previous)
+    {
+        if (previous is not null)
+            changes.Write(agent.PreviousConfig, previous, FileChanges.Private);
+        changes.Write(agent.Config, config, FileChanges.Private);
+        changes.Write(agent.ConfigInForce, config, FileChanges.Private);
+    }
+
+    private bool IsProtected(string path) =>
+        Path.IsPathFullyQualified(path) && agent.Folder.Equals(Path.GetDirectoryName(Path.GetFullPath(path)), StringComparison.OrdinalIgnoreCase);
+
+    private void Tidy()
+    {
+        if (agent.IsInstalled)
+            return;
+        foreach (var folder in (string[])[Path.GetDirectoryName(agent.PreviousConfig)!, Path.GetDirectoryName(agent.ConfigInForce)!, agent.Logs, agent.Folder])
+        {
+            if (Directory.Exists(folder) && Directory.GetFileSystemEntries(folder).Length == 0)
+                Directory.Delete(folder);
+        }
+    }
+
+    // A program that runs can be moved, but not deleted. The new name is unique, so the next boot cannot delete a later installation's program.
+    private void DeleteOwnProgram()
+    {
+        const int AtNextBoot = 4;
+        var aside = $"{agent.Folder}.{Guid.NewGuid():N}.deleted";
+        File.Move(agent.Program, aside);
+        _ = MoveFile(aside, null, AtNextBoot);
+    }
+
+    [DllImport("kernel32.dll", EntryPoint = "MoveFileExW", CharSet = CharSet.Unicode)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
+    private static extern bool MoveFile(string from, string? to, int flags);
+}

@@ -1,0 +1,17 @@
+namespace Pico.Options.Files;
+
+/// <summary>Standard output and standard error, as the logs write to them. A service of Windows has neither, and puts files in their place.</summary>
+public static class StandardStreams
+{
+    private static Stream? _output;
+    private static Stream? _error;
+
+    /// <summary>Call it before any log is opened. Both streams must take writes after they were disposed.</summary>
+    public static void Replace(Stream output, Stream error) => (_output, _error) = (output, error);
+
+    /// <summary>Standard output.</summary>
+    public static Stream OpenOutput() => _output ?? Console.OpenStandardOutput();
+
+    /// <summary>Standard error.</summary>
+    public static Stream OpenError() => _error ?? Console.OpenStandardError();
+}
