@@ -16,7 +16,7 @@ export DOTNET_NOLOGO := 1
 export DOTNET_CLI_TELEMETRY_OPTOUT := 1
 
 .PHONY: run build test test-slow test-tools test-unit test-cluster benchmarks bench bench-distance bench-scale soak simulate
-.PHONY: format lint publish publish-agent publish-server images test-images released-images release docs pictures manifests
+.PHONY: format lint publish publish-agent publish-server images test-images released-images release docs site pictures manifests
 
 ## run: a server, an agent and a small service on this machine; Ctrl-C ends all of it
 # This build has its own folder, so that no other build takes its unchecked files as up to date.
@@ -93,7 +93,7 @@ format:
 lint:
 	@echo "Checking the format …"
 	@dotnet format whitespace --no-restore --verify-no-changes
-	@shellcheck $(filter-out %.proj,$(wildcard release/*)) .ci/run tests/images tests/released tests/run tests/tools
+	@shellcheck $(filter-out %.proj,$(wildcard release/*)) .ci/run site/build tests/images tests/released tests/run tests/tools
 	@PATH=$$PATH:artifacts/tools/actionlint/bin actionlint
 
 ## publish: what is shipped, into artifacts/publish/agent and artifacts/publish/server; one native file each
@@ -122,6 +122,7 @@ images:
 test-images: test-tools build
 	@$(if $(PICO_TEST_ARTIFACTS),:,release/build "$(VERSION)" $(RID:linux-%=%))
 	@tests/images current "$(or $(PICO_TEST_ARTIFACTS),artifacts/release/$(VERSION))" $(CONFIGURATION)
+	@tests/images released 072ad27 # the last release, which UpgradeTests upgrades in CI
 
 ## released-images: pico-server:COMMIT and pico-agent:COMMIT of each release, into the same folder, for UpgradeTests
 released-images:
@@ -137,6 +138,10 @@ docs:
 	@dotnet src/Pico.Cli/bin/$(CONFIGURATION)/net10.0/pico.dll reference-data > docs/reference.json.new
 	@mv docs/reference.json.new docs/reference.json
 	@echo "docs/configuration.md, docs/metrics.md and docs/reference.json are written."
+
+## site: the manual as a web site with search, into artifacts/site; fails on a broken link. The first run installs Sphinx from conda-forge
+site:
+	@site/build
 
 ## pictures: docs/images/*.png, the status page of three servers with real agents; needs Chromium, and takes two minutes
 pictures: test-tools build
