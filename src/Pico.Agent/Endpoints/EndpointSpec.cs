@@ -65,8 +65,15 @@ public sealed record EndpointSpec
     };
 
     /// <summary>The message that registers it under <paramref name="id"/>.</summary>
-    internal Registration ToRegistration(uint id) =>
-        new() { Id = id, EndpointId = Id, Protocol = Protocol, Policy = PolicyForNodes.Encode(), IsPlain = Tls is null };
+    internal Registration ToRegistration(uint id) => new()
+    {
+        Id = id,
+        EndpointId = Id,
+        Protocol = Protocol,
+        Policy = PolicyForNodes.Encode(),
+        IsPlain = Tls is null,
+        Reach = Allow is not null ? EndpointReach.Destinations : Protocol == EndpointProtocol.Tcp ? EndpointReach.OneService : EndpointReach.Unknown,
+    };
 
     /// <summary>As <see cref="EndpointSpecParser"/> reads it.</summary>
     public override string ToString() => EndpointSpecWriter.Write(this);

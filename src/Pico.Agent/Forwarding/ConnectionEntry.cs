@@ -18,6 +18,9 @@ internal sealed class ConnectionEntry(string endpoint, IPEndPoint? caller, TimeP
     /// <summary>The endpoint's service, or what the client of a proxy endpoint has asked for; null if it asked for nothing.</summary>
     public string? Destination { get; set; }
 
+    /// <summary>The subject of the client's token as the server reports it; null if it does not.</summary>
+    public string? Subject { get; init; }
+
     /// <summary>The address that the agent has connected to; null if it has not.</summary>
     public EndPoint? Address { get; set; }
 
@@ -36,6 +39,8 @@ internal sealed class ConnectionEntry(string endpoint, IPEndPoint? caller, TimeP
             json.WriteString("destination", Destination);
             json.WriteString("address", Address?.ToString());
             json.WriteString("caller", caller?.ToString());
+            if (Subject is not null)
+                json.WriteString("subject", Subject);
             json.WriteNumber("bytesToService", Traffic.Received);
             json.WriteNumber("bytesFromService", Traffic.Sent);
             json.WriteNumber("durationMs", (long)time.GetElapsedTime(_timestamp).TotalMilliseconds);

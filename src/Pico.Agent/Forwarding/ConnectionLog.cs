@@ -70,11 +70,11 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
     }
 
     /// <summary>Begins the line of a connection; null if too many lines wait, or the log is closed.</summary>
-    public ConnectionEntry? Begin(EndpointSpec endpoint, IPEndPoint? caller)
+    public ConnectionEntry? Begin(EndpointSpec endpoint, IPEndPoint? caller, string? destination = null, string? subject = null)
     {
         if (Unwritten > MaxWaiting)
             return null;
-        var entry = new ConnectionEntry(endpoint.Id, caller, _time) { Destination = endpoint.Allow is null ? endpoint.Authority : null };
+        var entry = new ConnectionEntry(endpoint.Id, caller, _time) { Destination = endpoint.Allow is null ? endpoint.Authority : destination, Subject = subject };
         lock (_lock)
             return !_isClosed && _open.Add(entry) ? entry : null;
     }

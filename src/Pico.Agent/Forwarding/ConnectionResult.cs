@@ -29,4 +29,8 @@ internal enum ConnectionResult
 }
 
 /// <summary>A <see cref="ConnectionResult"/> with its reason in words, which may be empty.</summary>
-internal readonly record struct Outcome(ConnectionResult Result, string Reason = "");
+internal readonly record struct Outcome(ConnectionResult Result, string Reason = "")
+{
+    /// <summary>True if the connect failed because the host refused it, and not for want of a route or an address.</summary>
+    public bool IsRefused { get; init; }
+}

@@ -3,6 +3,8 @@ using Pico.Agent.Endpoints;
 using Pico.Agent.Proxying;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Proxying;
+using Pico.Tunnel.Splicing;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
@@ -13,7 +15,24 @@ internal sealed partial class StreamForwarder
     private static readonly TimeSpan ProxyTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Serves a stream of a proxy endpoint: (1) accept, (2) read the request, (3) judge and connect, (4) answer, (5) move the bytes.
+    /// Serves a stream whose destination the node has read: judges it, connects, and then accepts or refuses, as for a service.
+    /// A refusal has no text, since that would tell of the names and addresses of this network.
+    /// </summary>
+    private async Task<Outcome> ServeDestinationAsync(TunnelStream stream, string target, Endpoint endpoint, StreamLease lease, ConnectionEntry? entry)
+    {
+        var (service, failure) = await ConnectToTargetAsync(endpoint, target, lease);
+        if (service is null)
+        {
+            stream.Refuse(CodesOf(failure).ForNode, "");
+            return failure;
+        }
+
+        stream.Accept();
+        return await PumpAsync(stream, endpoint, service, delivered: null, entry);
+    }
+
+    /// <summary>
+    /// Serves a stream that has no destination yet: (1) accept, (2) read the request, (3) judge and connect, (4) answer, (5) move the bytes.
     /// A failure is told in the client's protocol. The server sees no refusal, so one dead destination never ejects the endpoint.
     /// Returns null for a client that has said nothing, as a probe does.
     /// </summary>
@@ -21,7 +40,7 @@ internal sealed partial class StreamForwarder
     {
         await using var owned = stream;
         stream.Accept(); // (1)
-        var client = new ProxyClient(stream);
+        var client = new ProxyClient(new TunnelStreamEnd(stream));
         if (await ReadRequestAsync(client) is not { } request) // (2)
         {
             Outcome? unfinished = client.HasSpoken ? new(ConnectionResult.Invalid, "the client did not finish its request") : null;
@@ -32,28 +51,46 @@ internal sealed partial class StreamForwarder
             return await RejectAsync(stream, refusal.Answer, entry, new(ConnectionResult.Invalid, refusal.Reason));
 
         entry?.Destination = request.Target;
-        var (service, failure) = request.Destination is { } destination
-            ? await ConnectAsync(endpoint, destination, SocketPriority.Low) // (3)
+        var (service, failure) = await ConnectToTargetAsync(endpoint, request.Target!, lease); // (3)
+        if (service is null)
+            return await RejectAsync(stream, client.Answer(CodesOf(failure).ForClient), entry, failure);
+        await AnswerAsync(stream, client.Answer(ProxyReply.Connected)); // (4)
+        return await PumpAsync(stream, endpoint, service, delivered: null, entry); // (5)
+    }
+
+    private async Task<(ServiceConnection? Service, Outcome Failure)> ConnectToTargetAsync(Endpoint endpoint, string target, StreamLease lease)
+    {
+        var destination = Destination.Parse(target);
+        var (service, failure) = destination is not null
+            ? await ConnectAsync(endpoint, destination, SocketPriority.Low)
             : (null, new Outcome(ConnectionResult.Forbidden, "the host is neither a name nor an address in its usual form"));
         if (service is not null)
         {
-            lease.NoteConnected(request.Destination!, service.RemoteAddress);
-            await AnswerAsync(stream, client.Answer(null)); // (4)
-            return await PumpAsync(stream, endpoint, service, delivered: null, entry); // (5)
+            lease.NoteConnected(destination!, service.RemoteAddress);
+            return (service, default);
         }
 
         statistics.CountRefused();
         if (endpoint.Unreachable.ShouldSay(""))
-            LogNotConnected(endpoint.Spec.Id, request.Target!, failure.Reason);
-        return await RejectAsync(stream, client.Answer(failure.Result), entry, failure);
+            LogNotConnected(endpoint.Spec.Id, target, failure.Reason);
+        return (null, failure);
     }
+
+    private static (StreamError ForNode, ProxyReply ForClient) CodesOf(Outcome failure) => failure.Result switch
+    {
+        ConnectionResult.Forbidden => (StreamError.DestinationForbidden, ProxyReply.Forbidden),
+        ConnectionResult.Unreachable when failure.IsRefused => (StreamError.DestinationRefused, ProxyReply.Refused),
+        ConnectionResult.Unreachable => (StreamError.DestinationUnreachable, ProxyReply.Unreachable),
+        ConnectionResult.Timeout => (StreamError.DestinationTimeout, ProxyReply.Timeout),
+        _ => (StreamError.TooManyStreams, ProxyReply.Unavailable),
+    };
 
     private async Task<ProxyRequest?> ReadRequestAsync(ProxyClient client)
     {
         using var timeout = new CancellationTokenSource(ProxyTimeout, time);
         try
         {
-            return await client.ReadRequestAsync(timeout.Token);
+            return await client.ReadRequestAsync(admit: null, timeout.Token);
         }
         catch (Exception e) when (e is StreamException or OperationCanceledException)
         {

@@ -1,5 +1,4 @@
 using System.Net.Sockets;
-using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Proxying;
@@ -17,10 +16,7 @@ internal sealed partial class StreamForwarder(
     AgentOptions options, TimeProvider time, ILogger logger) : IDisposable
 {
     private readonly MemoryReserve _memory = new(time);
-    private readonly SemaphoreSlim _connects = new(options.MaxConcurrentConnects);
-
-    // Half of them, so that a service that hangs holds up no other.
-    private readonly ConditionalWeakTable<Endpoint, SemaphoreSlim> _ofEndpoint = [];
+    private readonly ConnectSlots _connects = new(options.MaxConcurrentConnects);
 
     /// <summary>
     /// Returns at once; the tunnel's reader, which calls it, must not wait for a connect. The stream counts as <paramref name="running"/> until
@@ -46,12 +42,14 @@ internal sealed partial class StreamForwarder(
         {
             if (endpoint.Spec.InProcess is { } application)
                 await ServeInProcessAsync(stream, endpoint, application);
-            else if (log is not null && (entry = log.Begin(endpoint.Spec, open.ClientAddress)) is null)
+            else if (log is not null && (entry = log.Begin(endpoint.Spec, open.ClientAddress, open.Destination, open.Subject)) is null)
                 Refuse(stream, endpoint, new(ConnectionResult.Overloaded, "the agent cannot write its connection log"));
             else if (lease.HasEnded)
                 outcome = Refuse(stream, endpoint, new(ConnectionResult.Expired, "access has ended"));
             else if (_memory.IsReached())
                 outcome = Refuse(stream, endpoint, NearLimit($"{MemoryReserve.Limit >> 20} MiB of memory"));
+            else if (endpoint.Spec.Allow is not null && open.Destination is { } target)
+                outcome = await ServeDestinationAsync(stream, target, endpoint, lease, entry);
             else if (endpoint.Spec.Allow is not null)
                 outcome = await ServeProxyAsync(stream, endpoint, lease, entry);
             else
@@ -116,27 +114,15 @@ internal sealed partial class StreamForwarder(
         using var timeout = new CancellationTokenSource(connectTimeout, time);
         try
         {
-            var own = _ofEndpoint.GetValue(endpoint, _ => new SemaphoreSlim(Math.Max(1, options.MaxConcurrentConnects / 2)));
-            await own.WaitAsync(timeout.Token);
-            try
+            if (destination is not null)
             {
-                await _connects.WaitAsync(timeout.Token);
-                try
-                {
-                    var connecting = destination is null
-                        ? endpoint.Connector.ConnectAsync(connectTimeout, timeout.Token, priority)
-                        : destinations.ConnectAsync(endpoint.Spec.Allow!, destination, connectTimeout, timeout.Token);
-                    return (await connecting, default);
-                }
-                finally
-                {
-                    _connects.Release();
-                }
+                var connecting = destinations.ConnectAsync(
+                    endpoint.Spec.Allow!, destination, connectTimeout, timeout.Token, known => _connects.TakeAsync(endpoint, known, timeout.Token));
+                return (await connecting, default);
             }
-            finally
-            {
-                own.Release();
-            }
+
+            using var slot = await _connects.TakeAsync(endpoint, destination: null, timeout.Token);
+            return (await endpoint.Connector.ConnectAsync(connectTimeout, timeout.Token, priority), default);
         }
         catch (Exception e)
         {
@@ -146,7 +132,7 @@ internal sealed partial class StreamForwarder(
                 SocketException { SocketErrorCode: SocketError.TooManyOpenSockets } =>
                     NearLimit($"{FileDescriptors.Limit} file descriptors; raise it (ulimit -n, LimitNOFILE)"),
                 TimeoutException or OperationCanceledException => new(ConnectionResult.Timeout, $"did not answer within {connectTimeout.TotalSeconds:0.#} s"),
-                _ => new(ConnectionResult.Unreachable, Cause.Of(e)),
+                _ => new(ConnectionResult.Unreachable, Cause.Of(e)) { IsRefused = e is SocketException { SocketErrorCode: SocketError.ConnectionRefused } },
             });
         }
     }

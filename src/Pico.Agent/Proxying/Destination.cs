@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 
@@ -26,6 +27,15 @@ internal sealed record Destination
 
     /// <summary>The destination that a client has given as an address.</summary>
     public static Destination Of(IPAddress address, int port) => new(null, Unmap(address), port);
+
+    /// <summary>Reads a host, a colon and a port. Returns null if there is no port, or if the host has no usual form.</summary>
+    public static Destination? Parse(string target)
+    {
+        var colon = target.LastIndexOf(':');
+        return colon >= 0 && ushort.TryParse(target.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+            ? Parse(target[..colon], port)
+            : null;
+    }
 
     /// <summary>
     /// Reads a host as clients write it. Returns null if it is neither a name nor an address in its usual form.

@@ -1,15 +1,13 @@
-using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Pico.Agent.Forwarding;
 using Pico.Agent.Net;
-using Pico.Options;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Proxying;
 
 /// <summary>
-/// Connects for proxy endpoints. It resolves a name each time, judges each address, and connects only to addresses that it has judged.
+/// Connects for proxy endpoints. It judges each address of a destination each time, and connects only to addresses that it has judged.
 /// Of those, the one that answered last is tried first.
 /// </summary>
 /// <param name="ownPort">The number of the agent's own port; null if it has none.</param>
@@ -17,66 +15,65 @@ namespace Pico.Agent.Proxying;
 /// <param name="resolve">Asks the resolver. Default: the system's.</param>
 internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time, Func<string, IPAddress[]>? resolve = null) : IDisposable
 {
-    private const int MaxLookUps = 16;
+    /// <summary>Clients choose the destinations, so there can be any number. To forget one costs a quarter of a second.</summary>
+    private const int MaxKnown = 1024;
 
-    /// <summary>Clients choose the names, so there can be any number. To forget one costs a quarter of a second.</summary>
-    private const int MaxWinners = 1024;
-
-    private readonly SemaphoreSlim _lookUps = new(MaxLookUps);
-    private readonly ConcurrentDictionary<(string? Name, int Port), IPAddress> _winners = [];
+    private readonly DestinationNames _names = new(time, resolve ?? Dns.GetHostAddresses);
+    private readonly Dictionary<Destination, Known> _known = []; // under its own lock
 
     /// <summary>Throws <see cref="ForbiddenDestinationException"/>, or what <see cref="TcpConnector"/> throws.</summary>
-    public async Task<ServiceConnection> ConnectAsync(AllowList allow, Destination destination, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <param name="allow">The endpoint's list.</param>
+    /// <param name="destination">What the client has asked for.</param>
+    /// <param name="timeout">The time for each address; the caller bounds the whole time.</param>
+    /// <param name="cancellationToken">Ends the look-up's wait, and the connect.</param>
+    /// <param name="takeSlot">Waits for the right to connect. It gets an object that stands for the destination. A look-up holds no slot.</param>
+    public async Task<ServiceConnection> ConnectAsync(
+        AllowList allow, Destination destination, TimeSpan timeout, CancellationToken cancellationToken,
+        Func<object, ValueTask<ConnectSlots.Slot>>? takeSlot = null)
     {
-        var found = destination.Address is { } given ? [given] : await ResolveAsync(allow, destination, cancellationToken);
+        var found = destination.Address is { } given ? [given] : await ResolveAsync(allow, destination, timeout, cancellationToken);
         var allowed = Array.FindAll(found, address => allow.Allows(destination, address, IsOwnPort(address, destination.Port)));
         if (allowed.Length == 0)
             throw new ForbiddenDestinationException($"no rule allows port {destination.Port} of {string.Join(" or ", found.AsEnumerable())}");
-        var key = (destination.Name, destination.Port);
-        var last = _winners.GetValueOrDefault(key);
-        var socket = await TcpConnector.ConnectAsync(
-            allowed, destination.Port, timeout, time, cancellationToken, TcpConnector.Admitting(SocketPriority.Low), last);
-        if (allowed.Length > 1 && socket.RemoteEndPoint is IPEndPoint { Address: var winner } && !winner.Equals(last))
-        {
-            if (_winners.Count >= MaxWinners)
-                _winners.Clear();
-            _winners[key] = winner;
-        }
 
+        var known = Find(destination);
+        using var slot = takeSlot is null ? new ConnectSlots.Slot([]) : await takeSlot(known);
+        var socket = await TcpConnector.ConnectAsync(
+            allowed, destination.Port, timeout, time, cancellationToken, TcpConnector.Admitting(SocketPriority.Low), known.Winner);
+        if (allowed.Length > 1)
+            known.Winner = (socket.RemoteEndPoint as IPEndPoint)?.Address;
         return new SocketConnection(socket);
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _lookUps.Dispose();
+    public void Dispose() => _names.Dispose();
 
-    // A name that has no address is forbidden too, so that clients cannot find out which names exist.
-    private async Task<IPAddress[]> ResolveAsync(AllowList allow, Destination destination, CancellationToken cancellationToken)
+    private Known Find(Destination destination)
     {
-        if (!allow.MayResolve(destination.Name!, destination.Port))
-            throw new ForbiddenDestinationException("no rule allows this name with this port");
-        try
+        lock (_known)
         {
-            await _lookUps.WaitAsync(cancellationToken);
-            // Clients choose the names. On the thread pool, their slow look-ups would hold up the streams of all endpoints.
-            var lookUp = Task.Factory.StartNew(() => LookUp(destination.Name!), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-            return await lookUp.WaitAsync(cancellationToken);
-        }
-        catch (Exception e) when (e is SocketException or OperationCanceledException)
-        {
-            var cause = e is SocketException ? Cause.Of(e) : "the resolver did not answer in time";
-            throw new ForbiddenDestinationException($"the name cannot be resolved: {cause}");
+            if (_known.TryGetValue(destination, out var known))
+                return known;
+            if (_known.Count >= MaxKnown)
+                _known.Clear();
+            return _known[destination] = new Known();
         }
     }
 
-    private IPAddress[] LookUp(string name)
+    // A name that has no address is forbidden too, so that clients cannot find out which names exist.
+    // A resolver's failure says nothing about that. If a rule has the name, "forbidden" would send people to the wrong file.
+    private async Task<IPAddress[]> ResolveAsync(AllowList allow, Destination destination, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        var (name, port) = (destination.Name!, destination.Port);
+        if (!allow.MayResolve(name, port))
+            throw new ForbiddenDestinationException("no rule allows this name with this port");
         try
         {
-            return Array.ConvertAll((resolve ?? Dns.GetHostAddresses)(name), Destination.Unmap);
+            return await _names.GetAsync(name, timeout, cancellationToken);
         }
-        finally
+        catch (SocketException e) when (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData || !allow.HasName(name, port))
         {
-            _lookUps.Release();
+            throw new ForbiddenDestinationException(e.Message);
         }
     }
 
@@ -95,5 +92,11 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
         {
             return e.SocketErrorCode != SocketError.AddressNotAvailable;
         }
+    }
+
+    private sealed class Known
+    {
+        /// <summary>The address that answered last. A lost update costs one vain try.</summary>
+        public IPAddress? Winner { get; set; }
     }
 }

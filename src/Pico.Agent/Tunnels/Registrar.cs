@@ -247,13 +247,15 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
         private volatile Endpoint _endpoint = endpoint;
 
         private readonly EndpointSpec _service = endpoint.Spec;
+        private readonly bool _isUnreachable = endpoint.IsUnreachable;
 
         public uint Id { get; } = id;
 
         public bool IsLeaving { get; } = isLeaving;
 
-        /// <summary>True if the endpoint's service or policy has changed since registration.</summary>
-        public bool HasChanged => Endpoint.Spec.Target != _service.Target || Endpoint.Spec.Tls != _service.Tls || Endpoint.Spec.Policy != _service.Policy;
+        /// <summary>True if the endpoint's service or policy has changed since registration, or whether the agent reaches the service.</summary>
+        public bool HasChanged => Endpoint.Spec.Target != _service.Target || Endpoint.Spec.Tls != _service.Tls || Endpoint.Spec.Policy != _service.Policy
+            || Endpoint.IsUnreachable != _isUnreachable;
 
         public Endpoint Endpoint
         {
@@ -261,7 +263,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
             set => _endpoint = value;
         }
 
-        public Registration Message => _service.ToRegistration(Id) with { IsLeaving = IsLeaving };
+        public Registration Message => _service.ToRegistration(Id) with { IsLeaving = IsLeaving, IsUnreachable = _isUnreachable };
     }
 
     private sealed record Refused(Endpoint Endpoint, string Reason, long At, TimeSpan Bound, TimeSpan RetryAfter);

@@ -63,6 +63,12 @@ internal enum ProxyError
     /// <summary>503: a limit on streams or connections is reached, or the node drains.</summary>
     Overloaded,
 
+    /// <summary>403: no agent of a proxy endpoint allows the client's destination, or its name is unknown.</summary>
+    DestinationForbidden,
+
+    /// <summary>502: no agent of a proxy endpoint could connect to the client's destination.</summary>
+    DestinationUnreachable,
+
     /// <summary>Not answered: the client went away first.</summary>
     ClientGone,
 }

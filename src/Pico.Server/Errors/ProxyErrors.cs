@@ -16,12 +16,12 @@ internal static class ProxyErrors
     {
         ProxyError.MissingEndpoint or ProxyError.InvalidEndpoint or ProxyError.BadRequest => 400,
         ProxyError.Unauthorized or ProxyError.TokenExpired => 401,
-        ProxyError.EndpointNotPermitted or ProxyError.AddressNotPermitted => 403,
+        ProxyError.EndpointNotPermitted or ProxyError.AddressNotPermitted or ProxyError.DestinationForbidden => 403,
         ProxyError.RequestTimeout => 408,
         ProxyError.BodyTooLarge => 413,
         ProxyError.HeadTooLarge => 431,
         ProxyError.ProtocolMismatch => 421,
-        ProxyError.NoAvailableUpstreams or ProxyError.UpstreamUnreachable or ProxyError.UpstreamProtocolError => 502,
+        ProxyError.NoAvailableUpstreams or ProxyError.UpstreamUnreachable or ProxyError.UpstreamProtocolError or ProxyError.DestinationUnreachable => 502,
         ProxyError.RateLimited => 429,
         ProxyError.Overloaded => 503,
         ProxyError.UpstreamTimeout => 504,
@@ -51,6 +51,8 @@ internal static class ProxyErrors
         ProxyError.LoopDetected => "loop_detected",
         ProxyError.RateLimited => "rate_limited",
         ProxyError.Overloaded => "overloaded",
+        ProxyError.DestinationForbidden => "destination_forbidden",
+        ProxyError.DestinationUnreachable => "destination_unreachable",
         ProxyError.ClientGone => "client_gone",
         _ => throw new ArgumentOutOfRangeException(nameof(error), error, null),
     };

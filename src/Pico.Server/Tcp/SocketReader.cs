@@ -7,7 +7,7 @@ namespace Pico.Server.Tcp;
 
 /// <summary>
 /// Reads a socket for a splice, which consumes all that it gets. Small messages take one receive into a small buffer. Only bulk data rents a large one,
-/// after a zero-byte read, so an idle connection holds little.
+/// after a zero-byte read, so an idle connection holds little. What a proxy's handshake leaves unconsumed is copied, and given again.
 /// </summary>
 internal sealed class SocketReader(Socket socket) : PipeReader
 {
@@ -17,11 +17,16 @@ internal sealed class SocketReader(Socket socket) : PipeReader
     private readonly byte[] _small = new byte[Small];
     private byte[]? _large;
     private bool _isBulk;
+    private ReadOnlySequence<byte> _given;
+    private byte[]? _kept;
+    private bool _isKeptExamined;
 
     /// <inheritdoc/>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
+        if (_kept is not null && !_isKeptExamined)
+            return new(_given = new(_kept), isCanceled: false, isCompleted: false);
         if (_isBulk)
         {
             await socket.ReceiveAsync(Memory<byte>.Empty, SocketFlags.None, cancellationToken);
@@ -31,11 +36,12 @@ internal sealed class SocketReader(Socket socket) : PipeReader
         var buffer = _large ?? _small;
         var count = await socket.ReceiveAsync(buffer.AsMemory(), SocketFlags.None, cancellationToken);
         _isBulk = count >= Small;
-        return new(new(buffer, 0, count), isCanceled: false, isCompleted: count == 0);
+        _given = _kept is null ? new(buffer, 0, count) : new((byte[])[.. _kept, .. buffer.AsSpan(0, count)]);
+        return new(_given, isCanceled: false, isCompleted: count == 0);
     }
 
     /// <inheritdoc/>
-    public override void AdvanceTo(SequencePosition consumed) => Complete();
+    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
 
     /// <inheritdoc/>
     public override void Complete(Exception? exception = null)
@@ -53,7 +59,13 @@ internal sealed class SocketReader(Socket socket) : PipeReader
     }
 
     /// <inheritdoc/>
-    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) => throw new NotSupportedException("All that was read must be consumed.");
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
+    {
+        _kept = consumed.Equals(_given.End) || _given.Slice(consumed) is not { IsEmpty: false } rest ? null : rest.ToArray();
+        _isKeptExamined = examined.Equals(_given.End);
+        _given = default;
+        Complete();
+    }
 
     /// <inheritdoc/>
     public override void CancelPendingRead() => throw new NotSupportedException("Close the socket to end a read.");

@@ -31,4 +31,10 @@ internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer
 
     /// <summary>Its verified token; null if it is anonymous.</summary>
     public VerifiedToken? Token { get; init; }
+
+    /// <summary>The host and port that it has asked this node for, by SOCKS5 or HTTP CONNECT; null if it has not.</summary>
+    public string? Destination { get; init; }
+
+    /// <summary>The subject that the agent's connection log is to show; null for none.</summary>
+    public string? Subject { get; init; }
 }

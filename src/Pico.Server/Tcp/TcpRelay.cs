@@ -10,6 +10,7 @@ using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Proxying;
 using Pico.Tunnel.Splicing;
 
 namespace Pico.Server.Tcp;
@@ -17,7 +18,21 @@ namespace Pico.Server.Tcp;
 /// <summary>A client's way to a TCP endpoint: the stream and what was counted in for it, or why there is none.</summary>
 internal readonly record struct RelayedStream(
     ConnectResult Connected, RequestPermit Permit, ProxyError Error, string Detail, EndpointUpstreams? Endpoint = null, RequestWatch? Watch = null,
-    TimeSpan IdleTimeout = default, AdmittedClient Client = default);
+    TimeSpan IdleTimeout = default, AdmittedClient Client = default)
+{
+    /// <summary>What a client of SOCKS5 or HTTP CONNECT is told.</summary>
+    public ProxyReply Reply => (Error, Connected.DestinationError) switch
+    {
+        (ProxyError.None, _) => ProxyReply.Connected,
+        (ProxyError.DestinationForbidden or ProxyError.Unauthorized or ProxyError.EndpointNotPermitted or ProxyError.AddressNotPermitted, _) =>
+            ProxyReply.Forbidden,
+        (_, StreamError.DestinationRefused) => ProxyReply.Refused,
+        (ProxyError.UpstreamTimeout, _) or (_, StreamError.DestinationTimeout) => ProxyReply.Timeout,
+        (ProxyError.DestinationUnreachable or ProxyError.UpstreamUnreachable, _) => ProxyReply.Unreachable,
+        (ProxyError.RateLimited, _) => ProxyReply.Limited,
+        _ => ProxyReply.Unavailable,
+    };
+}
 
 /// <summary>
 /// Carries a client's byte connection to a TCP endpoint: finds the endpoint, gets a stream to one of its services
@@ -52,6 +67,12 @@ internal sealed partial class TcpRelay(
             watch?.End(knownId, status: 0, relayed.Error);
         return relayed;
     }
+
+    /// <summary>
+    /// True if the node is to read the destination of a client at an endpoint's own port: all upstreams take destinations, and the client may use them.
+    /// </summary>
+    public bool ReadsDestination(string endpointId, TcpCaller caller) =>
+        routes.TryGet(endpointId, out var endpoint) && endpoint.TakesDestinations && Judge(endpointId, caller, out _, out _).Error == ProxyError.None;
 
     /// <summary>Joins the client with the stream it was given, until both directions have ended; then the stream is disposed of. Never throws.</summary>
     public async Task RunAsync(SpliceEnd client, RelayedStream relayed, CancellationToken cancellationToken)
@@ -97,18 +118,23 @@ internal sealed partial class TcpRelay(
         _ => $"Nobody listens on the endpoint '{endpointId}'.",
     };
 
-    // On success it has counted the connection in.
-    private RelayedStream Admit(string endpointId, TcpCaller caller, out AdmissionVerdict verdict)
+    private AdmissionVerdict Judge(string endpointId, TcpCaller caller, out EndpointUpstreams? endpoint, out AdmissionFacts facts)
     {
-        var routingError = Route(endpointId, caller.Entrance, out var endpoint);
+        var routingError = Route(endpointId, caller.Entrance, out endpoint);
         var policy = endpoint?.Policy ?? EndpointPolicy.None;
-        var facts = access.FactsOf(port: null, routingError == ProxyError.InvalidEndpoint ? "" : endpointId, endpoint, policy, routingError);
+        facts = access.FactsOf(port: null, routingError == ProxyError.InvalidEndpoint ? "" : endpointId, endpoint, policy, routingError);
         facts.PortNeedsToken &= caller.Entrance == TcpEntrance.Forward; // with proxy.auth, the other entrances exist only if the operator has opened them
         facts.IsPrivate &= caller.Entrance != TcpEntrance.OwnPort;
         facts.IsTcp = true;
         facts.Client = caller.SureAddress;
         facts.Token = caller.Token is { } token ? TokenResult.Valid(token) : default;
-        verdict = Admission.Decide(facts, routes.Offline);
+        return Admission.Decide(facts, routes.Offline);
+    }
+
+    // On success it has counted the connection in.
+    private RelayedStream Admit(string endpointId, TcpCaller caller, out AdmissionVerdict verdict)
+    {
+        verdict = Judge(endpointId, caller, out var endpoint, out var facts);
         if (verdict.Error != ProxyError.None)
             return new(default, default, verdict.Error, Explain(verdict.Error, endpointId, facts), verdict.Endpoint);
 
@@ -133,7 +159,7 @@ internal sealed partial class TcpRelay(
         watch?.BeginConnectionSpan(endpoint.EndpointId, "tcp " + endpoint.EndpointId, caller.Address);
         var pass = ClientPass.Of(policy, caller.Entrance == TcpEntrance.OwnPort);
         var destination = new Destination(endpoint, pass, AgentKeys.OfAddress(policy.Session, endpoint, caller.SureAddress));
-        var client = ForwardedClient.AsCaller(caller.Peer, caller.Address);
+        var client = new StreamClient(ForwardedClient.AsCaller(caller.Peer, caller.Address), caller.Destination, caller.Subject);
         var result = await connector.ConnectRawAsync(destination, client, watch?.Context ?? default, waitOver, cancellationToken);
         endpoint.Traffic.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, status: 0, result.Error);
         if (result.IsConnected)
@@ -149,7 +175,7 @@ internal sealed partial class TcpRelay(
         // An agent's or a node's words can name addresses of their networks.
         var maySeeDetail = caller.Token?.Endpoints.Permit(endpoint.EndpointId) == true;
         var detail = maySeeDetail ? result.Detail : $"{ProxyErrors.Code(result.Error)}: '{endpoint.EndpointId}' took no connection. The server's log says why.";
-        return new(default, default, result.Error, detail, endpoint);
+        return new(result, default, result.Error, detail, endpoint);
     }
 
     [LoggerMessage(2402, LogLevel.Information, "Endpoint {EndpointId}: no stream to the service, {Error}: {Detail}")]

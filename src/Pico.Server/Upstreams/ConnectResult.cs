@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Pico.Server.Errors;
 using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Upstreams;
 
@@ -44,6 +45,32 @@ internal readonly struct ConnectResult
 
     /// <summary>True if the time was over because of the line to the agent, not because of the service.</summary>
     public bool IsLinesFault { get; private init; }
+
+    /// <summary>The code with which the agents have refused the client's destination; <see cref="StreamError.None"/> for any other result.</summary>
+    public StreamError DestinationError { get; private init; }
+
+    /// <summary>True if the client has a destination, and all agents of the endpoint, or their nodes, are too old for that.</summary>
+    public bool HasOnlyOldUpstreams { get; private init; }
+
+    /// <summary>The result for a destination that no agent has connected to.</summary>
+    public static ConnectResult DestinationFailed(string endpointId, StreamError error)
+    {
+        var (result, cause) = error switch
+        {
+            StreamError.DestinationForbidden => (ProxyError.DestinationForbidden, "it is not allowed, or its name is unknown"),
+            StreamError.DestinationRefused => (ProxyError.DestinationUnreachable, "it refused the connection"),
+            StreamError.DestinationTimeout => (ProxyError.DestinationUnreachable, "it did not answer in time"),
+            _ => (ProxyError.DestinationUnreachable, "no route leads there, or the resolver failed"),
+        };
+        return Failed(result, $"No agent of '{endpointId}' has connected to the destination: {cause}.") with { DestinationError = error };
+    }
+
+    /// <summary>The result for <see cref="HasOnlyOldUpstreams"/>.</summary>
+    public static ConnectResult OnlyOldUpstreams(string endpointId)
+    {
+        var detail = $"The agents of '{endpointId}', or the nodes that hold their tunnels, are older than 0.3.0 and take no destination. Upgrade them.";
+        return Failed(ProxyError.ProtocolMismatch, detail) with { HasOnlyOldUpstreams = true };
+    }
 
     public static ConnectResult LateLine(string detail) => Failed(ProxyError.UpstreamTimeout, detail) with { IsLinesFault = true };
 

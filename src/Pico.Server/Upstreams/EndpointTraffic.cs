@@ -34,7 +34,8 @@ internal sealed class EndpointTraffic
 
     /// <summary>True for what is the endpoint's fault or this node's: a status of 500 and above, or a response that the service broke off. Never what a client did.</summary>
     public static bool IsError(int status, ProxyError error) =>
-        status >= 500 || error is ProxyError.UpstreamUnreachable or ProxyError.UpstreamProtocolError or ProxyError.UpstreamTimeout or ProxyError.NoAvailableUpstreams;
+        status >= 500 || error is ProxyError.UpstreamUnreachable or ProxyError.UpstreamProtocolError or ProxyError.UpstreamTimeout
+            or ProxyError.NoAvailableUpstreams or ProxyError.DestinationUnreachable;
 
     /// <summary>Counts a request that has ended.</summary>
     /// <param name="now">The timestamp of its end.</param>

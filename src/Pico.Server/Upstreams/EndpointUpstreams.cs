@@ -43,6 +43,12 @@ internal sealed class EndpointUpstreams(Upstream first) : ILimitedEndpoint
     /// <summary>True if every service is known to be reached without TLS.</summary>
     public bool IsPlain { get; private set; } = first.Traits.HasFlag(UpstreamTraits.Plain);
 
+    /// <summary>True if it has upstreams, and all of them connect to the destination in OPEN.</summary>
+    public bool TakesDestinations => _upstreams is { Length: > 0 } all && Array.TrueForAll(all, static u => u.TakesDestinations);
+
+    /// <summary>True if it has upstreams, but none that can be given a stream with a destination.</summary>
+    public bool HasOnlyOldUpstreams => _upstreams is { Length: > 0 } all && !Array.Exists(all, static u => u.IsAnnounced);
+
     /// <summary>True if it has an upstream of this node: the nearest comes first.</summary>
     public bool IsHere => _upstreams is [{ Proximity: Proximity.Here }, ..];
 

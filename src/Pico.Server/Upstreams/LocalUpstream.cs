@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Upstreams.Tunnels;
@@ -24,6 +23,9 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
     /// <summary>The agent's number for this upstream.</summary>
     public uint RegistrationId { get; } = registration.Id;
 
+    /// <summary>When the agent said that it has not reached the service; null if it did not.</summary>
+    public DateTimeOffset? UnreachableAt { get; } = registration.IsUnreachable ? time.GetUtcNow() : null;
+
     /// <inheritdoc/>
     public override ulong AgentKey => field != 0 ? field : field = AgentKeys.Of(AgentId, EndpointId);
 
@@ -42,11 +44,19 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
     /// <inheritdoc/>
     public override string Description => $"agent {Tunnel.Remote.Name} ({Tunnel.Remote.Id}) at {Tunnel.RemoteAddress}";
 
+    /// <summary>The traits that <paramref name="registration"/> announces.</summary>
+    public static UpstreamTraits TraitsOf(Registration registration) =>
+        (registration.IsPlain ? UpstreamTraits.Plain : 0)
+        | (registration.IsLeaving ? UpstreamTraits.Leaving : 0)
+        | (registration.Reach != EndpointReach.Unknown ? UpstreamTraits.Announced : 0)
+        | (registration.Reach == EndpointReach.Destinations ? UpstreamTraits.TakesDestinations : 0);
+
     /// <inheritdoc/>
-    public override ValueTask<TunnelStream> OpenAsync(IPEndPoint? client, ActivityContext trace, CancellationToken cancellationToken)
+    public override ValueTask<TunnelStream> OpenAsync(StreamClient? client, ActivityContext trace, CancellationToken cancellationToken)
     {
         cap?.Check(Tunnel);
-        return Tunnel.OpenAsync(client is null ? _anonymous : _anonymous with { ClientAddress = client }, cancellationToken);
+        var open = client is null ? _anonymous : _anonymous with { ClientAddress = client.Address, Destination = client.Destination, Subject = client.Subject };
+        return Tunnel.OpenAsync(open, cancellationToken);
     }
 
     /// <inheritdoc/>

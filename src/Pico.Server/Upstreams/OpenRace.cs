@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net;
 using Pico.Tunnel;
 
 namespace Pico.Server.Upstreams;
@@ -8,11 +7,11 @@ namespace Pico.Server.Upstreams;
 /// The opens of one request that are under way: usually one, and another for each share of the time in which nobody said anything. Used by one caller at a time.
 /// </summary>
 /// <param name="endpoint">Whose upstreams they go to.</param>
-/// <param name="client">The client's address, if the stream is for this client's connection alone.</param>
+/// <param name="client">The client, if the stream is for this client's connection alone.</param>
 /// <param name="trace">The span that the stream is for, if any.</param>
 /// <param name="cancel">Ends those that are under way; the caller disposes of it.</param>
 /// <param name="time">The clock.</param>
-internal sealed class OpenRace(EndpointUpstreams endpoint, IPEndPoint? client, ActivityContext trace, CancellationTokenSource cancel, TimeProvider time)
+internal sealed class OpenRace(EndpointUpstreams endpoint, StreamClient? client, ActivityContext trace, CancellationTokenSource cancel, TimeProvider time)
 {
     /// <summary>Each open has this time to itself. An agent that leaves still answers, and a second open would cost a service a connection.</summary>
     private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(100);

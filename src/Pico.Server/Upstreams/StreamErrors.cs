@@ -26,6 +26,9 @@ internal static class StreamErrors
         _ => ProxyError.UpstreamUnreachable,
     };
 
+    /// <summary>True for the codes with which an agent refuses a destination. They say nothing against the upstream.</summary>
+    public static bool IsOfDestination(StreamError error) => error is >= StreamError.DestinationForbidden and <= StreamError.DestinationTimeout;
+
     /// <summary>The error to count when an established stream ends.</summary>
     public static ProxyError OfEnd(StreamError error) => error switch
     {

@@ -12,6 +12,12 @@ internal struct TriedUpstreams
     /// <summary>True if only <see cref="Wanted"/> may be tried from now on.</summary>
     public bool IsBoundToWanted { readonly get; private set; }
 
+    /// <summary>True if the stream has a destination, so that only upstreams that are <see cref="UpstreamTraits.Announced"/> may be tried.</summary>
+    public bool HasDestination { get; init; }
+
+    /// <summary>An agent that is still connecting to the destination, so that another way to it would not help; 0 for none.</summary>
+    public ulong Connecting { readonly get; set; }
+
     /// <summary>How many were tried.</summary>
     public readonly int Count => (_first is null ? 0 : 1) + (_more?.Count ?? 0);
 
@@ -36,6 +42,10 @@ internal struct TriedUpstreams
 
     /// <summary>Records that <paramref name="upstream"/> takes no more just now. If it is the session's agent, another agent would end the session.</summary>
     public void RecordFull(Upstream upstream) => IsBoundToWanted |= Wanted != 0 && upstream.AgentKey == Wanted;
+
+    /// <summary>True if <paramref name="upstream"/> may be tried next.</summary>
+    public readonly bool Allows(Upstream upstream) =>
+        !Contains(upstream) && (!HasDestination || upstream.IsAnnounced) && (Connecting == 0 || upstream.AgentKey != Connecting);
 
     /// <summary>True if <paramref name="upstream"/> was tried.</summary>
     public readonly bool Contains(Upstream upstream) => ReferenceEquals(_first, upstream) || (_more?.Contains(upstream) ?? false);

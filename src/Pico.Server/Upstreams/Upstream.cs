@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net;
 using Pico.Options.Endpoints;
 using Pico.Server.Errors;
 using Pico.Tunnel;
@@ -60,6 +59,12 @@ internal abstract class Upstream(string endpointId, EndpointProtocol protocol, T
 
     /// <inheritdoc cref="UpstreamTraits.Leaving"/>
     public bool IsLeaving => (Traits & UpstreamTraits.Leaving) != 0;
+
+    /// <inheritdoc cref="UpstreamTraits.Announced"/>
+    public bool IsAnnounced => (Traits & UpstreamTraits.Announced) != 0;
+
+    /// <inheritdoc cref="UpstreamTraits.TakesDestinations"/>
+    public bool TakesDestinations => (Traits & UpstreamTraits.TakesDestinations) != 0;
 
     /// <summary>The one agent that it leads to (<see cref="AgentKeys"/>); 0 if it stands for all that another node has.</summary>
     public virtual ulong AgentKey => 0;
@@ -135,10 +140,10 @@ internal abstract class Upstream(string endpointId, EndpointProtocol protocol, T
     /// <summary>
     /// Opens a new stream to the service. Throws <see cref="StreamException"/>: nothing was sent then, so another upstream may be tried.
     /// </summary>
-    /// <param name="client">The client's address, if the stream is for this client's connection alone.</param>
+    /// <param name="client">The client, if the stream is for this client's connection alone.</param>
     /// <param name="trace">The span that it is opened for, if any: another node continues that trace.</param>
     /// <param name="cancellationToken">Nobody waits any more.</param>
-    public abstract ValueTask<TunnelStream> OpenAsync(IPEndPoint? client, ActivityContext trace, CancellationToken cancellationToken);
+    public abstract ValueTask<TunnelStream> OpenAsync(StreamClient? client, ActivityContext trace, CancellationToken cancellationToken);
 
     /// <summary>False while streams that become idle are closed instead.</summary>
     protected virtual bool KeepsIdle => IsOpen;

@@ -88,7 +88,7 @@ internal readonly ref struct UpstreamChoice
         return difference < 0 || (difference == 0 && Random.Shared.Next(a.Weight + b.Weight) < a.Weight);
     }
 
-    private bool IsLeft(Upstream upstream) => upstream.Protocol == _protocol && upstream.IsOpen && !_tried.Contains(upstream);
+    private bool IsLeft(Upstream upstream) => upstream.Protocol == _protocol && upstream.IsOpen && _tried.Allows(upstream);
 
     private Upstream? OfTwo(ReadOnlySpan<Upstream> upstreams, int limit)
     {

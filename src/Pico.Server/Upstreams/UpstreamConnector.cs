@@ -19,7 +19,8 @@ namespace Pico.Server.Upstreams;
 /// A failed open has sent nothing to the service, so any request can try the next upstream until the time-out. If an upstream has not answered within
 /// a third of the time-out, another open starts in parallel, and the first to accept wins. A hung upstream then only delays the request, and a slow
 /// one can still succeed. If all upstreams refuse, or there is none, the request waits briefly for a restart (<see cref="RestartWait"/>).
-/// A session keeps its agent while that is only full or slow.
+/// A session keeps its agent while that is only full or slow. A destination that fails is tried at each agent once. It ejects nobody, and no
+/// restart is awaited for it.
 /// </summary>
 /// <param name="connectTimeout">The total time-out for opening a stream; zero for no limit.</param>
 /// <param name="metrics">Where opens are counted.</param>
@@ -68,7 +69,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         if (!endpoint.TryBegin(ref tried, out var upstream, ref error)) // 1
         {
             var refused = ValueTask.FromResult(NotBegun(endpoint, error));
-            return OrWaitAsync(refused, new(endpoint, agent, client, trace, OnlyHere: false), admittedBy, cancellationToken, cancellationToken);
+            return OrWaitAsync(refused, new(endpoint, agent, ClientAt(client), trace, OnlyHere: false), admittedBy, cancellationToken, cancellationToken);
         }
 
         // A request on a kept stream would be bound to a tunnel that may not come back. An open can still go elsewhere.
@@ -78,7 +79,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
             return ValueTask.FromResult(ConnectResult.Rented(upstream, stream));
         }
 
-        var request = new OpenRequest(endpoint, agent, client, trace, OnlyHere: false);
+        var request = new OpenRequest(endpoint, agent, ClientAt(client), trace, OnlyHere: false);
         return OrWaitAsync(OpenAsync(request, upstream, cancellationToken), request, admittedBy, cancellationToken, cancellationToken);
     }
 
@@ -87,7 +88,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     /// but no open that an agent may still accept. It must also fire with <paramref name="cancellationToken"/>.
     /// </summary>
     public ValueTask<ConnectResult> ConnectRawAsync(
-        Destination destination, IPEndPoint? client, ActivityContext trace, CancellationToken waitOver, CancellationToken cancellationToken)
+        Destination destination, StreamClient client, ActivityContext trace, CancellationToken waitOver, CancellationToken cancellationToken)
     {
         var request = new OpenRequest(destination.Endpoint, destination.Agent, client, trace, OnlyHere: false);
         return OrWaitAsync(OpenAsync(request, cancellationToken), request, destination.AdmittedBy, waitOver, cancellationToken);
@@ -97,7 +98,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     /// Opens a new stream for another node. Uses only local upstreams, so that no stream is relayed twice. Unlike <see cref="ConnectAsync"/>, it
     /// neither waits for a restart nor falls back from <paramref name="agent"/>: the requesting node does both.
     /// </summary>
-    public ValueTask<ConnectResult> ConnectHereAsync(EndpointUpstreams endpoint, IPEndPoint? client, CancellationToken cancellationToken, ulong agent = 0) =>
+    public ValueTask<ConnectResult> ConnectHereAsync(EndpointUpstreams endpoint, StreamClient? client, CancellationToken cancellationToken, ulong agent = 0) =>
         OpenAsync(new(endpoint, agent, client, default, OnlyHere: true), cancellationToken);
 
     /// <summary>Starts the restart wait for a request that got no stream from <paramref name="endpoint"/>.</summary>
@@ -120,13 +121,12 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     }
 
     /// <summary>
-    /// Records a refused or unanswered open and ejects the upstream temporarily. A full upstream is not ejected; the caller must then call
-    /// <see cref="Upstream.OpenAbandoned"/>.
+    /// Records a refused or unanswered open and ejects the upstream temporarily. A full upstream is not ejected, nor one whose
+    /// destination has failed; the caller must then call <see cref="Upstream.OpenAbandoned"/>.
     /// </summary>
     public void Refused(Upstream upstream, StreamError error)
     {
-        // A full upstream is healthy. Ejecting it would only add load to the others.
-        if (error != StreamError.TooManyStreams && upstream.OpenFailed(error))
+        if (Ejects(error) && upstream.OpenFailed(error))
         {
             metrics.Ejected(upstream.EndpointId, error);
             Ejected?.Invoke(upstream, error);
@@ -150,7 +150,9 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
 
     private ValueTask<ConnectResult> OpenAsync(OpenRequest request, CancellationToken cancellationToken)
     {
-        var tried = new TriedUpstreams { Wanted = request.Agent };
+        if (request.HasDestination && request.Endpoint.HasOnlyOldUpstreams)
+            return ValueTask.FromResult(ConnectResult.OnlyOldUpstreams(request.Endpoint.EndpointId));
+        var tried = new TriedUpstreams { Wanted = request.Agent, HasDestination = request.HasDestination };
         var error = ProxyError.None;
         return request.Endpoint.TryBegin(ref tried, out var upstream, ref error, request.OnlyHere)
             ? OpenAsync(request, upstream, cancellationToken)
@@ -163,10 +165,12 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         using var timeout = new CancellationTokenSource(_timeout, time);
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         var share = onlyHere ? _share / 2 : _share; // the node that asked has not lost its patience yet when another is tried here
-        var tried = new TriedUpstreams { Wanted = agent };
+        var tried = new TriedUpstreams { Wanted = agent, HasDestination = request.HasDestination };
         var opens = new OpenRace(endpoint, client, trace, cancel, time);
         Upstream? upstream = first;
+        var latest = first;
         Exception? failure = null;
+        var ofDestination = StreamError.None;
         var beside = 0;
         try
         {
@@ -176,6 +180,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
                 {
                     tried.Add(upstream);
                     opens.Begin(upstream); // 3
+                    latest = upstream;
                 }
 
                 if (await opens.NextAsync(share) is { } ended)
@@ -185,17 +190,24 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
                     failure = ended.Stream.Exception?.InnerException ?? new OperationCanceledException();
                     if (cancel.IsCancellationRequested)
                     {
-                        GiveUp(endpoint, ended, share, cancellationToken);
+                        GiveUp(request, ended, share, cancellationToken);
                         break;
                     }
 
                     ended.Upstream.EndRequest();
-                    var error = ErrorOf(failure);
+                    var error = request.ErrorAt(ended.Upstream, ErrorOf(failure));
                     Refused(ended.Upstream, error); // 4
-                    if (error == StreamError.TooManyStreams)
-                    {
+                    if (!Ejects(error))
                         ended.Upstream.OpenAbandoned();
+                    if (error == StreamError.TooManyStreams)
                         tried.RecordFull(ended.Upstream);
+
+                    if (StreamErrors.IsOfDestination(error))
+                    {
+                        // If the agents' lists differ, one that has tried to connect knows more than one that forbids it.
+                        ofDestination = ofDestination is StreamError.None or StreamError.DestinationForbidden ? error : ofDestination;
+                        if (ended.Upstream.AgentKey != 0)
+                            tried.AddAgent(endpoint.Upstreams, ended.Upstream.AgentKey);
                     }
 
                     // The other ways to the session's agent lead to the same dead service, and would use up the time.
@@ -207,6 +219,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
                 }
 
                 var isBeside = opens.HasHope;
+                tried.Connecting = request.GoesToDestination(latest) && opens.HasHopeIn(latest.AgentKey) ? latest.AgentKey : 0;
                 upstream = Next(endpoint, ref tried, onlyHere, isBeside, onlyWanted: opens.HasHopeIn(agent)); // 4, 5
                 beside += isBeside && upstream is not null ? 1 : 0;
             }
@@ -215,10 +228,11 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         {
             Interlocked.Add(ref _beside, -beside);
             foreach (var loser in opens.End())
-                GiveUp(endpoint, loser, share, cancellationToken);
+                GiveUp(request, loser, share, cancellationToken);
         }
 
         return cancellationToken.IsCancellationRequested ? ClientGone
+            : ofDestination != StreamError.None ? ConnectResult.DestinationFailed(endpoint.EndpointId, ofDestination)
             : !timeout.IsCancellationRequested ? Failure(endpoint, failure!)
             : first.ExplainLine(endpoint) is { } trouble ? ConnectResult.LateLine(trouble)
             : ConnectResult.Failed(ProxyError.UpstreamTimeout, $"The service of '{endpoint.EndpointId}' accepted no connection in time.");
@@ -249,14 +263,21 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
 
     // Silent for all of its share while another accepted, or to the end, it is left out as one that failed. One that had no time is not to blame.
     // Nor is a service whose line is at fault. One that answers no pings is left out already, and is to be back with its first answer.
-    private void GiveUp(EndpointUpstreams endpoint, OpenAttempt attempt, TimeSpan share, CancellationToken client)
+    // An agent that waits for a destination may reach all others.
+    private void GiveUp(OpenRequest request, OpenAttempt attempt, TimeSpan share, CancellationToken client)
     {
         attempt.Upstream.EndRequest();
-        if (!client.IsCancellationRequested && attempt.Upstream.ExplainLine(endpoint) is null && time.GetElapsedTime(attempt.Began) >= share)
+        var isServiceLate = attempt.Upstream.ExplainLine(request.Endpoint) is null && time.GetElapsedTime(attempt.Began) >= share;
+        if (!client.IsCancellationRequested && isServiceLate && !request.GoesToDestination(attempt.Upstream))
             Refused(attempt.Upstream, StreamError.ServiceTimeout);
         else
             attempt.Upstream.OpenAbandoned();
     }
+
+    // A full upstream is healthy, and ejecting it would only add load to the others. So is a proxy that cannot reach one destination.
+    private static bool Ejects(StreamError error) => error != StreamError.TooManyStreams && !StreamErrors.IsOfDestination(error);
+
+    private static StreamClient? ClientAt(IPEndPoint? address) => address is null ? null : new(address);
 
     private static StreamError ErrorOf(Exception exception) => (exception as StreamException)?.Error ?? StreamError.Internal;
 
@@ -274,5 +295,19 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         var error => ConnectResult.Failed(error, exception.Message),
     };
 
-    private readonly record struct OpenRequest(EndpointUpstreams Endpoint, ulong Agent, IPEndPoint? Client, ActivityContext Trace, bool OnlyHere);
+    private readonly record struct OpenRequest(EndpointUpstreams Endpoint, ulong Agent, StreamClient? Client, ActivityContext Trace, bool OnlyHere)
+    {
+        public bool HasDestination => Client?.Destination is not null;
+
+        public bool GoesToDestination(Upstream upstream) => HasDestination && upstream.TakesDestinations;
+
+        /// <summary>
+        /// What a refusal by <paramref name="upstream"/> means. A relaying node that has waited for a destination in vain reports the service's time-out.
+        /// A destination's code counts only for a stream that has a destination.
+        /// </summary>
+        public StreamError ErrorAt(Upstream upstream, StreamError error) =>
+            error == StreamError.ServiceTimeout && GoesToDestination(upstream) ? StreamError.DestinationTimeout
+            : StreamErrors.IsOfDestination(error) && !HasDestination ? StreamError.Internal
+            : error;
+    }
 }

@@ -15,4 +15,13 @@ internal enum UpstreamTraits : byte
 
     /// <summary>The agent does not answer its node's pings. Only nodes say this, to each other.</summary>
     Silent = 4,
+
+    /// <summary>
+    /// The agent has said whether it leads to one service or takes destinations. Only such an upstream gets a stream that has a destination.
+    /// Of another node's upstreams, it is true for at least one, and that node passes the destination on.
+    /// </summary>
+    Announced = 8,
+
+    /// <summary>The agent is a proxy that connects to the destination in OPEN.</summary>
+    TakesDestinations = 16,
 }

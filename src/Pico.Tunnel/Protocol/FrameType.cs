@@ -9,6 +9,7 @@ internal enum FrameType : byte
     Pong = 0x04,
     Line = 0x05,
     Reclaim = 0x06,
+    Joined = 0x07,
 
     Register = 0x10,
     Registered = 0x11,

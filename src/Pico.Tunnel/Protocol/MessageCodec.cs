@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Net;
 using Pico.Tunnel.Lines;
+using Pico.Tunnel.Proxying;
 
 namespace Pico.Tunnel.Protocol;
 
@@ -17,7 +18,11 @@ internal static class MessageCodec
     /// <summary>The greatest length of a text for people, in bytes.</summary>
     public const int MaxMessage = 1000;
 
+    /// <summary>The greatest length of OPEN's payload as this implementation writes it.</summary>
+    public const int MaxOpen = 256 + MaxDestination + MaxName;
+
     private const int MaxName = 255;
+    private const int MaxDestination = 2 * ProxyRequest.MaxTargetLength; // a character of Latin-1 has up to two bytes in UTF-8
     private const int MaxHeldNodes = 32;
     private const int MaxResumption = 1024;
 
@@ -32,7 +37,7 @@ internal static class MessageCodec
     {
         public const byte Id = 1, Name = 2, Software = 3, Zone = 4, HeldNode = 5, AcceptsDuplicate = 6, IsMoving = 7, KnowsPolicies = 8;
         public const byte KnowsPrivacy = 9, IsDry = 10, KnowsDry = 11, ReturnsCredit = 12, CanResume = 13, Resumption = 14;
-        public const byte ProbeInterval = 15, KnowsReclaim = 16;
+        public const byte ProbeInterval = 15, KnowsReclaim = 16, AcceptsLoneNode = 17, IsAlone = 18;
     }
 
     private static class ResumptionField
@@ -42,12 +47,12 @@ internal static class MessageCodec
 
     private static class RegisterField
     {
-        public const byte EndpointId = 1, Protocol = 2, Policy = 3, IsPlain = 4, IsLeaving = 5;
+        public const byte EndpointId = 1, Protocol = 2, Policy = 3, IsPlain = 4, IsLeaving = 5, Reach = 6, IsUnreachable = 7;
     }
 
     private static class OpenField
     {
-        public const byte Window = 1, Protocol = 2, RegistrationId = 3, EndpointId = 4, ClientAddress = 5, Trace = 6, AgentKey = 7;
+        public const byte Window = 1, Protocol = 2, RegistrationId = 3, EndpointId = 4, ClientAddress = 5, Trace = 6, AgentKey = 7, Destination = 8, Subject = 9;
     }
 
     private static class LineField
@@ -83,6 +88,8 @@ internal static class MessageCodec
         if (hello.ProbeInterval > TimeSpan.Zero)
             fields.UInt32(HelloField.ProbeInterval, (uint)hello.ProbeInterval.TotalMilliseconds);
         fields.Flag(HelloField.KnowsReclaim, hello.KnowsReclaim);
+        fields.Flag(HelloField.AcceptsLoneNode, hello.AcceptsLoneNode);
+        fields.Flag(HelloField.IsAlone, hello.IsAlone);
         if (hello.Resumption is { } resumption)
         {
             Span<byte> inner = stackalloc byte[MaxResumption];
@@ -121,6 +128,8 @@ internal static class MessageCodec
                 HelloField.CanResume => hello with { CanResume = fields.Flag() },
                 HelloField.ProbeInterval => hello with { ProbeInterval = TimeSpan.FromMilliseconds(fields.UInt32()) },
                 HelloField.KnowsReclaim => hello with { KnowsReclaim = fields.Flag() },
+                HelloField.AcceptsLoneNode => hello with { AcceptsLoneNode = fields.Flag() },
+                HelloField.IsAlone => hello with { IsAlone = fields.Flag() },
                 HelloField.Resumption => hello with { Resumption = ReadResumption(fields.Bytes(MaxResumption)) },
                 _ => hello,
             };
@@ -172,6 +181,9 @@ internal static class MessageCodec
         fields.Text(RegisterField.Policy, registration.Policy, MaxMessage);
         fields.Flag(RegisterField.IsPlain, registration.IsPlain);
         fields.Flag(RegisterField.IsLeaving, registration.IsLeaving);
+        if (registration.Reach != EndpointReach.Unknown)
+            fields.UInt8(RegisterField.Reach, (byte)registration.Reach);
+        fields.Flag(RegisterField.IsUnreachable, registration.IsUnreachable);
         return fields.Length;
     }
 
@@ -180,7 +192,8 @@ internal static class MessageCodec
     {
         var endpointId = "";
         var protocol = EndpointProtocol.Http;
-        var (policy, isPlain, isLeaving) = ("", false, false);
+        var (policy, isPlain, isLeaving, isUnreachable) = ("", false, false, false);
+        var reach = EndpointReach.Unknown;
         var fields = new FieldReader(payload);
         while (fields.Next())
         {
@@ -191,10 +204,22 @@ internal static class MessageCodec
                 case RegisterField.Policy: policy = fields.Text(MaxMessage); break;
                 case RegisterField.IsPlain: isPlain = fields.Flag(); break;
                 case RegisterField.IsLeaving: isLeaving = fields.Flag(); break;
+                case RegisterField.Reach: reach = (EndpointReach)fields.UInt8(); break;
+                case RegisterField.IsUnreachable: isUnreachable = fields.Flag(); break;
             }
         }
 
-        return new Registration { Id = registrationId, EndpointId = endpointId, Protocol = protocol, Policy = policy, IsPlain = isPlain, IsLeaving = isLeaving };
+        return new Registration
+        {
+            Id = registrationId,
+            EndpointId = endpointId,
+            Protocol = protocol,
+            Policy = policy,
+            IsPlain = isPlain,
+            IsLeaving = isLeaving,
+            IsUnreachable = isUnreachable,
+            Reach = reach <= EndpointReach.Destinations ? reach : EndpointReach.Unknown,
+        };
     }
 
     public static int WriteOpen(Span<byte> target, StreamOpen open, uint window)
@@ -224,6 +249,8 @@ internal static class MessageCodec
 
         if (open.AgentKey != 0)
             fields.UInt64(OpenField.AgentKey, open.AgentKey);
+        fields.Text(OpenField.Destination, open.Destination ?? "", MaxDestination);
+        fields.Text(OpenField.Subject, open.Subject ?? "", MaxName);
         return fields.Length;
     }
 
@@ -236,6 +263,7 @@ internal static class MessageCodec
         IPEndPoint? client = null;
         ActivityContext trace = default;
         ulong agentKey = 0;
+        string? destination = null, subject = null;
         var fields = new FieldReader(payload);
         while (fields.Next())
         {
@@ -248,10 +276,22 @@ internal static class MessageCodec
                 case OpenField.ClientAddress: client = ReadAddress(fields.Bytes(18)); break;
                 case OpenField.Trace: trace = ReadTrace(fields.Bytes(MaxName)); break;
                 case OpenField.AgentKey: agentKey = fields.UInt64(); break;
+                case OpenField.Destination: destination = fields.Text(MaxDestination); break;
+                case OpenField.Subject: subject = fields.Text(MaxName); break;
             }
         }
 
-        return new StreamOpen { Protocol = protocol, RegistrationId = registrationId, EndpointId = endpointId, ClientAddress = client, Trace = trace, AgentKey = agentKey };
+        return new StreamOpen
+        {
+            Protocol = protocol,
+            RegistrationId = registrationId,
+            EndpointId = endpointId,
+            ClientAddress = client,
+            Trace = trace,
+            AgentKey = agentKey,
+            Destination = destination,
+            Subject = subject,
+        };
     }
 
     /// <summary>What is no trace context, or one of another form, is none: it must not cost the stream.</summary>

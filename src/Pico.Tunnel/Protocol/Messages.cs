@@ -24,6 +24,12 @@ public sealed record TunnelHello
     /// <summary>From an agent: it takes a second tunnel to a node that it already holds.</summary>
     public bool AcceptsDuplicate { get; init; }
 
+    /// <summary>From an agent: it takes a second tunnel to a node that <see cref="IsAlone"/>, and understands JOINED.</summary>
+    public bool AcceptsLoneNode { get; init; }
+
+    /// <summary>From a node, to an agent with <see cref="AcceptsLoneNode"/>: it knows no other node, and sends JOINED when that changes.</summary>
+    public bool IsAlone { get; init; }
+
     /// <summary>Set by an agent whose tunnel replaces one moved by <see cref="TunnelError.Rebalance"/>. A node with many tunnels refuses it.</summary>
     public bool IsMoving { get; init; }
 
@@ -47,7 +53,7 @@ public sealed record TunnelHello
 
     /// <summary>
     /// From an agent that can resume: after how much silence it probes at the latest. Such an agent also tries to resume for the node's whole time.
-    /// Zero from older agents. The handshake sets this.
+    /// A node that heeds it repeats it, and both then probe only while an answer is owed. Zero from older peers. The handshake sets this.
     /// </summary>
     public TimeSpan ProbeInterval { get; init; }
 
@@ -78,6 +84,12 @@ public sealed record Registration
 
     /// <summary>The agent is stopping. It serves only what no other can, and the node ends the registration when there is another.</summary>
     public bool IsLeaving { get; init; }
+
+    /// <summary>Whether a TCP endpoint leads to one service, or takes <see cref="StreamOpen.Destination"/>.</summary>
+    public EndpointReach Reach { get; init; }
+
+    /// <summary>The agent has tried the service and has not reached it yet. The node shows that, and routes as usual.</summary>
+    public bool IsUnreachable { get; init; }
 }
 
 /// <summary>What a stream is for (OPEN).</summary>
@@ -100,6 +112,12 @@ public sealed record StreamOpen
 
     /// <summary>On peer links: the key of the one agent that the stream is to go to; 0 for any.</summary>
     public ulong AgentKey { get; init; }
+
+    /// <summary>The host, a colon and the port that the client has asked a node for; null if it has asked for none. The host can be any text.</summary>
+    public string? Destination { get; init; }
+
+    /// <summary>The subject of the client's token, for the agent's connection log; null if the node does not tell it. It is cut at 255 bytes.</summary>
+    public string? Subject { get; init; }
 
     /// <summary>The stream carries a whole tunnel. The opener's window starts at the least size, so that a thin line's queue forms at the sender.</summary>
     public bool CarriesTunnel { get; init; }

@@ -42,6 +42,18 @@ public enum StreamError : ushort
     /// <summary>The stream was idle for longer than allowed.</summary>
     IdleTimeout = 11,
 
+    /// <summary>The agent's list does not allow the destination in OPEN, or its name is unknown.</summary>
+    DestinationForbidden = 12,
+
+    /// <summary>The destination in OPEN refused the connection.</summary>
+    DestinationRefused = 13,
+
+    /// <summary>No route leads to the destination in OPEN, or the resolver failed for a name that the agent's list has.</summary>
+    DestinationUnreachable = 14,
+
+    /// <summary>The destination in OPEN did not accept the connection in time.</summary>
+    DestinationTimeout = 15,
+
     /// <summary>Never on the wire: the tunnel itself ended under the stream.</summary>
     TunnelLost = ushort.MaxValue,
 }

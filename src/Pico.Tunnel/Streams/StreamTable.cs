@@ -69,7 +69,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     /// <summary>Sends OPEN. The answer comes in <see cref="TunnelStream.Opened"/>.</summary>
     public TunnelStream BeginOpen(StreamOpen open)
     {
-        Span<byte> payload = stackalloc byte[256];
+        Span<byte> payload = stackalloc byte[MessageCodec.MaxOpen];
         lock (Sender.Gate)
         {
             if (!tunnel.IsOpen || _streamsBroken || _nextId > int.MaxValue)
@@ -243,7 +243,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
         var (code, message) = MessageCodec.ReadReason(payload);
         if (header.Type == FrameType.Refuse && stream.Phase != StreamPhase.Opening)
             throw new ProtocolViolationException($"REFUSE for stream {header.Id}, which was not being opened");
-        var error = code == 0 ? StreamError.ProtocolError : code <= (ushort)StreamError.IdleTimeout ? (StreamError)code : StreamError.Internal;
+        var error = code == 0 ? StreamError.ProtocolError : code <= (ushort)StreamError.DestinationTimeout ? (StreamError)code : StreamError.Internal;
         if (message.Length == 0)
             message = header.Type == FrameType.Refuse ? $"the peer refused the stream ({error})" : $"the peer reset the stream ({error})";
         stream.Received.Flush(); // what came before was sent before: an answer may be whole

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Routes;
 using Pico.Server.Errors;
@@ -83,6 +82,18 @@ internal sealed class RemoteUpstream(PeerNode peer, string endpointId, ulong age
     }
 
     /// <inheritdoc/>
-    public override ValueTask<TunnelStream> OpenAsync(IPEndPoint? client, ActivityContext trace, CancellationToken cancellationToken) =>
-        Peer.Link.OpenAsync(new StreamOpen { EndpointId = EndpointId, Protocol = Protocol, ClientAddress = client, Trace = trace, AgentKey = agentKey }, cancellationToken);
+    public override ValueTask<TunnelStream> OpenAsync(StreamClient? client, ActivityContext trace, CancellationToken cancellationToken)
+    {
+        var open = new StreamOpen
+        {
+            EndpointId = EndpointId,
+            Protocol = Protocol,
+            ClientAddress = client?.Address,
+            Destination = client?.Destination,
+            Subject = client?.Subject,
+            Trace = trace,
+            AgentKey = agentKey,
+        };
+        return Peer.Link.OpenAsync(open, cancellationToken);
+    }
 }

@@ -59,7 +59,10 @@ internal sealed partial class StreamRelay(
                 {
                     tracer.End(span, connected.Error, connected.Detail);
                     metrics.RelayRefused(connected.Error);
-                    asked.Refuse(StreamErrors.Of(connected.Error), connected.Detail);
+                    if (connected.DestinationError != StreamError.None)
+                        asked.Refuse(connected.DestinationError, "");
+                    else
+                        asked.Refuse(StreamErrors.Of(connected.Error), connected.Detail);
                     return;
                 }
 
@@ -114,7 +117,8 @@ internal sealed partial class StreamRelay(
         // Not disposed of: the callback may come at any time, and there is no timer in it.
         var lostInterest = new CancellationTokenSource();
         asked.OnBroken(static s => ((CancellationTokenSource)s!).Cancel(), lostInterest);
-        return connector.ConnectHereAsync(endpoint, open.ClientAddress, lostInterest.Token, open.AgentKey); // 2
+        var client = new StreamClient(open.ClientAddress, open.Destination, open.Subject);
+        return connector.ConnectHereAsync(endpoint, client, lostInterest.Token, open.AgentKey); // 2
     }
 
     private async Task JoinAsync(TunnelStream asked, StreamOpen open, ConnectResult connected, Activity? span)

@@ -43,8 +43,8 @@ internal sealed partial class RoutePublisher(RouteTable routes, ILogger<RoutePub
     {
         var all = routes.TryGet(endpointId, out var endpoint) ? endpoint.Upstreams : [];
         var here = all[..UpstreamChoice.CountWithin(all, Proximity.Here)];
-        var agents = here.IsEmpty || endpoint!.Policy.Session is null ? null : here.ToArray().GroupBy(u => u.AgentKey).ToDictionary(
-            agent => $"{endpointId}{RouteValue.AgentSeparator}{AgentKeys.Format(agent.Key)}", agent => RouteOf([.. agent], endpoint.Withdrawals));
+        var agents = here.IsEmpty || !NeedsRoutesByAgent(endpoint!, here) ? null : here.ToArray().GroupBy(u => u.AgentKey).ToDictionary(
+            agent => $"{endpointId}{RouteValue.AgentSeparator}{AgentKeys.Format(agent.Key)}", agent => RouteOf([.. agent], endpoint!.Withdrawals));
         _ofAgents.Remove(endpointId, out var former);
         if (agents is not null)
             _ofAgents[endpointId] = agents;
@@ -64,11 +64,29 @@ internal sealed partial class RoutePublisher(RouteTable routes, ILogger<RoutePub
         }
     }
 
+    // A session stays with its agent. A destination that one agent has refused is worth a try at another, but not by another way to the same.
+    private static bool NeedsRoutesByAgent(EndpointUpstreams endpoint, ReadOnlySpan<Upstream> here)
+    {
+        foreach (var upstream in here)
+        {
+            if (upstream.TakesDestinations)
+                return true;
+        }
+
+        return endpoint.Policy.Session is not null;
+    }
+
     private RouteValue RouteOf(ReadOnlySpan<Upstream> upstreams, ushort withdrawals)
     {
         var traits = upstreams[0].Traits | UpstreamTraits.Silent;
+        var ofAny = UpstreamTraits.None;
         foreach (var upstream in upstreams)
+        {
             traits &= upstream.Traits | (upstream.IsSilent ? UpstreamTraits.Silent : 0);
+            ofAny |= upstream.Traits;
+        }
+
+        traits |= ofAny & UpstreamTraits.Announced;
         return new RouteValue(upstreams[0].Protocol, upstreams.Length, withdrawals, traits) { Policy = routes.Policies.Merge(upstreams) };
     }
 

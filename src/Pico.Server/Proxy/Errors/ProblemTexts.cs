@@ -40,6 +40,8 @@ internal static class ProblemTexts
         ProxyError.LoopDetected => "The request goes round in a loop",
         ProxyError.RateLimited => "Too many requests",
         ProxyError.Overloaded => "The node is overloaded or about to stop",
+        ProxyError.DestinationForbidden => "The destination is not allowed",
+        ProxyError.DestinationUnreachable => "The destination could not be reached",
         ProxyError.ClientGone => "The client went away",
         _ => throw new ArgumentOutOfRangeException(nameof(error), error, null),
     };
@@ -91,6 +93,12 @@ internal static class ProblemTexts
             + "then send the request again.",
         ProxyError.Overloaded =>
             "A limit on streams or connections is reached, or the node is draining. Send the request again after a moment.",
+        ProxyError.DestinationForbidden =>
+            "The list 'allow' of the proxy endpoint does not have this host and port, or the name is unknown in the agent's network. "
+            + "The agent's log says which.",
+        ProxyError.DestinationUnreachable =>
+            "No agent of the proxy endpoint could connect to the host and port that a client asked for. Other destinations may work. "
+            + "The agent's log names the destination and the cause.",
         ProxyError.ClientGone =>
             "The client closed its connection before the answer.",
         _ => throw new ArgumentOutOfRangeException(nameof(error), error, null),

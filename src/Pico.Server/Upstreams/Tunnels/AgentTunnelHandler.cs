@@ -120,7 +120,7 @@ internal sealed partial class AgentTunnelHandler(
             Record = _tunnel,
             Policy = policy,
             IsOfCustomer = _tunnel.Token.Customer.Length > 0,
-            Traits = (registration.IsPlain ? UpstreamTraits.Plain : 0) | (registration.IsLeaving ? UpstreamTraits.Leaving : 0),
+            Traits = LocalUpstream.TraitsOf(registration),
         };
         if (!_tunnel.Upstreams.TryAdd(registration.Id, upstream))
             return $"The registration {registration.Id} exists already.";

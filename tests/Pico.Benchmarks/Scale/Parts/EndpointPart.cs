@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net;
 using System.Text;
 using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Processes;
@@ -83,6 +82,6 @@ internal static class EndpointPart
 
         public override string Description => "another node";
 
-        public override ValueTask<TunnelStream> OpenAsync(IPEndPoint? client, ActivityContext trace, CancellationToken cancellationToken) => throw new NotSupportedException();
+        public override ValueTask<TunnelStream> OpenAsync(StreamClient? client, ActivityContext trace, CancellationToken cancellationToken) => throw new NotSupportedException();
     }
 }

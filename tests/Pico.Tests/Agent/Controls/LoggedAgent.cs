@@ -72,8 +72,13 @@ internal sealed class LoggedAgent : IAsyncDisposable
         return answer.ToArray();
     }
 
-    public async Task<TunnelStream> OpenAsync() => await _tunnel.OpenAsync(
-        new StreamOpen { RegistrationId = _registration.Id, Protocol = _registration.Protocol, ClientAddress = IPEndPoint.Parse(Caller) }, Soon);
+    public Task<TunnelStream> OpenAsync() => OpenAsync(destination: null);
+
+    public async Task<TunnelStream> OpenAsync(string? destination, string? subject = null)
+    {
+        var open = new StreamOpen { RegistrationId = _registration.Id, Protocol = _registration.Protocol, ClientAddress = IPEndPoint.Parse(Caller) };
+        return await _tunnel.OpenAsync(open with { Destination = destination, Subject = subject }, Soon);
+    }
 
     /// <summary>The lines of the connection log, once it has <paramref name="count"/> of them. A value that is null is empty.</summary>
     public async Task<Dictionary<string, string>[]> LinesAsync(int count)

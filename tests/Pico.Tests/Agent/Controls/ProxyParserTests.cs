@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Pico.Agent.Proxying;
+using Pico.Tunnel.Proxying;
 
 namespace Pico.Tests.Agent.Controls;
 
@@ -33,12 +34,12 @@ public sealed class ProxyParserTests
             for (var length = 0; length < message.Length; length++)
                 Assert.Null(parse(message.AsSpan(0, length)));
             var request = parse([.. message, .. Bytes(_random.Next(20))]);
-            Assert.Equal((message.Length, destination), (request?.Length, request?.Destination?.ToString()));
+            Assert.Equal((message.Length, destination), (request?.Length, Destination.Parse(request?.Target ?? "")?.ToString()));
         }
     }
 
     [Fact]
-    public void Greeting_WithAnyMethods_GoesOnOnlyIfOneNeedsNoLogin()
+    public void Greeting_WithAnyMethods_GoesOnWithoutALoginOrElseWithAPassword()
     {
         for (var round = 0; round < Rounds; round++)
         {
@@ -49,6 +50,8 @@ public sealed class ProxyParserTests
             var parsed = Socks5.ParseGreeting([.. greeting, .. Bytes(3)])!;
             if (methods.Contains((byte)0))
                 Assert.Equal(new ProxyRequest(greeting.Length), parsed);
+            else if (methods.Contains((byte)2))
+                Assert.Equal(new ProxyRequest(greeting.Length) { IsLoginNext = true }, parsed);
             else
                 Assert.Equal([5, 0xFF], parsed.Refusal!.Answer);
         }
@@ -70,7 +73,7 @@ public sealed class ProxyParserTests
                 continue;
             Assert.InRange(request.Length, 0, message.Length);
             Assert.NotEqual(request.Target is null, request.Refusal is null);
-            if (request.Destination is not { } destination)
+            if (Destination.Parse(request.Target ?? "") is not { } destination)
                 continue;
             Assert.Equal(destination, Destination.Parse(destination.Name ?? destination.Address!.ToString(), destination.Port));
             Assert.False(IPAddress.TryParse(destination.Name, out _), destination.Name);
@@ -86,6 +89,7 @@ public sealed class ProxyParserTests
             var noise = Bytes(HttpConnect.MaxLength);
 
             Assert.NotNull(Socks5.ParseGreeting([5, .. noise]));
+            Assert.NotNull(Socks5.ParseLogin([1, .. noise]));
             Assert.NotNull(Socks5.ParseRequest([5, 1, 0, (byte)_random.Next(6), .. noise]));
             Assert.NotNull(HttpConnect.Parse([.. "CONNECT "u8, .. noise]));
         }

@@ -1,4 +1,3 @@
-using System.Net;
 using Pico.Server.Errors;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
@@ -47,7 +46,7 @@ internal sealed class TestUpstream(string endpointId, TimeProvider? time = null,
 
     public override ProxyError BeginRequest() => Refusal == ProxyError.None ? base.BeginRequest() : Refusal;
 
-    public override ValueTask<TunnelStream> OpenAsync(IPEndPoint? client, System.Diagnostics.ActivityContext trace, CancellationToken cancellationToken)
+    public override ValueTask<TunnelStream> OpenAsync(StreamClient? client, System.Diagnostics.ActivityContext trace, CancellationToken cancellationToken)
     {
         Opens++;
         return OnOpen(cancellationToken);

@@ -1,0 +1,87 @@
+using System.Net;
+using System.Net.Sockets;
+using Pico.Agent.Net;
+
+namespace Pico.Agent.Proxying;
+
+/// <summary>
+/// Resolves the names that the clients of proxy endpoints ask for. Each name is a <see cref="ResolvedName"/>, as that of a service is.
+/// So it has one look-up at a time, and keeps its last addresses while the resolver fails.
+/// </summary>
+/// <param name="time">The clock.</param>
+/// <param name="resolve">Asks the resolver, and blocks meanwhile.</param>
+internal sealed class DestinationNames(TimeProvider time, Func<string, IPAddress[]> resolve) : IDisposable
+{
+    /// <summary>Clients choose the names, so there can be any number.</summary>
+    public const int MaxNames = 1024;
+
+    private const int MaxLookUps = 16;
+
+    private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long a look-up waits for its turn. That bounds the queue behind a silent resolver.</summary>
+    private static readonly TimeSpan MaxQueueTime = TimeSpan.FromSeconds(5);
+
+    private readonly SemaphoreSlim _lookUps = new(MaxLookUps);
+    private readonly Dictionary<string, Entry> _names = []; // under its own lock
+
+    /// <summary>Gives the addresses of <paramref name="name"/>, and throws, as <see cref="ResolvedName.GetAsync"/> does.</summary>
+    public async ValueTask<IPAddress[]> GetAsync(string name, TimeSpan connectTimeout, CancellationToken cancellationToken)
+    {
+        var entry = Find(name);
+        var addresses = await entry.Name.GetAsync(connectTimeout, cancellationToken);
+        entry.HasResolved = true;
+        return addresses;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _lookUps.Dispose();
+
+    private Entry Find(string name)
+    {
+        lock (_names)
+        {
+            if (_names.TryGetValue(name, out var entry))
+                return entry;
+            if (_names.Count >= MaxNames)
+                MakeRoom();
+            return _names[name] = new Entry(new ResolvedName(name, Lifetime, time, LookUpAsync));
+        }
+    }
+
+    // Names that never had an address go first, so that a client who guesses names takes nobody's last addresses away.
+    private void MakeRoom()
+    {
+        foreach (var (name, entry) in _names)
+        {
+            if (!entry.HasResolved)
+                _names.Remove(name);
+        }
+
+        if (_names.Count > MaxNames * 3 / 4)
+            _names.Clear();
+    }
+
+    private async Task<IPAddress[]> LookUpAsync(string name)
+    {
+        if (!await _lookUps.WaitAsync(MaxQueueTime))
+            throw new SocketException((int)SocketError.TryAgain);
+        try
+        {
+            // On the thread pool, slow look-ups would hold up the streams of all endpoints.
+            var found = await Task.Factory.StartNew(() => resolve(name), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            return found.Length > 0 ? Array.ConvertAll(found, Destination.Unmap) : throw new SocketException((int)SocketError.HostNotFound);
+        }
+        finally
+        {
+            _lookUps.Release();
+        }
+    }
+
+    private sealed class Entry(ResolvedName name)
+    {
+        public ResolvedName Name { get; } = name;
+
+        public bool HasResolved { get; set; }
+    }
+}

@@ -1,0 +1,102 @@
+using System.Globalization;
+using System.Text;
+
+namespace Pico.Tunnel.Proxying;
+
+/// <summary>The messages of HTTP CONNECT (RFC 9110, section 9.3.6). Only the request line and the login count.</summary>
+public static class HttpConnect
+{
+    /// <summary>The longest head of a request.</summary>
+    public const int MaxLength = 8 * 1024;
+
+    private const string Usage =
+        "This endpoint is a proxy that speaks SOCKS5 and HTTP CONNECT only. With curl, use -x socks5h://HOST:PORT, or add --proxytunnel.";
+
+    /// <summary>How a request begins, after any empty lines.</summary>
+    public static ReadOnlySpan<byte> Method => "CONNECT "u8;
+
+    /// <summary>The answer to a request whose login is missing or not accepted.</summary>
+    public static byte[] LoginRefused => Response(
+        "407 Proxy Authentication Required\r\nProxy-Authenticate: Basic realm=\"pico\"",
+        "Log in with the endpoint's ID as the user, and a token that names this ID as the password.");
+
+    /// <summary>Parses a request; null while it is incomplete. It refuses another protocol at the first byte that differs.</summary>
+    public static ProxyRequest? Parse(ReadOnlySpan<byte> bytes)
+    {
+        bytes = bytes[..Math.Min(bytes.Length, MaxLength)];
+        var head = bytes.TrimStart("\r\n"u8); // RFC 9112, section 2.2
+        if (!Method.StartsWith(head[..Math.Min(head.Length, Method.Length)]))
+            return Refuse("405 Method Not Allowed\r\nAllow: CONNECT", Usage, "the client speaks neither SOCKS5 nor HTTP CONNECT");
+        if (HeadLength(head) is not { } length)
+            return bytes.Length < MaxLength ? null : BadRequest($"the request has more than {MaxLength} bytes");
+
+        var lines = Encoding.Latin1.GetString(head[..length]).Split('\n');
+        if (lines[0].TrimEnd('\r').Split(' ') is not [_, { Length: <= ProxyRequest.MaxTargetLength } target, "HTTP/1.1" or "HTTP/1.0"])
+            return BadRequest("the request line is not CONNECT HOST:PORT HTTP/1.1");
+        var colon = target.LastIndexOf(':');
+        if (colon < 0 || !ushort.TryParse(target.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _))
+            return BadRequest("the target has no valid port");
+        return new(bytes.Length - head.Length + length) { Target = target, Login = LoginOf(lines.AsSpan(1)) };
+    }
+
+    /// <summary>The answer to a request. It says nothing about the agent's network.</summary>
+    /// <param name="reply">What the client is told.</param>
+    /// <param name="text">A sentence in ASCII for the body of a failure, in place of the usual one.</param>
+    public static byte[] Answer(ProxyReply reply, string? text = null) => reply switch
+    {
+        ProxyReply.Connected => "HTTP/1.1 200 Connection established\r\n\r\n"u8.ToArray(),
+        ProxyReply.Forbidden => Response("403 Forbidden", text ?? "The agent's list does not allow this destination, or its name is unknown."),
+        ProxyReply.Refused or ProxyReply.Unreachable => Response("502 Bad Gateway", text ?? "The agent cannot connect to this destination."),
+        ProxyReply.Timeout => Response("504 Gateway Timeout", text ?? "The destination does not answer the agent."),
+        ProxyReply.Limited => Response("429 Too Many Requests", text ?? "This client, or all clients of the endpoint together, have too many connections."),
+        _ => Response("503 Service Unavailable", text ?? "No agent takes the connection now."),
+    };
+
+    private static ProxyLogin? LoginOf(ReadOnlySpan<string> fields)
+    {
+        if (ValueOf(fields, "Proxy-Authorization:")?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is not [var scheme, var credentials])
+            return null;
+        if (scheme.Equals("Bearer", StringComparison.OrdinalIgnoreCase))
+            return new(ValueOf(fields, "x-pico-endpoint:") ?? "", credentials);
+
+        var decoded = new byte[credentials.Length];
+        if (!scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase) || !Convert.TryFromBase64String(credentials, decoded, out var length))
+            return null;
+        return Encoding.UTF8.GetString(decoded, 0, length).Split(':', 2) is [var user, var password] ? new(user, password) : null;
+    }
+
+    // A field that comes twice counts as missing: whoever passed the request on may have read the other one.
+    private static string? ValueOf(ReadOnlySpan<string> fields, string nameAndColon)
+    {
+        string? value = null;
+        foreach (var field in fields)
+        {
+            if (!field.StartsWith(nameAndColon, StringComparison.OrdinalIgnoreCase))
+                continue;
+            if (value is not null)
+                return null;
+            value = field[nameAndColon.Length..].Trim(' ', '\t', '\r');
+        }
+
+        return value;
+    }
+
+    // The head ends with an empty line. A line may end without CR (RFC 9112, section 2.2).
+    private static int? HeadLength(ReadOnlySpan<byte> bytes)
+    {
+        for (var start = 0; bytes[start..].IndexOf((byte)'\n') is >= 0 and var length; start += length + 1)
+        {
+            if (bytes.Slice(start, length) is [] or [(byte)'\r'])
+                return start + length + 1;
+        }
+
+        return null;
+    }
+
+    private static ProxyRequest BadRequest(string reason) => Refuse("400 Bad Request", $"Bad request: {reason}.", reason);
+
+    private static ProxyRequest Refuse(string status, string text, string reason) => new(0) { Refusal = new(Response(status, text), reason) };
+
+    private static byte[] Response(string status, string text) =>
+        Encoding.ASCII.GetBytes($"HTTP/1.1 {status}\r\nContent-Type: text/plain\r\nContent-Length: {text.Length + 1}\r\nConnection: close\r\n\r\n{text}\n");
+}

@@ -1,0 +1,96 @@
+using System.Buffers;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Splicing;
+
+namespace Pico.Tunnel.Proxying;
+
+/// <summary>
+/// The talk with one client that speaks SOCKS5 or HTTP CONNECT, at a node or at an agent. Bytes that follow the request stay in the client's input.
+/// Its methods throw what the connection throws when it breaks, and <see cref="OperationCanceledException"/>.
+/// </summary>
+/// <param name="client">The client's connection.</param>
+public sealed class ProxyClient(SpliceEnd client)
+{
+    private const string NotAdmitted = "the client's login is missing or was refused";
+
+    private delegate ProxyRequest? Parser(ReadOnlySpan<byte> bytes);
+
+    /// <summary>True once the client has sent a byte.</summary>
+    public bool HasSpoken { get; private set; }
+
+    /// <summary>True if the client's first byte is that of SOCKS.</summary>
+    public bool SpeaksSocks { get; private set; }
+
+    /// <summary>Reads the request; null if the client ends its side first. The caller sends the answer, also that of a refusal.</summary>
+    /// <param name="admit">Judges the client's login. If it is null, a client needs none, and any that it sends is accepted.</param>
+    /// <param name="cancellationToken">Ends the talk.</param>
+    public async Task<ProxyRequest?> ReadRequestAsync(Func<ProxyLogin, ValueTask<bool>>? admit, CancellationToken cancellationToken)
+    {
+        var message = await ReadAsync(bytes => ParseFirst(bytes, needsLogin: admit is not null), cancellationToken);
+        if (message is not { Refusal: null })
+            return message;
+        if (!SpeaksSocks)
+            return await IsAdmittedAsync(admit, message.Login) ? message : new(0) { Refusal = new(HttpConnect.LoginRefused, NotAdmitted) };
+
+        await SendAsync(Socks5.Welcome(message.IsLoginNext), cancellationToken);
+        if (message.IsLoginNext)
+        {
+            message = await ReadAsync(Socks5.ParseLogin, cancellationToken);
+            if (message is not { Refusal: null })
+                return message;
+            if (!await IsAdmittedAsync(admit, message.Login))
+                return new(0) { Refusal = new(Socks5.LoginRefused, NotAdmitted) };
+            await SendAsync(Socks5.LoginAccepted, cancellationToken);
+        }
+
+        return await ReadAsync(Socks5.ParseRequest, cancellationToken);
+    }
+
+    /// <summary>The answer to the request, in the client's protocol. Only HTTP can carry <paramref name="text"/>.</summary>
+    public byte[] Answer(ProxyReply reply, string? text = null) => SpeaksSocks ? Socks5.Answer(reply) : HttpConnect.Answer(reply, text);
+
+    /// <summary>Sends <paramref name="answer"/>. If that fails or is cancelled, the connection is aborted.</summary>
+    public async Task SendAsync(byte[] answer, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await client.WriteAsync(new(answer)).AsTask().WaitAsync(cancellationToken);
+        }
+        catch
+        {
+            client.Abort(StreamError.ServiceReset);
+            throw;
+        }
+    }
+
+    private static async ValueTask<bool> IsAdmittedAsync(Func<ProxyLogin, ValueTask<bool>>? admit, ProxyLogin? login) =>
+        admit is null || (login is not null && await admit(login));
+
+    private ProxyRequest? ParseFirst(ReadOnlySpan<byte> bytes, bool needsLogin)
+    {
+        if (bytes.IsEmpty)
+            return null;
+        HasSpoken = true;
+        SpeaksSocks = Socks5.Begins(bytes[0]);
+        return SpeaksSocks ? Socks5.ParseGreeting(bytes, needsLogin) : HttpConnect.Parse(bytes);
+    }
+
+    private async Task<ProxyRequest?> ReadAsync(Parser parse, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var result = await client.Input.ReadAsync(cancellationToken);
+            var buffer = result.Buffer;
+            var head = buffer.Slice(0, Math.Min(buffer.Length, HttpConnect.MaxLength));
+            if (parse(head.IsSingleSegment ? head.FirstSpan : head.ToArray()) is { } message)
+            {
+                client.Input.AdvanceTo(message.Refusal is null ? buffer.GetPosition(message.Length) : buffer.End);
+                return message;
+            }
+
+            client.Input.AdvanceTo(buffer.Start, buffer.End);
+            if (result.IsCompleted)
+                return null;
+        }
+    }
+}

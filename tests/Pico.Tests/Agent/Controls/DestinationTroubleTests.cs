@@ -1,0 +1,106 @@
+using System.Net;
+using System.Net.Sockets;
+using Pico.Agent.Forwarding;
+using Pico.Agent.Proxying;
+using static Pico.Tests.Agent.Controls.LoggedAgent;
+
+namespace Pico.Tests.Agent.Controls;
+
+/// <summary>A proxy endpoint while its resolver, or one of its destinations, is in trouble.</summary>
+public sealed class DestinationTroubleTests : IDisposable
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
+
+    private readonly TestClock _clock = new();
+    private readonly TestService _service = new();
+    private readonly DestinationConnector _connector;
+    private Func<string, IPAddress[]> _resolve = _ => [IPAddress.Loopback];
+
+    public DestinationTroubleTests() => _connector = new DestinationConnector(() => null, _clock, name => _resolve(name));
+
+    public void Dispose()
+    {
+        _connector.Dispose();
+        _service.Dispose();
+    }
+
+    [Fact]
+    public async Task Name_ThatHasWorked_WorksWhileTheResolverFails_AndItsAddressIsStillJudged()
+    {
+        await ConnectAsync("db.corp");
+        _resolve = _ => throw new SocketException((int)SocketError.TryAgain);
+        _clock.Advance(TimeSpan.FromMinutes(1));
+
+        await ConnectAsync("db.corp");
+        await Assert.ThrowsAsync<ForbiddenDestinationException>(() => ConnectAsync("db.corp", $"db.corp:{_service.Port}"));
+    }
+
+    [Fact]
+    public async Task Name_ThatHasWorked_KeepsItsAddress_WhileAClientGuessesNames()
+    {
+        await ConnectAsync("db.corp");
+        _resolve = _ => throw new SocketException((int)SocketError.TryAgain);
+
+        for (var i = 0; i <= DestinationNames.MaxNames; i++)
+            await Assert.ThrowsAsync<SocketException>(() => ConnectAsync($"guess{i}.corp"));
+
+        await ConnectAsync("db.corp");
+    }
+
+    [Theory]
+    [InlineData("db.corp", SocketError.HostNotFound, true)]
+    [InlineData("db.corp", SocketError.NoData, true)]
+    [InlineData("db.other", SocketError.TryAgain, true)]
+    [InlineData("db.corp", SocketError.TryAgain, false)]
+    public async Task Name_WithoutAnAddress_IsForbidden_UnlessARuleHasItAndTheResolverFailed(string name, SocketError answer, bool isForbidden)
+    {
+        _resolve = _ => throw new SocketException((int)answer);
+
+        var failure = await Assert.ThrowsAnyAsync<Exception>(() => ConnectAsync(name));
+
+        Assert.IsType(isForbidden ? typeof(ForbiddenDestinationException) : typeof(SocketException), failure);
+    }
+
+    [Fact]
+    public async Task Name_ThatNobodyAnswers_HasOneLookUp_AndHoldsUpNoOther()
+    {
+        using var answer = new ManualResetEventSlim();
+        var lookUps = 0;
+        _resolve = name =>
+        {
+            if (name == "slow.corp" && Interlocked.Increment(ref lookUps) > 0)
+                answer.Wait(Soon);
+            return [IPAddress.Loopback];
+        };
+        var slow = Enumerable.Range(0, 20).Select(_ => ConnectAsync("slow.corp")).ToArray();
+
+        await ConnectAsync("db.corp");
+
+        Assert.DoesNotContain(slow, connecting => connecting.IsCompleted);
+        answer.Set();
+        await Task.WhenAll(slow);
+        Assert.Equal(1, lookUps);
+    }
+
+    [Fact]
+    public async Task Destination_ThatHangs_TakesOnlyItsShareOfTheConnects()
+    {
+        using var slots = new ConnectSlots(256);
+        using var giveUp = new CancellationTokenSource();
+        var (endpoint, dead) = (new object(), new object());
+        var waiting = Enumerable.Range(0, 200).Select(_ => slots.TakeAsync(endpoint, dead, giveUp.Token).AsTask()).ToArray();
+
+        using var ofAnother = await slots.TakeAsync(endpoint, new object(), Soon);
+
+        Assert.Equal(16, waiting.Count(slot => slot.IsCompleted));
+        (await waiting[0]).Dispose();
+        await waiting[16].WaitAsync(Soon);
+        await giveUp.CancelAsync();
+    }
+
+    private async Task ConnectAsync(string name, string? rules = null)
+    {
+        var allow = AllowList.Parse(rules ?? $"*.corp:{_service.Port}+127.0.0.1:{_service.Port}", out _)!;
+        using var connection = await _connector.ConnectAsync(allow, Destination.Parse(name, _service.Port)!, Timeout, Soon);
+    }
+}
