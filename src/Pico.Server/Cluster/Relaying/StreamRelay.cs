@@ -138,7 +138,7 @@ internal sealed partial class StreamRelay(
             using var permission = streams.Watch(client, service, connected.Upstream!, client: null, relayedFor: asked.Tunnel.Remote.Id);
             var end = open.Protocol == EndpointProtocol.Tcp // 4
                 ? await raw.SpliceAsync(client, service, idleTimeout: TimeSpan.Zero, new SpliceBytes(), CancellationToken.None)
-                : await StreamSplice.RunAsync(client, service, idleTimeout: TimeSpan.Zero, bytes: null, time, CancellationToken.None);
+                : await raw.RelayHttpAsync(client, service, isLong: isOneClients);
             if (end != StreamError.None)
                 LogBroken(open.EndpointId, asked.Tunnel.Remote.Id, end);
         }
