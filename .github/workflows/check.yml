@@ -31,3 +31,17 @@ jobs:
       - run: make test-tools build lint site
       # With CI=true a skipped test fails the run. Here the tests of a release's files are skipped, since there is none.
       - run: env --unset CI make test
+
+  # What Wine cannot show: certificate checks, client certificates, and who may read the secret.
+  windows:
+    runs-on: windows-latest
+    timeout-minutes: 30
+    steps:
+      - run: git config --global core.autocrlf false
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/tools
+      - run: dotnet publish src/Pico.WindowsCli --configuration Release --output artifacts/windows
+      - run: dotnet build tests/Pico.IntegrationTests --configuration Release
+      - run: dotnet tests/Pico.IntegrationTests/bin/Release/net10.0/Pico.IntegrationTests.dll -trait Runs=OnWindows -failSkips
+        env:
+          PICO_TEST_WINDOWS_AGENT: ${{ github.workspace }}\artifacts\windows\pico-agent.exe
