@@ -37,8 +37,8 @@ internal sealed class AllowList : IEquatable<AllowList>
     public bool MayResolve(string name, int port) =>
         Array.Exists(_rules, rule => rule.Ports.Contains(port) && (rule.Network is not null || rule.HasName(name)));
 
-    /// <summary>True if a rule of names has <paramref name="name"/> and <paramref name="port"/>.</summary>
-    public bool HasName(string name, int port) => Array.Exists(_rules, rule => rule.Ports.Contains(port) && rule.HasName(name));
+    /// <summary>True if a rule has <paramref name="name"/> in full, not by a wildcard, and <paramref name="port"/>.</summary>
+    public bool HasExactName(string name, int port) => Array.Exists(_rules, rule => rule.Ports.Contains(port) && rule.Name == name);
 
     /// <summary>True if the agent may connect to <paramref name="address"/> for <paramref name="destination"/>.</summary>
     /// <param name="destination">What the client has asked for.</param>

@@ -61,7 +61,8 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
     }
 
     // A name that has no address is forbidden too, so that clients cannot find out which names exist.
-    // A resolver's failure says nothing about that. If a rule has the name, "forbidden" would send people to the wrong file.
+    // If the resolver fails for a name that a rule spells out, "forbidden" would send people to the wrong file.
+    // Under a wildcard it stays forbidden: another answer would tell the names in a hosts file or a cache from all others.
     private async Task<IPAddress[]> ResolveAsync(AllowList allow, Destination destination, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var (name, port) = (destination.Name!, destination.Port);
@@ -71,7 +72,7 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
         {
             return await _names.GetAsync(name, timeout, cancellationToken);
         }
-        catch (SocketException e) when (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData || !allow.HasName(name, port))
+        catch (SocketException e) when (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData || !allow.HasExactName(name, port))
         {
             throw new ForbiddenDestinationException(e.Message);
         }

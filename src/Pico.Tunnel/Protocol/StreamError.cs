@@ -48,7 +48,7 @@ public enum StreamError : ushort
     /// <summary>The destination in OPEN refused the connection.</summary>
     DestinationRefused = 13,
 
-    /// <summary>No route leads to the destination in OPEN, or the resolver failed for a name that the agent's list has.</summary>
+    /// <summary>No route leads to the destination in OPEN, or the resolver failed for a name that the agent's list has in full.</summary>
     DestinationUnreachable = 14,
 
     /// <summary>The destination in OPEN did not accept the connection in time.</summary>

@@ -42,7 +42,7 @@ public sealed class DestinationTroubleTests : IDisposable
         _resolve = _ => throw new SocketException((int)SocketError.TryAgain);
 
         for (var i = 0; i <= DestinationNames.MaxNames; i++)
-            await Assert.ThrowsAsync<SocketException>(() => ConnectAsync($"guess{i}.corp"));
+            await Assert.ThrowsAsync<ForbiddenDestinationException>(() => ConnectAsync($"guess{i}.corp"));
 
         await ConnectAsync("db.corp");
     }
@@ -50,9 +50,10 @@ public sealed class DestinationTroubleTests : IDisposable
     [Theory]
     [InlineData("db.corp", SocketError.HostNotFound, true)]
     [InlineData("db.corp", SocketError.NoData, true)]
+    [InlineData("wiki.corp", SocketError.TryAgain, true)]
     [InlineData("db.other", SocketError.TryAgain, true)]
     [InlineData("db.corp", SocketError.TryAgain, false)]
-    public async Task Name_WithoutAnAddress_IsForbidden_UnlessARuleHasItAndTheResolverFailed(string name, SocketError answer, bool isForbidden)
+    public async Task Name_WithoutAnAddress_IsForbidden_UnlessARuleHasItInFullAndTheResolverFailed(string name, SocketError answer, bool isForbidden)
     {
         _resolve = _ => throw new SocketException((int)answer);
 
@@ -100,7 +101,7 @@ public sealed class DestinationTroubleTests : IDisposable
 
     private async Task ConnectAsync(string name, string? rules = null)
     {
-        var allow = AllowList.Parse(rules ?? $"*.corp:{_service.Port}+127.0.0.1:{_service.Port}", out _)!;
+        var allow = AllowList.Parse(rules ?? $"db.corp:{_service.Port}+*.corp:{_service.Port}+127.0.0.1:{_service.Port}", out _)!;
         using var connection = await _connector.ConnectAsync(allow, Destination.Parse(name, _service.Port)!, Timeout, Soon);
     }
 }
