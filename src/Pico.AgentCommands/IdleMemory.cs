@@ -1,3 +1,4 @@
+using Pico.Options;
 using Pico.Tunnel.Buffers;
 
 namespace Pico.AgentCommands;
@@ -8,8 +9,11 @@ namespace Pico.AgentCommands;
 /// </summary>
 internal static class IdleMemory
 {
-    /// <summary>How often it is looked at.</summary>
+    /// <summary>How often it is looked at after work.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    /// <summary>At rest it is looked at as often as the tunnels are probed, so that one wake-up serves both.</summary>
+    private static readonly TimeSpan RestInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Less than this between two looks is what an idle agent allocates.</summary>
     private const long IdleBytes = 32 * 1024;
@@ -23,23 +27,24 @@ internal static class IdleMemory
     /// </summary>
     public static async Task WatchAsync(TimeProvider time, CancellationToken cancellationToken)
     {
-        using var timer = new PeriodicTimer(Interval, time);
         var collected = Collect();
         var last = collected;
-        try
+        ITimer? timer = null;
+        await using (timer = TimerThread.For(time).CreateTimer(_ => Poll(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan))
         {
-            while (await timer.WaitForNextTickAsync(cancellationToken))
-            {
-                BlockPool.TrimAll();
-                var allocated = GC.GetTotalAllocatedBytes();
-                if (allocated - last < IdleBytes && allocated - collected >= MinGarbageBytes)
-                    collected = Collect();
-                last = allocated;
-            }
+            timer.Change(Interval, Timeout.InfiniteTimeSpan);
+            await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-        catch (OperationCanceledException)
+
+        void Poll()
         {
-            // The process ends.
+            BlockPool.TrimAll();
+            var allocated = GC.GetTotalAllocatedBytes();
+            var isAtRest = allocated - last < IdleBytes;
+            if (isAtRest && allocated - collected >= MinGarbageBytes)
+                collected = Collect();
+            last = allocated;
+            timer!.Change(isAtRest ? RestInterval : Interval, Timeout.InfiniteTimeSpan);
         }
     }
 

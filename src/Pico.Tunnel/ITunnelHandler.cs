@@ -36,6 +36,11 @@ public interface ITunnelHandler
     /// <summary>The peer will take no new streams; those that are open may finish. Called once at the most.</summary>
     void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message);
 
+    /// <summary>The node was alone (<see cref="TunnelHello.IsAlone"/>), and has now met another node.</summary>
+    void OnNodeJoined(TunnelConnection tunnel)
+    {
+    }
+
     /// <summary>The peer has become silent (<see cref="TunnelConnection.IsSilent"/>), or answers again. Unlike the others this is called by a timer.</summary>
     void OnSilenceChanged(TunnelConnection tunnel, bool isSilent)
     {

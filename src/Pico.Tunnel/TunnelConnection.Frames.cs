@@ -15,6 +15,9 @@ public sealed partial class TunnelConnection
 {
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>Less data than this says nothing new of a line's rate.</summary>
+    private const int BytesWorthAReport = 64 * 1024;
+
     // Owned by the reader.
     private readonly List<TunnelStream> _touched = [];
     [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "Its consumer owns the stream.")]
@@ -22,6 +25,8 @@ public sealed partial class TunnelConnection
     private int _dataRemaining;
     private bool _dataFin;
     private long _dataReceived;
+    private bool _isUsedByPeer; // ACCEPT or DATA has come since the last record without frames
+    private long _sentAtReport;
     private TunnelEnd? _peerReason;
     private long _peerReasonAt;
     private LineReporter _lineReporter;
@@ -94,6 +99,7 @@ public sealed partial class TunnelConnection
     private void OnData(ReadOnlySpan<byte> part)
     {
         _dataRemaining -= part.Length;
+        _isUsedByPeer = true;
         Volatile.Write(ref _dataReceived, _dataReceived + part.Length);
         if (_dataStream is { } stream)
         {
@@ -127,6 +133,7 @@ public sealed partial class TunnelConnection
 
     private void OnControl(FrameHeader header, ReadOnlySpan<byte> payload)
     {
+        _isUsedByPeer |= header.Type == FrameType.Accept;
         switch (header.Type)
         {
             case FrameType.Open: OnOpen(header.Id, payload); break;
@@ -139,6 +146,7 @@ public sealed partial class TunnelConnection
             case FrameType.Ping: OnPing(payload); break;
             case FrameType.Pong: OnPong(payload); break;
             case FrameType.Line: _lineReporter.OnLine(payload); break;
+            case FrameType.Joined: Call(() => _handler.OnNodeJoined(this)); break;
             case FrameType.GoAway: OnGoAway(payload); break;
             case FrameType.Register: OnRegister(header.Id, payload); break;
             case FrameType.Deregister: OnDeregister(header.Id); break;
@@ -152,7 +160,7 @@ public sealed partial class TunnelConnection
         if (Streams.OnOpen(id, payload, out var open) is not { } stream)
             return;
         if (DialsToResume)
-            WatchForSilence();
+            _silence.OnUsedByPeer();
         Call(() => _handler.OnOpen(stream, open));
     }
 
@@ -173,10 +181,14 @@ public sealed partial class TunnelConnection
             _keepAlive.EndPing(BinaryPrimitives.ReadUInt64BigEndian(payload), _time.GetTimestamp());
     }
 
-    /// <summary>A record without frames has come. While probes go to and fro no PING does, so the line is reported from here as often.</summary>
+    /// <summary>A record without frames has come. While probes go to and fro no PING does, so a line that is in use is reported from here as often.</summary>
     private void OnSignOfLife()
     {
         _keepAlive.OnReceived(_time.GetTimestamp());
+        _isUsedByPeer = false;
+        if (Sender.DataSent - _sentAtReport < BytesWorthAReport)
+            return;
+        _sentAtReport = Sender.DataSent;
         ReportLine(_options.PingInterval);
     }
 

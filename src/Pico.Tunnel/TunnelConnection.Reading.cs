@@ -35,15 +35,16 @@ public sealed partial class TunnelConnection
                         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
                 }
 
-                if (_receiver.TryUnwrap())
+                var hasFrames = _receiver.TryUnwrap();
+                if (_resumable?.TakeSignOfLife() == true) // it came before these frames
+                    OnSignOfLife();
+                if (hasFrames)
                 {
                     steps += _receiver.Unread.Length / BytesPerStep;
                     HandleReceived(delivers: lastRead < Backlog);
                     continue;
                 }
 
-                if (_resumable?.TakeSignOfLife() == true)
-                    OnSignOfLife();
                 Exception? failure = null;
                 try
                 {
@@ -137,7 +138,7 @@ public sealed partial class TunnelConnection
         Burst.Begin();
         try
         {
-            WatchForSilence(); // the stream may be kept, also by another node
+            _silence.OnUsedByPeer();
             foreach (var stream in _touched)
                 stream.Received.Flush();
             _touched.Clear();

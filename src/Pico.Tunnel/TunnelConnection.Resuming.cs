@@ -175,6 +175,7 @@ public sealed partial class TunnelConnection
                 Silence = _time.GetElapsedTime(_keepAlive.LastReceived),
                 ProbeInterval = Remote.ProbeInterval,
                 HasStream = Streams.All.Any(static stream => stream.Phase == StreamPhase.Open),
+                WasInUse = _isUsedByPeer,
                 WasSilent = _timedOut is not null || _silence.HasMissedProbe || unanswered >= SilenceWatch.ResumeAfter || earlier is { IsLong: true },
                 IsRelayGone = isRelayGone,
                 WasAbandoned = wasAbandoned,

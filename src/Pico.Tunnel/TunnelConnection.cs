@@ -24,6 +24,9 @@ public sealed record TunnelEnd(TunnelError Error, string Message);
 /// </remarks>
 public sealed partial class TunnelConnection : IAsyncDisposable
 {
+    /// <summary>A node whose agent probes needs its keep-alive only to find a dead connection. So the timers of many tunnels can fire together.</summary>
+    private static readonly TimeSpan QuietStep = TimeSpan.FromSeconds(1);
+
     private readonly TunnelTransport _transport;
     private readonly FrameReceiver _receiver;
     private readonly ITunnelHandler _handler;
@@ -49,11 +52,12 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         _transport = _resumable ?? handshake.Transport;
         _receiver = new FrameReceiver(_transport, options.KeepsReceiveBuffer);
         Remote = remote;
-        Sender = new TunnelSender(_transport, time);
+        ProbesOnDemand = resumption is not null && remote.ProbeInterval > TimeSpan.Zero;
+        _silence = new SilenceWatch(this, _resumable, handler);
+        Sender = new TunnelSender(_transport, time) { Silence = _silence };
         _registrations = new Registrations(options.MaxRegistrations);
         Credit = new TunnelCredit(this, options.SharedBudget ?? new ReceiveBudget(options.ReceiveBudget));
         Streams = new StreamTable(this, isClient);
-        _silence = new SilenceWatch(this, _resumable, handler);
         _keepAlive = new KeepAlive(
             time.TicksOf(options.PingInterval), time.TicksOf(options.PingTimeout), time.TicksOf(TimeSpan.FromMilliseconds(500)), time.GetTimestamp());
         if (remote.KnowsReclaim)
@@ -89,6 +93,11 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     internal TunnelOptions Options => _options;
 
     internal TimeProvider Time => _time;
+
+    internal TimeProvider Timers => _options.Timers ?? _time;
+
+    /// <summary>True if both sides have said that they probe only while an answer is owed, and that otherwise the agent does.</summary>
+    internal bool ProbesOnDemand { get; }
 
     internal bool IsEnding => Volatile.Read(ref _ending) != 0;
 
@@ -133,7 +142,8 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(remote);
         ArgumentNullException.ThrowIfNull(hello);
         var resumption = remote.CanResume ? handshake.Options.ResumeTable?.Offer() : null;
-        await handshake.AnswerAsync(hello with { Resumption = resumption }, cancellationToken);
+        var probeInterval = resumption is null ? TimeSpan.Zero : remote.ProbeInterval;
+        await handshake.AnswerAsync(hello with { Resumption = resumption, ProbeInterval = probeInterval }, cancellationToken);
         var tunnel = new TunnelConnection(handshake, isClient: false, remote, resumption, handler, logger);
         if (resumption is not null)
             handshake.Options.ResumeTable!.Add(resumption.Tunnel, tunnel);
@@ -147,8 +157,8 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         _reading = ReadAsync();
         lock (Sender.Gate)
             Sender.AppendPing(_keepAlive.BeginPing(_time.GetTimestamp()));
-        var first = DialsToResume && SilenceWatch.IdleProbeInterval < _options.PingInterval ? SilenceWatch.IdleProbeInterval : _options.PingInterval;
-        _timer = _time.CreateTimer(static state => ((TunnelConnection)state!).CheckAlive(), this, first, Timeout.InfiniteTimeSpan);
+        var first = DialsToResume && _silence.IdleInterval < _options.PingInterval ? _silence.IdleInterval : _options.PingInterval;
+        _timer = Timers.CreateTimer(static state => ((TunnelConnection)state!).CheckAlive(), this, first, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Registers an endpoint. Returns null if the peer accepts it, otherwise a readable reason.</summary>
@@ -198,6 +208,13 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         }
     }
 
+    /// <summary>Tells an agent that this node, whose HELLO said that it is alone, has met another node.</summary>
+    public void AnnounceJoined()
+    {
+        lock (Sender.Gate)
+            Sender.AppendControl(FrameType.Joined, 0, []);
+    }
+
     /// <summary>Sends GO_AWAY with the reason, closes in order within <see cref="TunnelOptions.FlushTimeout"/> and <see cref="TunnelOptions.CloseTimeout"/>, and ends every stream. Idempotent.</summary>
     public async ValueTask CloseAsync(TunnelError reason, string message)
     {
@@ -227,6 +244,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     private void CheckAlive()
     {
         var (ping, timedOut, wait) = (false, false, _options.PingInterval);
+        var isQuietNode = ProbesOnDemand && !_isClient;
         // This thread sends the ping. Otherwise all tunnels of one tick would each hold a batch until the pool comes to them.
         Burst.Begin();
         try
@@ -240,6 +258,9 @@ public sealed partial class TunnelConnection : IAsyncDisposable
                 ping |= CanResume && !IsResuming && _keepAlive.IsSampleOld(now);
                 if (next > now)
                     wait = _time.GetElapsedTime(now, next);
+                // Nothing else shows a request in flight, or an idle session, that its agent has stopped probing.
+                if (ping && isQuietNode && StreamCount > 0)
+                    _silence.Watch();
                 if (ping)
                     Sender.AppendPing(_keepAlive.BeginPing(now));
             }
@@ -256,10 +277,11 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         var dead = timedOut ? $"the peer was silent for more than {_options.PingTimeout.TotalSeconds:0.#} s"
             : stall >= _options.PingInterval + _options.PingTimeout ? $"the peer has acknowledged nothing for {stall.Value.TotalSeconds:0} s"
             : null;
+        var step = isQuietNode && !_keepAlive.AwaitsPong ? QuietStep : SharedTicks.Step;
         if (dead is not null && new TunnelEnd(TunnelError.PingTimeout, dead) is var end && !TryDropSilentConnection(end))
             BeginEnd(end, sayWhy: false);
         else
-            _timer?.Change(SharedTicks.After(wait + TimeSpan.FromMilliseconds(1), _time), Timeout.InfiniteTimeSpan);
+            _timer?.Change(SharedTicks.After(wait + TimeSpan.FromMilliseconds(1), step, _time), Timeout.InfiniteTimeSpan);
     }
 
     private async Task SendAsync()

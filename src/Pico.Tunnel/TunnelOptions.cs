@@ -18,6 +18,9 @@ public sealed record TunnelOptions
     /// <summary>A peer that leaves a ping unanswered for this long is silent (<see cref="TunnelConnection.WatchForSilence"/>). Default: nobody looks.</summary>
     public TimeSpan? SilentAfter { get; init; }
 
+    /// <summary>Where the timers of keep-alive and probes are made. They may fire a little early. Default: by the tunnel's clock.</summary>
+    public TimeProvider? Timers { get; init; }
+
     /// <summary>Both HELLOs must have come within this time. Default 10 s.</summary>
     public TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(10);
 

@@ -15,16 +15,24 @@ internal sealed class ReconnectBackoff(TimeSpan min, TimeSpan max, Func<double> 
     /// <inheritdoc cref="RejectedMin"/>
     public static readonly TimeSpan RejectedMax = TimeSpan.FromSeconds(60);
 
+    /// <summary>A customer's secret is judged by a record that can change at any time, and the agent cannot see that.</summary>
+    public static readonly TimeSpan SecretMin = TimeSpan.FromSeconds(8);
+
+    /// <inheritdoc cref="SecretMin"/>
+    public static readonly TimeSpan SecretMax = TimeSpan.FromSeconds(13);
+
     private int _failures;
 
-    public TimeSpan Next(Exception failure)
+    public TimeSpan Next(Exception failure, bool hasSecret = false)
     {
         if (failure is TunnelLostException { WasLasting: true })
             _failures = 0;
         else if (failure is TunnelException { Error: TunnelError.Unauthorized or TunnelError.TokenExpired })
-            return RejectedMin + ((RejectedMax - RejectedMin) * random());
+            return hasSecret ? Between(SecretMin, SecretMax) : Between(RejectedMin, RejectedMax);
         var bound = Math.Min(max.TotalMilliseconds, min.TotalMilliseconds * Math.Pow(2, Math.Min(_failures, 30)));
         _failures++;
         return TimeSpan.FromMilliseconds(bound * random());
     }
+
+    private TimeSpan Between(TimeSpan least, TimeSpan most) => least + ((most - least) * random());
 }

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Forwarding;
+using Pico.Options;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -21,6 +22,7 @@ internal sealed class TunnelSession : ITunnelHandler
     private readonly TaskCompletionSource<TunnelEnd> _goAway = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _goAwaySoon = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _withdrawn = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _nodeJoined = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Registrar _registrar = null!;
     private Task _registration = Task.CompletedTask;
     private int _finishing;
@@ -63,6 +65,9 @@ internal sealed class TunnelSession : ITunnelHandler
     /// <summary>The node will end it by then; null if that is not known.</summary>
     public DateTimeOffset? Expires => _credential.Expires;
 
+    /// <summary>Completes when its node may know another one; at once unless the node said that it is alone.</summary>
+    public Task WhenNodeHasPeers => Tunnel.Remote.IsAlone ? _nodeJoined.Task : Task.CompletedTask;
+
     /// <summary>What is registered on it.</summary>
     public Registrar Registrar => _registrar;
 
@@ -87,7 +92,7 @@ internal sealed class TunnelSession : ITunnelHandler
     {
         var session = new TunnelSession(forwarder, dialed.Credential, time);
         session.Tunnel = await TunnelConnection
-            .ConnectAsync(dialed.Transport, hello, session, DialedTunnels.Options, time, logger, cancellationToken);
+            .ConnectAsync(dialed.Transport, hello, session, DialedTunnels.Options with { Timers = TimerThread.For(time) }, time, logger, cancellationToken);
         session._registrar = new Registrar(session.Tunnel, table, time, logger);
         session.Since = time.GetUtcNow();
         return session;
@@ -180,6 +185,9 @@ internal sealed class TunnelSession : ITunnelHandler
         if (!_goAway.TrySetResult(new TunnelEnd(reason, message)))
             _goAwaySoon.TrySetResult();
     }
+
+    /// <inheritdoc/>
+    public void OnNodeJoined(TunnelConnection tunnel) => _nodeJoined.TrySetResult();
 
     /// <inheritdoc/>
     public void OnSilenceChanged(TunnelConnection tunnel, bool isSilent)

@@ -103,13 +103,15 @@ internal sealed partial class TunnelSet(
             Software = UserAgent.Value,
             HeldNodes = _nodes.Snapshot(),
             AcceptsDuplicate = acceptsDuplicate,
+            // Another of the configured servers may be a node that this one does not know.
+            AcceptsLoneNode = options.Servers.Count == 1,
             IsMoving = isMoving,
             CanResume = true,
         };
         var session = await TunnelSession.ConnectAsync(dialed, hello, table, forwarder, time, logger, cancellationToken);
         var node = session.Tunnel.Remote.Id;
         // Two slots may have reached the same node at the same time; it could not know.
-        if (!_nodes.TryHold(node, acceptsDuplicate, out var isDuplicate))
+        if (!_nodes.TryHold(node, acceptsDuplicate || session.Tunnel.Remote.IsAlone, out var isDuplicate))
         {
             await session.Tunnel.CloseAsync(TunnelError.Duplicate, "this agent just opened another tunnel to this node");
             throw new TunnelException(TunnelError.Duplicate, $"a tunnel to node {node} was just opened");

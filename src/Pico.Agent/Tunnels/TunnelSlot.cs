@@ -1,15 +1,16 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
+using Pico.Options.Customers;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Tunnels;
 
 /// <summary>
-/// Keeps one of the agent's tunnels connected. (1) Connect. A node that already has a tunnel from this agent refuses. After a few refusals a second
-/// tunnel to it is accepted, unless that node requested the move. (2) Once the endpoints are registered, leave the replaced tunnel (make before
-/// break). (3) Hold the tunnel until it closes, the node sends GO_AWAY or the token changes. Every minute, try to move a duplicate tunnel to another
-/// node. (4) After any failure, wait (<see cref="ReconnectBackoff"/>) and start again.
+/// Keeps one of the agent's tunnels connected. (1) Connect. A node that already has a tunnel from this agent refuses, unless it is alone. After a few
+/// refusals a second tunnel to it is accepted, unless that node requested the move. (2) Once the endpoints are registered, leave the replaced tunnel
+/// (make before break). (3) Hold the tunnel until it closes, the node sends GO_AWAY or the token changes. Every minute, try to move a duplicate tunnel to
+/// another node, if there is one. (4) After any failure, wait (<see cref="ReconnectBackoff"/>) and start again.
 /// </summary>
 internal sealed partial class TunnelSlot
 {
@@ -62,7 +63,7 @@ internal sealed partial class TunnelSlot
             }
             catch (Exception failure) when (!stop.IsCancellationRequested)
             {
-                await WaitAsync(Report(failure, _backoff.Next(failure)), stop);
+                await WaitAsync(Report(failure, _backoff.Next(failure, CustomerSecret.HasPrefix(_tried?.Token))), stop);
             }
             catch (Exception) when (stop.IsCancellationRequested)
             {
@@ -106,14 +107,24 @@ internal sealed partial class TunnelSlot
                 _leaving = null;
             }
 
-            var end = await WaitAsync(session, isDuplicate ? DistinctProbeInterval : Timeout.InfiniteTimeSpan, stop); // (3)
+            var end = await WaitAsync(session, isDuplicate ? await PlanNextSearchAsync(session, stop) : Timeout.InfiniteTimeSpan, stop); // (3)
             if (end is not null)
                 throw new TunnelLostException(end, _time.GetUtcNow() - session.Since >= LastingAfter); // (4)
             if (await TryConnectDistinctAsync(stop) is not { } distinct)
                 continue;
             _leaving = session;
-            (session, isDuplicate) = (distinct, false);
+            (session, isDuplicate) = distinct;
         }
+    }
+
+    /// <summary>Waits while the session's node is alone. Gives the time from then until the next try to find another node.</summary>
+    private static async Task<TimeSpan> PlanNextSearchAsync(TunnelSession session, CancellationToken stop)
+    {
+        if (session.WhenNodeHasPeers.IsCompleted)
+            return DistinctProbeInterval;
+        await Task.WhenAny(session.WhenNodeHasPeers, session.NeedsReplacement).WaitAsync(stop);
+        // All agents of the node hear of the new one at once.
+        return DistinctProbeInterval * Random.Shared.NextDouble();
     }
 
     private async Task<(TunnelSession Session, bool IsDuplicate)> ConnectAsync(CancellationToken stop)
@@ -145,13 +156,13 @@ internal sealed partial class TunnelSlot
         }
     }
 
-    private async Task<TunnelSession?> TryConnectDistinctAsync(CancellationToken stop)
+    private async Task<(TunnelSession Session, bool IsDuplicate)?> TryConnectDistinctAsync(CancellationToken stop)
     {
         try
         {
             var credential = await _set.ReadCredentialAsync(stop);
             // Meanwhile nobody watches the tunnel that this slot has.
-            return (await _set.ConnectAsync(credential, DialMode.Brief, acceptsDuplicate: false, isMoving: false, stop)).Session;
+            return await _set.ConnectAsync(credential, DialMode.Brief, acceptsDuplicate: false, isMoving: false, stop);
         }
         catch (TunnelException e)
         {

@@ -4,6 +4,7 @@ using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.Globalization;
 using Pico.Configuration.Completion;
+using Pico.Options;
 using Pico.Options.Definitions;
 
 namespace Pico.Configuration.Commands;
@@ -42,6 +43,8 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
 
         if (OperatingSystem.IsWindows())
             WindowsConsole.UseUtf8();
+        if (Habits.Straighten([.. args], verbs, MainVerb) is ["agent", ..])
+            TimerThread.Enable();
 
         // TLS looks for certificates in the home folder, and throws for a user who has none, such as a dynamic user of systemd.
         if (!OperatingSystem.IsWindows() && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("HOME")))

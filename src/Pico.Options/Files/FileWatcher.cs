@@ -26,7 +26,7 @@ public sealed class FileWatcher : IDisposable
     {
         ArgumentNullException.ThrowIfNull(time);
         (_poll, _time) = (poll, time);
-        _interval = time.CreateTimer(_ => Poll(), null, interval, interval);
+        _interval = TimerThread.ForFiles(time).CreateTimer(_ => Poll(), null, interval, interval);
         Requested += Poll;
     }
 

@@ -28,6 +28,7 @@ internal sealed partial class FirstNode(
     private static readonly TimeSpan GossipRound = TimeSpan.FromMilliseconds(750);
 
     private readonly CancellationTokenSource _stop = new();
+    private readonly TaskCompletionSource _joined = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _waiting = Task.CompletedTask;
     private IPEndPoint? _address;
     private volatile ClusterNode? _node; // once somebody has knocked
@@ -47,6 +48,9 @@ internal sealed partial class FirstNode(
 
     /// <inheritdoc/>
     public bool HasRoom => _node is null || cluster.Value.Placement.HasRoom;
+
+    /// <inheritdoc/>
+    public Task WhenJoined => _joined.Task;
 
     /// <inheritdoc/>
     public Task StartAsync(CancellationToken cancellationToken)
@@ -141,6 +145,7 @@ internal sealed partial class FirstNode(
                 var node = cluster.Value.Node;
                 await node.StartAsync(address, _stop.Token); // 3
                 _node = node;
+                _joined.SetResult();
                 if (lifecycle.IsDraining)
                     node.BeginDraining(); // which has begun meanwhile
                 return;

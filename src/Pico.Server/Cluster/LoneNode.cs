@@ -23,6 +23,9 @@ internal sealed class LoneNode(NodeLifecycle lifecycle) : ICluster, ITunnelPlace
     public bool HasRoom => true;
 
     /// <inheritdoc/>
+    public Task WhenJoined { get; } = new TaskCompletionSource().Task;
+
+    /// <inheritdoc/>
     public Task StartAsync(CancellationToken cancellationToken)
     {
         lifecycle.EndJoining();

@@ -32,7 +32,7 @@ internal sealed class ClientStreams : IDisposable
     {
         while (TryTake(endpoint.EndpointId, authenticates, oneAtATime, out var entry))
         {
-            if (!entry.Upstream.Idle.TryRelease(entry.Stream))
+            if (!entry.Upstream.Idle.TryRelease(entry.Stream, out var idle))
             {
                 if (!authenticates || !entry.IsInHandshake)
                     continue;
@@ -40,9 +40,10 @@ internal sealed class ClientStreams : IDisposable
                 return true;
             }
 
-            if (entry.Upstream.IsSilent && !entry.IsInHandshake && endpoint.Upstreams.Length > 1)
+            var mayBeFrozen = entry.Upstream.IsSilent ? endpoint.Upstreams.Length > 1 : idle >= Upstream.SilentAfter && endpoint.HasOtherAgent(entry.Upstream);
+            if (mayBeFrozen && !entry.IsInHandshake)
             {
-                _ = entry.Stream.DisposeAsync().AsTask(); // the client logs in again at another agent
+                _ = entry.Stream.DisposeAsync().AsTask(); // the client logs in again, at an agent that answers
                 continue;
             }
 
@@ -138,7 +139,7 @@ internal sealed class ClientStreams : IDisposable
     {
         public void Close()
         {
-            if (Upstream.Idle.TryRelease(Stream))
+            if (Upstream.Idle.TryRelease(Stream, out _))
                 _ = Stream.DisposeAsync().AsTask();
         }
     }

@@ -31,7 +31,7 @@ internal sealed class IdleStreams(TimeProvider time)
     private ITimer? _timer;        // under _access; there while a stream is, or was at the last look
     private Entry[] _entries = []; // under _access; the oldest first
     private int _count;            // under _access
-    private HashSet<TunnelStream>? _held; // under _access; those of ClientStreams
+    private Dictionary<TunnelStream, long>? _held; // under _access; those of ClientStreams, and since when
     private bool _closed;          // under _access
     private TimeSpan _usualLifetime = MaxAge; // under _access; for streams whose response named none
 
@@ -71,7 +71,7 @@ internal sealed class IdleStreams(TimeProvider time)
         {
             if (!_closed && !stream.IsInputClosed)
             {
-                (_held ??= []).Add(stream);
+                (_held ??= [])[stream] = time.GetTimestamp();
                 StartTimer();
                 return true;
             }
@@ -82,12 +82,16 @@ internal sealed class IdleStreams(TimeProvider time)
     }
 
     /// <summary>Gives a held stream back to its owner; false if it was closed meanwhile, or can't be used.</summary>
-    public bool TryRelease(TunnelStream stream)
+    /// <param name="stream">The stream.</param>
+    /// <param name="idle">How long it was held.</param>
+    public bool TryRelease(TunnelStream stream, out TimeSpan idle)
     {
+        idle = TimeSpan.Zero;
         lock (_access)
         {
-            if (_held is null || !_held.Remove(stream))
+            if (_held is null || !_held.Remove(stream, out var since))
                 return false;
+            idle = time.GetElapsedTime(since);
         }
 
         if (IsUnused(stream))
@@ -102,12 +106,13 @@ internal sealed class IdleStreams(TimeProvider time)
         List<TunnelStream>? dropped = null;
         lock (_access)
         {
-            _held?.RemoveWhere(stream =>
+            if (_held is { Count: > 0 })
             {
-                if (stream.IsInputClosed)
-                    (dropped ??= []).Add(stream);
-                return stream.IsInputClosed;
-            });
+                dropped = [.. _held.Keys.Where(static stream => stream.IsInputClosed)];
+                foreach (var stream in dropped)
+                    _held.Remove(stream);
+            }
+
             var kept = 0;
             for (var i = 0; i < _count; i++)
             {
@@ -131,16 +136,16 @@ internal sealed class IdleStreams(TimeProvider time)
     /// <summary>Closes all, and from now on whatever is returned.</summary>
     public void Close()
     {
-        HashSet<TunnelStream>? held;
+        TunnelStream[] held;
         lock (_access)
         {
             _closed = true;
-            (held, _held) = (_held, null);
+            (held, _held) = (_held?.Keys.ToArray() ?? [], null);
         }
 
         while (TryPop(StreamReuse.None, out var stream))
             Dispose(stream);
-        foreach (var stream in held ?? [])
+        foreach (var stream in held)
             Dispose(stream);
         Rest();
     }
@@ -173,7 +178,7 @@ internal sealed class IdleStreams(TimeProvider time)
                 var age = reuse == StreamReuse.None ? default : time.GetElapsedTime(entry.Since);
                 if (reuse == StreamReuse.Recent && age >= RecentAge)
                     break;
-                if (age >= LifetimeOf(entry))
+                if (age >= LifetimeOf(entry) || (reuse == StreamReuse.Heard && age >= Upstream.SilentAfter))
                     (expired ??= []).Add(entry.Stream);
                 else
                     stream = entry.Stream;

@@ -16,6 +16,9 @@ internal sealed class OpenRace(EndpointUpstreams endpoint, StreamClient? client,
     /// <summary>Each open has this time to itself. An agent that leaves still answers, and a second open would cost a service a connection.</summary>
     private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>An open has this time to itself once another has met a silent line. It may lead to the same frozen agent, which has several tunnels.</summary>
+    private static readonly TimeSpan ShareAfterSilence = TimeSpan.FromSeconds(1);
+
     private readonly List<OpenAttempt> _running = new(1);
     private Task? _changed; // the endpoint's next change; null during a head start
 
@@ -76,7 +79,7 @@ internal sealed class OpenRace(EndpointUpstreams endpoint, StreamClient? client,
     private async Task AwaitShareAsync(Task ended, long began, TimeSpan share, bool mayStall)
     {
         // The clock decides, since a timer can fire early. A hung upstream is ejected only after its whole share.
-        while (!ended.IsCompleted && share - time.GetElapsedTime(began) is { Ticks: > 0 } left)
+        while (!ended.IsCompleted && Shorten(share) - time.GetElapsedTime(began) is { Ticks: > 0 } left)
         {
             if (mayStall && _changed is not { IsCompleted: false })
             {
@@ -91,6 +94,9 @@ internal sealed class OpenRace(EndpointUpstreams endpoint, StreamClient? client,
             await woken.WaitAsync(wait, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
+
+    private TimeSpan Shorten(TimeSpan share) =>
+        share > ShareAfterSilence && _running.Count > 1 && _running.Exists(a => a.Upstream.IsLineSilent(endpoint)) ? ShareAfterSilence : share;
 
     // In a method of its own an upstream that throws at once fails as any other.
     private async Task<TunnelStream> OpenAsync(Upstream upstream) => await upstream.OpenAsync(client, trace, cancel.Token);

@@ -11,6 +11,11 @@ internal enum StreamReuse
     /// </summary>
     Recent,
 
+    /// <summary>
+    /// Only streams used within <see cref="Upstream.SilentAfter"/>; older ones are closed. Their agent may have frozen since, and another could serve.
+    /// </summary>
+    Heard,
+
     /// <summary>Any.</summary>
     Any,
 }

@@ -69,6 +69,9 @@ internal abstract class Upstream(string endpointId, EndpointProtocol protocol, T
     /// <summary>The one agent that it leads to (<see cref="AgentKeys"/>); 0 if it stands for all that another node has.</summary>
     public virtual ulong AgentKey => 0;
 
+    /// <summary>The one agent that all its streams lead to at present; 0 if there are several, or that is not known.</summary>
+    public virtual ulong SoleAgent => AgentKey;
+
     /// <summary>The node that holds the tunnel; empty for this one.</summary>
     public virtual string NodeId => "";
 

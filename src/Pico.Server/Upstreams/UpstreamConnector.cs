@@ -73,7 +73,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         }
 
         // A request on a kept stream would be bound to a tunnel that may not come back. An open can still go elsewhere.
-        if (reuse != StreamReuse.None && !upstream.IsResuming() && upstream.Idle.TryRent(reuse, out var stream)) // 2
+        if (reuse != StreamReuse.None && !upstream.IsResuming() && upstream.TryRentIdle(endpoint, reuse, out var stream)) // 2
         {
             upstream.OpenAbandoned(); // an idle stream proves nothing about opening one
             return ValueTask.FromResult(ConnectResult.Rented(upstream, stream));

@@ -1,3 +1,6 @@
+using System.Diagnostics.CodeAnalysis;
+using Pico.Tunnel;
+
 namespace Pico.Server.Upstreams;
 
 /// <summary>What a node knows of the line between an upstream's node and its agent.</summary>
@@ -9,10 +12,36 @@ internal static class UpstreamLines
     /// <summary>False if the upstream's tunnel is known to end with its connection.</summary>
     public static bool MayResume(this Upstream upstream) => upstream is LocalUpstream { Tunnel.CanResume: true } || upstream.NodeId.Length > 0;
 
+    /// <summary>True while the line is known to be silent, also if the upstream was replaced because of that.</summary>
+    public static bool IsLineSilent(this Upstream upstream, EndpointUpstreams endpoint) => LatestOf(upstream, endpoint).IsSilent;
+
+    /// <summary>False if all upstreams of the endpoint are known to lead to the one agent of <paramref name="upstream"/>.</summary>
+    public static bool HasOtherAgent(this EndpointUpstreams endpoint, Upstream upstream)
+    {
+        var upstreams = endpoint.Upstreams;
+        if (upstreams.Length == 1 && upstream.Weight == 1)
+            return false;
+        var agent = upstream.SoleAgent;
+        foreach (var other in upstreams)
+        {
+            if (agent == 0 || other.SoleAgent != agent)
+                return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// Takes a kept stream. Nobody probes a quiet tunnel's agent, and a request on a kept stream cannot go elsewhere. So where another agent could
+    /// serve, only a stream that was heard lately will do.
+    /// </summary>
+    public static bool TryRentIdle(this Upstream upstream, EndpointUpstreams endpoint, StreamReuse reuse, [NotNullWhen(true)] out TunnelStream? stream) =>
+        upstream.Idle.TryRent(reuse == StreamReuse.Any && endpoint.HasOtherAgent(upstream) ? StreamReuse.Heard : reuse, out stream);
+
     /// <summary>A sentence for a time-out that the line has caused; null if the line is not known to be at fault.</summary>
     public static string? ExplainLine(this Upstream upstream, EndpointUpstreams endpoint)
     {
-        var trouble = upstream is LocalUpstream local ? local.Tunnel.LineTrouble : LatestOf(upstream, endpoint).IsSilent ? "is silent" : null;
+        var trouble = upstream is LocalUpstream local ? local.Tunnel.LineTrouble : upstream.IsLineSilent(endpoint) ? "is silent" : null;
         return trouble is null ? null : $"The line to the agent of '{upstream.EndpointId}' {trouble}.";
     }
 

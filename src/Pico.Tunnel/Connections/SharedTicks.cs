@@ -7,10 +7,13 @@ internal static class SharedTicks
     public static readonly TimeSpan Step = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The time until the first of them that is at least <paramref name="delay"/> away.</summary>
-    public static TimeSpan After(TimeSpan delay, TimeProvider time)
+    public static TimeSpan After(TimeSpan delay, TimeProvider time) => After(delay, Step, time);
+
+    /// <summary>The same for moments that are <paramref name="step"/> apart. It must divide a second.</summary>
+    public static TimeSpan After(TimeSpan delay, TimeSpan step, TimeProvider time)
     {
         var withinSecond = time.GetElapsedTime(0, time.GetTimestamp() % time.TimestampFrequency);
-        var past = (withinSecond + delay).Ticks % Step.Ticks;
-        return past == 0 ? delay : delay + Step - TimeSpan.FromTicks(past);
+        var past = (withinSecond + delay).Ticks % step.Ticks;
+        return past == 0 ? delay : delay + step - TimeSpan.FromTicks(past);
     }
 }

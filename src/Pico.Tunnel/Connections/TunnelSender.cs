@@ -39,6 +39,7 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
     private SenderState _state;
     private int _joinedBy;
     private int _batches;
+    private long _dataWatched; // the loop's: DataSent at the last batch
     private long _taken; // the bytes of all earlier batches
     private int _sentOnBorrowedThread; // the bytes of the latest batches, if a thread that has other work sent them in a row
 
@@ -51,6 +52,9 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
         Sleep,
         End,
     }
+
+    /// <summary>Hears of each OPEN, ACCEPT and batch of data before it goes out.</summary>
+    public SilenceWatch? Silence { get; init; }
 
     /// <summary>Guards this object's fields and the marked ones of every stream of the tunnel.</summary>
     public Lock Gate { get; } = new();
@@ -114,6 +118,8 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
         Debug.Assert(Gate.IsHeldByCurrentThread);
         if (_state == SenderState.Closing)
             return;
+        if (type is FrameType.Open or FrameType.Accept)
+            Silence?.Watch();
         var header = new FrameHeader(type, flags, (ushort)payload.Length, id);
         var size = FrameHeader.Size + payload.Length;
         if (_overflow.Count == 0 && size <= BatchEnd - _length)
@@ -237,6 +243,12 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
 
     private ValueTask SendAsync(Block batch, int length, StreamQueue served)
     {
+        if (DataSent is var sent && sent != _dataWatched)
+        {
+            _dataWatched = sent;
+            Silence?.Watch();
+        }
+
         var sending = transport.SendBatchAsync(batch, length);
         Continue(served);
         return sending;

@@ -8,7 +8,7 @@ namespace Pico.Tunnel.Resuming;
 ///   1 the line was silent                                 the long time
 ///   2 a relaying node went away, many agents were cut,    the long time, if the agent says that it tries for so long
 ///     or the agent gave up on a resuming HELLO
-///   3 a lone close, which may be a crash                  until the agent's next probe is 3 s overdue, and at least the least time,
+///   3 a lone close, which may be a crash                  until the agent's next probe is 3 s overdue (4 s with streams), and at least the least time,
 ///   4                                                     and longer while tunnels that were cut together with it resume
 /// </code>
 /// </summary>
@@ -20,6 +20,9 @@ internal sealed record ResumeWait(ConnectionLoss Loss, TimeSpan Timeout, TimeSpa
     /// <summary>An agent that learns of the loss only by its next probe has this long to dial.</summary>
     private static readonly TimeSpan TimeToDial = TimeSpan.FromSeconds(3);
 
+    /// <summary>If that probe gets no answer at all, the agent dials 2 s later. On a long line the dial takes more than the second that is then left.</summary>
+    private static readonly TimeSpan TimeToSaveStreams = TimeSpan.FromSeconds(4);
+
     /// <summary>When the wait began. That is later than the loss if a resume has failed in between.</summary>
     public required TimeSpan Began { get; init; }
 
@@ -29,8 +32,11 @@ internal sealed record ResumeWait(ConnectionLoss Loss, TimeSpan Timeout, TimeSpa
     /// <summary>After how much silence the agent probes at the latest. Zero for an older agent, which may also stop trying after 5 s.</summary>
     public TimeSpan ProbeInterval { get; init; }
 
-    /// <summary>The agent knows of a stream, and so probes more often.</summary>
+    /// <summary>The tunnel has a stream to lose.</summary>
     public bool HasStream { get; init; }
+
+    /// <summary>The agent has accepted a stream or sent data, and no probe since, so its next probe comes sooner.</summary>
+    public bool WasInUse { get; init; }
 
     /// <summary>The node's own probe or ping went unanswered.</summary>
     public bool WasSilent { get; init; }
@@ -53,8 +59,8 @@ internal sealed record ResumeWait(ConnectionLoss Loss, TimeSpan Timeout, TimeSpa
     {
         if (IsLong)
             return Timeout;
-        var untilProbe = (HasStream ? SilenceWatch.AgentProbeInterval : ProbeInterval) - Silence;
-        var length = KeepsTrying ? Max(MinTimeout, untilProbe + TimeToDial) : MinTimeout; // 3
+        var untilProbe = (WasInUse ? SilenceWatch.AgentProbeInterval : ProbeInterval) - Silence;
+        var length = KeepsTrying ? Max(MinTimeout, untilProbe + (HasStream ? TimeToSaveStreams : TimeToDial)) : MinTimeout; // 3
         length = Max(length, extendedTo - Began ?? TimeSpan.Zero); // 4
         return length < Timeout ? length : Timeout;
     }

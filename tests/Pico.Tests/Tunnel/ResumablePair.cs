@@ -32,9 +32,10 @@ internal sealed class ResumablePair : IAsyncDisposable
 
     public TunnelConnection Server { get; private set; } = null!;
 
-    public static async Task<ResumablePair> CreateAsync(Wire wire, ResumeTable? table = null, long budget = 16 * 1024 * 1024, bool keepsBuffer = false)
+    public static async Task<ResumablePair> CreateAsync(
+        Wire wire, ResumeTable? table = null, long budget = 16 * 1024 * 1024, bool keepsBuffer = false, TimeSpan? silentAfter = null)
     {
-        var options = TunnelOptions.Default with { ReplayBudget = new ReplayBudget(budget), KeepsReceiveBuffer = keepsBuffer };
+        var options = TunnelOptions.Default with { ReplayBudget = new ReplayBudget(budget), KeepsReceiveBuffer = keepsBuffer, SilentAfter = silentAfter };
         var pair = new ResumablePair(table ?? new ResumeTable(Timeout, maxWaiting: 10), options);
         pair._wires.Add(wire);
         var accepting = TunnelConnection.AcceptAsync(

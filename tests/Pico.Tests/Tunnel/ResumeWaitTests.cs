@@ -18,20 +18,21 @@ public sealed class ResumeWaitTests
     [InlineData(4, 5.9, false, 5, 5)]
     [InlineData(4, 6, false, 5, 120)] // its probe has not come, so the line was silent
     [InlineData(4, 0, true, 5, 5)]
-    [InlineData(4, 0, true, 1, 4)]
+    [InlineData(4, 0, true, 1, 5)]
     [InlineData(4, 0, true, 30, 30)]
     [InlineData(4, 0, true, 600, 120)]
     [InlineData(3600, 0, false, 5, 120)]
     [InlineData(0, 0, false, 5, 5)] // an older agent
     [InlineData(0, 9, false, 5, 5)]
-    public void LoneClose_IsAwaitedUntilTheNextProbeIsOverdue(int probeInterval, double silence, bool hasStream, int least, double expected)
+    public void LoneClose_IsAwaitedUntilTheNextProbeIsOverdue(int probeInterval, double silence, bool isBusy, int least, double expected)
     {
         var wait = new ResumeWait(Loss(0, 0, 0), Long, Seconds(least))
         {
             Began = TimeSpan.Zero,
             ProbeInterval = Seconds(probeInterval),
             Silence = Seconds(silence),
-            HasStream = hasStream,
+            HasStream = isBusy,
+            WasInUse = isBusy,
         };
 
         Assert.Equal(Seconds(expected), wait.Length(extendedTo: null));
@@ -176,13 +177,13 @@ public sealed class ResumeWaitTests
     }
 
     [Fact(Timeout = 180_000)]
-    public async Task IdleAgent_WhoseNatForgetsSilently_NoticesAfterSixSeconds()
+    public async Task IdleAgent_WhoseNatForgetsSilently_NoticesAfterSevenSeconds()
     {
         var wire = new Wire();
         await using var pair = await CreateIdleAsync(wire);
         wire.Silence();
 
-        await pair.Clock.ElapseAsync(Seconds(4));
+        await pair.Clock.ElapseAsync(Seconds(5));
         await pair.Clock.ElapseAsync(Seconds(1));
         await pair.Clock.ElapseAsync(Seconds(1));
 
@@ -199,8 +200,8 @@ public sealed class ResumeWaitTests
 
         wire.Server.Abort();
 
-        Assert.Equal(Seconds(7), await pair.ServerOwner.Lost.Reader.ReadAsync(Cancel));
-        pair.Clock.Advance(Seconds(6.9));
+        Assert.Equal(Seconds(8), await pair.ServerOwner.Lost.Reader.ReadAsync(Cancel));
+        pair.Clock.Advance(Seconds(7.9));
         await pair.ResumeAsync(new Wire(), Cancel);
         await opening;
     }

@@ -7,6 +7,8 @@ namespace Pico.Tests.Tunnel;
 internal sealed class Wire
 {
     private readonly TaskCompletionSource _broken = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly End _up;
+    private readonly End _down;
     private volatile bool _isSilent;
 
     /// <param name="up">How many bytes pass from the client.</param>
@@ -17,13 +19,19 @@ internal sealed class Wire
     {
         var (client, server) = MemoryTransport.CreateStreams(capacity: 64 * 1024);
         Action broke = breaksSilently ? Silence : Cut;
-        Client = new WebSocketTransport(new End(this, client, up, largestRead, broke), isClient: true, "node");
-        Server = new WebSocketTransport(new End(this, server, down, largestRead, broke), isClient: false, "agent");
+        Client = new WebSocketTransport(_up = new End(this, client, up, largestRead, broke), isClient: true, "node");
+        Server = new WebSocketTransport(_down = new End(this, server, down, largestRead, broke), isClient: false, "agent");
     }
 
     public TunnelTransport Client { get; }
 
     public TunnelTransport Server { get; }
+
+    /// <summary>How many messages the client has written.</summary>
+    public int MessagesUp => _up.Writes;
+
+    /// <summary>How many messages the server has written.</summary>
+    public int MessagesDown => _down.Writes;
 
     /// <summary>Completes when it was cut or silenced.</summary>
     public Task Broken => _broken.Task;
@@ -48,6 +56,9 @@ internal sealed class Wire
         // A pipe's writer is not safe against a disposal on another thread.
         private readonly Lock _lock = new();
         private bool _isDisposed;
+        private int _writes;
+
+        public int Writes => Volatile.Read(ref _writes);
 
         public override bool CanRead => true;
 
@@ -72,6 +83,7 @@ internal sealed class Wire
         {
             var count = wire._isSilent ? 0 : (int)Math.Min(buffer.Length, left);
             left -= count;
+            Interlocked.Increment(ref _writes);
             Task writing;
             lock (_lock)
             {

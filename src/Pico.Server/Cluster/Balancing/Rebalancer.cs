@@ -26,6 +26,9 @@ internal sealed partial class Rebalancer(
     /// <inheritdoc/>
     public bool HasRoom => peers.Count == 0 || BalanceRule.HasRoom(tunnels.All.Count(static t => t.IsInUse), Others());
 
+    /// <inheritdoc/>
+    public Task WhenJoined => peers.WhenFirstCame;
+
     /// <summary>Begins to look, each node at moments of its own.</summary>
     public void Start() => _timer = time.CreateTimer(static state => ((Rebalancer)state!).Look(), this, Interval * (1 + Random.Shared.NextDouble()), Interval);
 

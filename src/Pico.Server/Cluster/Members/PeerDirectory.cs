@@ -10,6 +10,7 @@ namespace Pico.Server.Cluster.Members;
 internal sealed class PeerDirectory(NodeIdentity node, LifeRegistry lives)
 {
     private readonly ConcurrentDictionary<NodeLife, PeerNode> _peers = new();
+    private readonly TaskCompletionSource _firstCame = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _locating = new(); // a peer's facts and this node's zone are compared at one moment
 
     /// <summary>A node is up.</summary>
@@ -35,7 +36,10 @@ internal sealed class PeerDirectory(NodeIdentity node, LifeRegistry lives)
     public int Count => _peers.Count;
 
     /// <summary>True once another node has been up.</summary>
-    public bool HadAny { get; private set; }
+    public bool HadAny => _firstCame.Task.IsCompleted;
+
+    /// <summary>Completes when <see cref="HadAny"/> becomes true.</summary>
+    public Task WhenFirstCame => _firstCame.Task;
 
     /// <summary>Finds a life that is up.</summary>
     public bool TryGet(NodeLife life, [NotNullWhen(true)] out PeerNode? peer) => _peers.TryGetValue(life, out peer);
@@ -79,7 +83,7 @@ internal sealed class PeerDirectory(NodeIdentity node, LifeRegistry lives)
     internal void Add(PeerNode peer)
     {
         _peers[peer.Life] = peer;
-        HadAny = true;
+        _firstCame.TrySetResult();
         Came?.Invoke(peer);
     }
 

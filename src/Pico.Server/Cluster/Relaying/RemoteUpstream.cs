@@ -12,6 +12,7 @@ namespace Pico.Server.Cluster.Relaying;
 internal sealed class RemoteUpstream(PeerNode peer, string endpointId, ulong agentKey, RouteValue route, TimeProvider time) : Upstream(endpointId, route.Protocol, time)
 {
     private int _weight = route.Count;
+    private ulong _soleAgent = route.SoleAgent;
 
     /// <summary>The node.</summary>
     public PeerNode Peer { get; } = peer;
@@ -21,6 +22,9 @@ internal sealed class RemoteUpstream(PeerNode peer, string endpointId, ulong age
 
     /// <inheritdoc/>
     public override ulong AgentKey => agentKey;
+
+    /// <inheritdoc/>
+    public override ulong SoleAgent => agentKey != 0 ? agentKey : Volatile.Read(ref _soleAgent);
 
     /// <inheritdoc/>
     public override Proximity Proximity => Peer.Proximity;
@@ -59,7 +63,11 @@ internal sealed class RemoteUpstream(PeerNode peer, string endpointId, ulong age
     protected override bool KeepsIdle => IsOpen && !Peer.IsDraining;
 
     /// <summary>It has another number of upstreams.</summary>
-    public void Update(RouteValue route) => Volatile.Write(ref _weight, route.Count);
+    public void Update(RouteValue route)
+    {
+        Volatile.Write(ref _weight, route.Count);
+        Volatile.Write(ref _soleAgent, route.SoleAgent);
+    }
 
     /// <inheritdoc/>
     public override bool TryTake() => IsPreferred && base.TryTake();

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
 using Pico.Server.Upstreams;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Cluster.Routes;
 
@@ -55,7 +56,7 @@ internal sealed partial class RoutePublisher(RouteTable routes, ILogger<RoutePub
             if (here.IsEmpty)
                 gossip.Remove(endpointId);
             else
-                gossip.Set(endpointId, (RouteOf(here, endpoint!.Withdrawals) with { IsByAgent = agents is not null }).Encode());
+                gossip.Set(endpointId, (RouteOf(here, endpoint!.Withdrawals) with { IsByAgent = agents is not null, SoleAgent = SoleAgentOf(here) }).Encode());
         }
         finally
         {
@@ -74,6 +75,15 @@ internal sealed partial class RoutePublisher(RouteTable routes, ILogger<RoutePub
         }
 
         return endpoint.Policy.Session is not null;
+    }
+
+    /// <summary>Only HTTP keeps idle streams, so only there do other nodes ask whether the endpoint has a second agent.</summary>
+    private static ulong SoleAgentOf(ReadOnlySpan<Upstream> upstreams)
+    {
+        var agent = upstreams[0].Protocol == EndpointProtocol.Tcp ? 0 : upstreams[0].AgentKey;
+        foreach (var upstream in upstreams)
+            agent = agent != 0 && upstream.AgentKey == agent ? agent : 0;
+        return agent;
     }
 
     private RouteValue RouteOf(ReadOnlySpan<Upstream> upstreams, ushort withdrawals)

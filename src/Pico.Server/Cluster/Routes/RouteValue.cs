@@ -7,16 +7,16 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Cluster.Routes;
 
 /// <summary>
-/// What a node has of one endpoint: in the gossip the value under the endpoint's ID. Numbers are big-endian. It may end after the count or the
-/// withdrawals, and more may follow.
+/// What a node has of one endpoint: in the gossip the value under the endpoint's ID. Numbers are big-endian. It may end after the count, the
+/// withdrawals, the traits or the policy, and more may follow.
 /// <code>
-///   protocol (1) │ count (2) │ withdrawals (2) │ traits, 0x40 for "private", 0x80 for "by agent" (1) │ length (2) │ policy
+///   protocol (1) │ count (2) │ withdrawals (2) │ traits, 0x40 for "private", 0x80 for "by agent" (1) │ length (2) │ policy │ sole agent (8)
 /// </code>
 /// </summary>
 /// <param name="Protocol">What they speak.</param>
 /// <param name="Count">How many upstreams there are, at least 1.</param>
 /// <param name="Withdrawals">Another number each time that an upstream was withdrawn: idle streams there may lead to one that is gone.</param>
-/// <param name="Traits">What is true of all of them.</param>
+/// <param name="Traits">What is true of all of them, and <see cref="UpstreamTraits.Announced"/> if that is true of one.</param>
 internal readonly record struct RouteValue(EndpointProtocol Protocol, int Count, ushort Withdrawals = 0, UpstreamTraits Traits = UpstreamTraits.None)
 {
     /// <summary>Stands between the endpoint and the agent in the key of one agent's route. No endpoint ID has it, so older nodes skip such keys.</summary>
@@ -34,8 +34,11 @@ internal readonly record struct RouteValue(EndpointProtocol Protocol, int Count,
     /// <summary>What they ask for together.</summary>
     public EndpointPolicy Policy { get; init; } = EndpointPolicy.None;
 
-    /// <summary>The endpoint has sessions, so each agent has a route of its own. This one is for nodes that do not know those.</summary>
+    /// <summary>The endpoint has sessions or destinations, so each agent has its own route. This one is for nodes that do not know those.</summary>
     public bool IsByAgent { get; init; }
+
+    /// <summary>The key of the agent that all of them lead to; 0 if there are several, or the node does not say.</summary>
+    public ulong SoleAgent { get; init; }
 
     /// <summary>As a value of the gossip.</summary>
     public byte[] Encode()
@@ -44,11 +47,13 @@ internal readonly record struct RouteValue(EndpointProtocol Protocol, int Count,
         // Policies that fit alone may not fit together. A part of the rule would let in whom the whole keeps out.
         if (policy.Length > EndpointPolicy.MaxLength)
             policy = new EndpointPolicy { Access = AccessRule.Nobody }.Encode();
-        var value = new byte[policy.Length == 0 ? LengthAt : PolicyAt + policy.Length];
+        var value = new byte[SoleAgent != 0 ? PolicyAt + policy.Length + sizeof(ulong) : policy.Length == 0 ? LengthAt : PolicyAt + policy.Length];
         value[0] = (byte)Protocol;
         BinaryPrimitives.WriteUInt16BigEndian(value.AsSpan(1), (ushort)Math.Clamp(Count, 1, ushort.MaxValue));
         BinaryPrimitives.WriteUInt16BigEndian(value.AsSpan(WithdrawalsAt), Withdrawals);
         value[TraitsAt] = (byte)((byte)Traits | (Policy.IsPrivate ? PrivateBit : 0) | (IsByAgent ? ByAgentBit : 0));
+        if (SoleAgent != 0)
+            BinaryPrimitives.WriteUInt64BigEndian(value.AsSpan(PolicyAt + policy.Length), SoleAgent);
         if (policy.Length == 0)
             return value;
         BinaryPrimitives.WriteUInt16BigEndian(value.AsSpan(LengthAt), (ushort)policy.Length);
@@ -69,9 +74,16 @@ internal readonly record struct RouteValue(EndpointProtocol Protocol, int Count,
         route = new RouteValue((EndpointProtocol)value[0], BinaryPrimitives.ReadUInt16BigEndian(value[1..]), withdrawals, traits)
         {
             IsByAgent = (bits & ByAgentBit) != 0,
+            SoleAgent = ReadSoleAgent(value),
             Policy = (bits & PrivateBit) == 0 ? policy : policy with { IsPrivate = true },
         };
         return route.Count > 0 && Enum.IsDefined(route.Protocol);
+    }
+
+    private static ulong ReadSoleAgent(ReadOnlySpan<byte> value)
+    {
+        var start = value.Length < PolicyAt ? value.Length : PolicyAt + BinaryPrimitives.ReadUInt16BigEndian(value[LengthAt..]);
+        return start + sizeof(ulong) <= value.Length ? BinaryPrimitives.ReadUInt64BigEndian(value[start..]) : 0;
     }
 
     // This node cannot enforce a policy that it cannot parse, so it denies all clients.

@@ -5,4 +5,7 @@ internal interface ITunnelPlacement
 {
     /// <summary>True unless this node has more tunnels than the mean of the cluster's.</summary>
     bool HasRoom { get; }
+
+    /// <summary>Completes when this node first meets another. Until then it is the only place for a tunnel.</summary>
+    Task WhenJoined { get; }
 }

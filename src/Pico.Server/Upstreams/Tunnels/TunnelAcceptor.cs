@@ -39,21 +39,31 @@ internal sealed partial class TunnelAcceptor(
     /// <summary>Answers an agent's HELLO, and starts its tunnel. Throws <see cref="TunnelException"/> if it is not admitted.</summary>
     public async Task AdmitAsync(TunnelTransport transport, TunnelOptions options, TunnelHello agent, VerifiedToken token) // 4
     {
-        if (admission.Judge(agent, token) is { } refusal)
+        var isAlone = admission.IsAloneFor(agent);
+        if (admission.Judge(isAlone ? agent with { AcceptsDuplicate = true } : agent, token) is { } refusal)
             await new Handshake(transport, options, time).RefuseAsync(refusal.Error, refusal.Message, CancellationToken.None);
         var hasBuffer = TryTakeBuffer();
         try
         {
             var handshake = new Handshake(transport, hasBuffer ? options with { KeepsReceiveBuffer = true } : options, time);
             var handler = newHandler();
-            var tunnel = await TunnelConnection.AdmitAsync(handshake, agent, admission.Node.Hello(), handler, _logger, CancellationToken.None);
+            var hello = admission.Node.Hello() with { IsAlone = isAlone };
+            var tunnel = await TunnelConnection.AdmitAsync(handshake, agent, hello, handler, _logger, CancellationToken.None);
             _ = RunAsync(tunnel, token, handler, hasBuffer); // 5
+            if (isAlone)
+                _ = AnnounceJoinedAsync(tunnel);
         }
         catch
         {
             Leave(token, hasBuffer);
             throw;
         }
+    }
+
+    private async Task AnnounceJoinedAsync(TunnelConnection tunnel)
+    {
+        if (await Task.WhenAny(tunnel.Completion, admission.WhenJoined) != tunnel.Completion)
+            tunnel.AnnounceJoined();
     }
 
     // An idle tunnel holds this method's state, so it calls no other asynchronous one while it waits.

@@ -37,11 +37,17 @@ internal sealed class TunnelAdmission(
     /// <summary>True once the node drains.</summary>
     public bool IsDraining => lifecycle.IsDraining;
 
+    /// <inheritdoc cref="ITunnelPlacement.WhenJoined"/>
+    public Task WhenJoined => placement.WhenJoined;
+
     /// <summary>How many streams one tunnel may have.</summary>
     public StreamCap Streams { get; } = new(options.Limits.StreamsPerTunnel, metrics);
 
     /// <summary>The reasons for which agents were not admitted, and how often so far.</summary>
     public IEnumerable<(TunnelError Reason, long Count)> Refusals => _refusals.Select(static (count, reason) => ((TunnelError)reason, count)).Where(static r => r.count > 0);
+
+    /// <summary>True if <paramref name="agent"/> is to be told that this node is alone. A node that is not ready may be about to meet others.</summary>
+    public bool IsAloneFor(TunnelHello agent) => agent.AcceptsLoneNode && lifecycle.IsReady && !WhenJoined.IsCompleted;
 
     /// <summary>Null to admit <paramref name="agent"/>, which is counted then until <see cref="Leave"/>; else the reason not to.</summary>
     public TunnelEnd? Judge(TunnelHello agent, VerifiedToken token)

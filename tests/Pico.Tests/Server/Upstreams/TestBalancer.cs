@@ -10,6 +10,7 @@ internal sealed class TestBalancer : IDisposable
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly ConcurrentDictionary<Socket, bool> _isSilent = new();
     private volatile IPEndPoint? _target;
+    private int _passed;
 
     public TestBalancer(IPEndPoint target)
     {
@@ -22,6 +23,9 @@ internal sealed class TestBalancer : IDisposable
 
     /// <summary>Where new connections go; null closes them.</summary>
     public IPEndPoint? Target { get => _target; set => _target = value; }
+
+    /// <summary>How many connections it has passed on to a node.</summary>
+    public int Passed => Volatile.Read(ref _passed);
 
     /// <summary>Resets the present connections at both ends.</summary>
     public void Cut()
@@ -62,6 +66,7 @@ internal sealed class TestBalancer : IDisposable
         (_isSilent[near], _isSilent[far]) = (false, false);
         if (_target is { } target)
         {
+            Interlocked.Increment(ref _passed);
             await far.ConnectAsync(target).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await Task.WhenAny(PassAsync(near, far), PassAsync(far, near));
         }

@@ -4,9 +4,14 @@ namespace Pico.Server.Proxy.General.H2c;
 /// The HTTP/2 client of one upstream. It is closed when the upstream and its last request have left it: .NET fails a request whose client is closed
 /// before the head is sent.
 /// </summary>
-internal sealed class H2cClient(HttpMessageInvoker invoker)
+internal sealed class H2cClient(HttpMessageInvoker invoker, TimeProvider time)
 {
     private int _users = 1; // the upstream, until it is withdrawn
+    private bool _isRetired;
+    private long _usedAt = time.GetTimestamp();
+
+    /// <summary>How long ago a request last began or ended.</summary>
+    public TimeSpan Idle => time.GetElapsedTime(Volatile.Read(ref _usedAt));
 
     /// <summary>Sends the requests. Use it only after entering this client.</summary>
     public HttpMessageInvoker Invoker => invoker;
@@ -14,6 +19,7 @@ internal sealed class H2cClient(HttpMessageInvoker invoker)
     /// <summary>Counts a request in; false if the client is closed. Paired with <see cref="Exit"/>.</summary>
     public bool TryEnter()
     {
+        Volatile.Write(ref _usedAt, time.GetTimestamp());
         while (Volatile.Read(ref _users) is > 0 and var users)
         {
             if (Interlocked.CompareExchange(ref _users, users + 1, users) == users)
@@ -23,10 +29,18 @@ internal sealed class H2cClient(HttpMessageInvoker invoker)
         return false;
     }
 
-    /// <summary>Counts a request out, or the upstream.</summary>
+    /// <summary>Counts a request out.</summary>
     public void Exit()
     {
+        Volatile.Write(ref _usedAt, time.GetTimestamp());
         if (Interlocked.Decrement(ref _users) == 0)
             invoker.Dispose();
+    }
+
+    /// <summary>Counts the upstream out. Only the first call does.</summary>
+    public void Retire()
+    {
+        if (!Interlocked.Exchange(ref _isRetired, true))
+            Exit();
     }
 }

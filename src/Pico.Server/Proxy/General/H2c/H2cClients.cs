@@ -28,20 +28,26 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
     private readonly ConditionalWeakTable<Upstream, H2cClient> _clients = [];
     private readonly Lock _making = new(); // an upstream tells only one client that it is withdrawn
 
-    /// <summary>The client of <paramref name="upstream"/>.</summary>
-    public H2cClient Get(Upstream upstream)
+    /// <summary>
+    /// The client of <paramref name="upstream"/>. Where another agent could serve, a client that has been idle is replaced: its agent may have frozen
+    /// since, and only a request that waits for a new connection can still go elsewhere.
+    /// </summary>
+    public H2cClient Get(EndpointUpstreams endpoint, Upstream upstream)
     {
-        if (_clients.TryGetValue(upstream, out var client))
+        if (_clients.TryGetValue(upstream, out var client) && WillDo(client))
             return client;
         lock (_making)
-            return _clients.GetValue(upstream, Create);
-    }
+        {
+            if (_clients.TryGetValue(upstream, out var former) && WillDo(former))
+                return former;
+            client = new H2cClient(new HttpMessageInvoker(new RequestBodyHandler(Handler(upstream))), time);
+            _clients.AddOrUpdate(upstream, client);
+            upstream.OnWithdrawn(client.Retire);
+            former?.Retire();
+            return client;
+        }
 
-    private H2cClient Create(Upstream upstream)
-    {
-        var client = new H2cClient(new HttpMessageInvoker(new RequestBodyHandler(Handler(upstream))));
-        upstream.OnWithdrawn(client.Exit);
-        return client;
+        bool WillDo(H2cClient found) => found.Idle < Upstream.SilentAfter || !endpoint.HasOtherAgent(upstream);
     }
 
     private SocketsHttpHandler Handler(Upstream upstream) => new()
@@ -69,10 +75,20 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            var stream = await upstream.OpenAsync(client: null, trace, cancel.Token);
+            routes.TryGet(upstream.EndpointId, out var endpoint);
+            var opening = upstream.OpenAsync(client: null, trace, cancel.Token).AsTask();
+            if (endpoint is not null && await FallsSilentAsync(endpoint, upstream, opening))
+            {
+                await cancel.CancelAsync();
+                await ((Task)opening).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                // The service is not to blame, and the upstream is left out already.
+                if (opening.IsCanceled)
+                    throw new StreamNotOpenedException(new(StreamError.ServiceTimeout, $"The line to the agent of '{endpoint.EndpointId}' is silent."));
+            }
+
+            var stream = await opening;
             connector.Accepted(upstream);
-            if (routes.TryGet(upstream.EndpointId, out var endpoint))
-                endpoint.NotePresent();
+            endpoint?.NotePresent();
             stream.Traffic = metrics.TrafficOf(upstream.EndpointId);
             return stream.AsStream();
         }
@@ -84,6 +100,19 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
         {
             throw Refused(upstream, new StreamException(StreamError.ServiceTimeout, $"The service of '{upstream.EndpointId}' accepted no connection in time.", e));
         }
+    }
+
+    /// <summary>True as soon as the open waits for a silent line while another upstream is left. False if it ends first.</summary>
+    private static async Task<bool> FallsSilentAsync(EndpointUpstreams endpoint, Upstream upstream, Task opening)
+    {
+        for (var changed = endpoint.Changed; !opening.IsCompleted; changed = endpoint.Changed)
+        {
+            if (upstream.IsLineSilent(endpoint) && Array.Exists(endpoint.Upstreams.ToArray(), static other => other is { IsOpen: true, IsSilent: false }))
+                return true;
+            await Task.WhenAny(opening, changed);
+        }
+
+        return false;
     }
 
     private StreamNotOpenedException Refused(Upstream upstream, StreamException reason)

@@ -110,7 +110,7 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
             watch?.BeginUpstream(endpoint.EndpointId);
             watch?.Connected(upstream, isReused: false);
             var mayPass = ContextAdmission.MayPass(exchange.Context, upstream);
-            (result, var isOver) = mayPass ? await TryAsync(exchange, upstream) : (new(ProxyError.ClientGone), true); // 2
+            (result, var isOver) = mayPass ? await TryAsync(exchange, endpoint, upstream) : (new(ProxyError.ClientGone), true); // 2
             watch?.EndUpstream(result.Error);
             upstream.OpenAbandoned(); // a request on an open connection proves nothing about opening one
             upstream.EndRequest();
@@ -126,10 +126,10 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
     }
 
     /// <summary>Sends the request to <paramref name="upstream"/>; it is not over if another may be tried.</summary>
-    private async Task<(ForwardResult Result, bool IsOver)> TryAsync(Exchange exchange, Upstream upstream)
+    private async Task<(ForwardResult Result, bool IsOver)> TryAsync(Exchange exchange, EndpointUpstreams endpoint, Upstream upstream)
     {
         var (context, clock, body, watch, isUpgrade, config) = exchange;
-        var client = clients.Get(upstream);
+        var client = clients.Get(endpoint, upstream);
         if (!client.TryEnter())
             return (new(ProxyError.NoAvailableUpstreams, "The upstream was withdrawn."), false);
 

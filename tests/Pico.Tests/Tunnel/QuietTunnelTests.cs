@@ -1,0 +1,153 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Tunnel;
+using Pico.Tunnel.Connections;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Resuming;
+
+namespace Pico.Tests.Tunnel;
+
+/// <summary>Who probes a quiet tunnel, and when. The clock moves only when a test says so.</summary>
+public sealed class QuietTunnelTests
+{
+    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(50);
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact(Timeout = 180_000)]
+    public async Task Tunnel_WithAnIdleSession_CarriesOneProbeAndItsAnswerInFiveSeconds()
+    {
+        var wire = new Wire();
+        await using var pair = await CreateUsedAsync(wire);
+        await PassAsync(pair, wire, seconds: 4);
+        var (up, down) = (wire.MessagesUp, wire.MessagesDown);
+
+        await PassAsync(pair, wire, seconds: 50);
+
+        Assert.Equal((10, 10), (wire.MessagesUp - up, wire.MessagesDown - down));
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Node_ThatWritesToAFrozenAgentsIdleSession_KnowsWithinThreeSeconds_AndNotBefore()
+    {
+        var wire = new Wire();
+        await using var pair = await CreateUsedAsync(wire);
+        var (server, _) = await pair.OpenAsync(Cancel);
+        await PassAsync(pair, wire, seconds: 3);
+        wire.Silence();
+        var down = wire.MessagesDown;
+        pair.Clock.Advance(TimeSpan.FromSeconds(5));
+        Assert.Equal((down, false), (wire.MessagesDown, pair.Server.IsSilent));
+
+        await server.WriteAsync(new byte[1], Cancel);
+        await Eventually.TrueAsync(() => wire.MessagesDown > down);
+        Advance(pair.Clock, seconds: 2);
+        Assert.False(pair.Server.IsSilent);
+        Advance(pair.Clock, seconds: 0.6);
+
+        Assert.True(pair.Server.IsSilent);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Node_ThatOnlyWaitsForAFrozenAgent_KnowsAfterItsPing()
+    {
+        var wire = new Wire();
+        await using var pair = await CreateUsedAsync(wire);
+        await PassAsync(pair, wire, seconds: 3);
+        wire.Silence();
+
+        Advance(pair.Clock, seconds: 14);
+
+        Assert.True(pair.Server.IsSilent);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Agent_WhoseNatForgetsBetweenTwoRequests_KnowsWithinThreeSeconds()
+    {
+        var wire = new Wire();
+        await using var pair = await CreateUsedAsync(wire);
+        wire.Silence();
+
+        Advance(pair.Clock, seconds: 3.05);
+
+        Assert.True(pair.Client.IsSilent);
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData(0.5, 5)] // the agent's next probe is due within a second
+    [InlineData(3, 7)] // it has probed 2 s ago, and does so again in 3 s
+    public async Task Node_AfterALoneReset_WaitsForTheAgentsNextProbeAndADial(double quiet, double wait)
+    {
+        var wire = new Wire();
+        await using var pair = await CreateUsedAsync(wire);
+        await PassAsync(pair, wire, quiet);
+
+        wire.Silence();
+        wire.Server.Abort();
+
+        Assert.Equal(wait, (await pair.ServerOwner.Lost.Reader.ReadAsync(Cancel)).TotalSeconds, tolerance: 0.1);
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData(true, 0.4)]
+    [InlineData(false, 1)]
+    public async Task OlderPeer_WithAnIdleSession_IsProbedAgainAndAgain(bool isAgent, double seconds)
+    {
+        var (wire, clock, owner) = (new Wire(), new TestClock(), new ResumablePair.Owner());
+        var options = TunnelOptions.Default with { SilentAfter = TimeSpan.FromSeconds(2), ResumeTable = new ResumeTable(ResumablePair.Timeout, maxWaiting: 1) };
+        var (far, self) = (isAgent ? wire.Client : wire.Server, new TunnelHello { Id = "self", CanResume = true });
+        await Handshake.SendHelloAsync(far, new TunnelHello { Id = "older", CanResume = isAgent, Resumption = isAgent ? null : new() { Tunnel = 1 } });
+        await using var tunnel = isAgent
+            ? await TunnelConnection.AcceptAsync(wire.Server, self, static _ => null, owner, options, clock, NullLogger.Instance, Cancel)
+            : await TunnelConnection.ConnectAsync(wire.Client, self, owner, options, clock, NullLogger.Instance, Cancel);
+        tunnel.Start();
+        byte[] frames = [.. Frames.Open(isAgent ? 1u : 2u), .. Frames.Data(isAgent ? 1u : 2u, 1)];
+        await far.SendAsync(Frames.Record(frames, position: 0));
+        await clock.WhenTimerAsync(TimeSpan.FromSeconds(seconds));
+
+        for (var round = 0; round < 8; round++)
+        {
+            var before = Sent();
+            clock.Advance(TimeSpan.FromSeconds(seconds));
+            await Eventually.TrueAsync(() => Sent() > before);
+            await far.SendAsync(Frames.Record([], (uint)frames.Length));
+            await Eventually.TrueAsync(() => tunnel.KeepAlive.LastReceived == clock.GetTimestamp());
+        }
+
+        wire.Cut();
+
+        int Sent() => isAgent ? wire.MessagesDown : wire.MessagesUp;
+    }
+
+    /// <summary>A tunnel with one session, which has just carried a request and its answer.</summary>
+    private static async Task<ResumablePair> CreateUsedAsync(Wire wire)
+    {
+        var pair = await ResumablePair.CreateAsync(wire, silentAfter: TimeSpan.FromSeconds(2));
+        await Eventually.TrueAsync(() => pair.Server.RoundTripTime > TimeSpan.Zero && pair.Client.RoundTripTime > TimeSpan.Zero);
+        var (server, client) = await pair.OpenAsync(Cancel);
+        await server.WriteAsync(new byte[100], Cancel);
+        await client.Input.ReadAtLeastAsync(100, Cancel);
+        pair.Clock.Advance(TimeSpan.FromTicks(1));
+        await client.WriteAsync(new byte[100], Cancel);
+        await server.Input.ReadAtLeastAsync(100, Cancel);
+        return pair;
+    }
+
+    private static void Advance(TestClock clock, double seconds)
+    {
+        for (var passed = TimeSpan.Zero; passed < TimeSpan.FromSeconds(seconds); passed += Step)
+            clock.Advance(Step);
+    }
+
+    /// <summary>Lets time pass. The clock stands still while a probe and its answer are under way.</summary>
+    private static async Task PassAsync(ResumablePair pair, Wire wire, double seconds)
+    {
+        for (var passed = TimeSpan.Zero; passed < TimeSpan.FromSeconds(seconds); passed += Step)
+        {
+            var before = wire.MessagesUp + wire.MessagesDown;
+            pair.Clock.Advance(Step);
+            var now = pair.Clock.GetTimestamp();
+            if (wire.MessagesUp + wire.MessagesDown != before)
+                await Eventually.TrueAsync(() => pair.Client.KeepAlive.LastReceived > now - Step.Ticks && pair.Server.KeepAlive.LastReceived > now - Step.Ticks);
+        }
+    }
+}
