@@ -74,7 +74,8 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
     {
         if (Unwritten > MaxWaiting)
             return null;
-        var entry = new ConnectionEntry(endpoint.Id, caller, _time) { Destination = endpoint.Allow is null ? endpoint.Authority : destination, Subject = subject };
+        var target = endpoint.Allow is null ? endpoint.Authority : destination;
+        var entry = new ConnectionEntry(endpoint.Id, caller, _time) { Destination = target, Subject = subject };
         lock (_lock)
             return !_isClosed && _open.Add(entry) ? entry : null;
     }

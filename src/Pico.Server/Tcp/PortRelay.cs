@@ -16,7 +16,7 @@ internal sealed partial class PortRelay(TcpRelay relay, ProxyOptions options, Ti
     /// <summary>How long a client may take for its request. An agent that reads the request itself allows the same.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Serves one connection. A client that cannot be served, or still waits for an agent when <paramref name="waitOver"/> fires, is refused.</summary>
+    /// <summary>Serves one connection. A client that still waits for an agent when <paramref name="waitOver"/> fires is refused.</summary>
     public async Task ServeAsync(ConnectionContext connection, string endpointId, CancellationToken waitOver, CancellationToken cut)
     {
         var client = new PortClient(connection, options, time);

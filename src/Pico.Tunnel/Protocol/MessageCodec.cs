@@ -52,7 +52,8 @@ internal static class MessageCodec
 
     private static class OpenField
     {
-        public const byte Window = 1, Protocol = 2, RegistrationId = 3, EndpointId = 4, ClientAddress = 5, Trace = 6, AgentKey = 7, Destination = 8, Subject = 9;
+        public const byte Window = 1, Protocol = 2, RegistrationId = 3, EndpointId = 4, ClientAddress = 5, Trace = 6, AgentKey = 7;
+        public const byte Destination = 8, Subject = 9;
     }
 
     private static class LineField

@@ -28,7 +28,8 @@ public sealed class ProxyFailoverTests
                 """);
         }
 
-        var connections = await vendor.RunAsync("set -e; for i in $(seq 20); do for x in 5 connect; do nc -z -X $x -x 127.0.0.1:1080 10.2.0.5 5432; done; done");
+        var connections = await vendor.RunAsync(
+            "set -e; for i in $(seq 20); do for x in 5 connect; do nc -z -X $x -x 127.0.0.1:1080 10.2.0.5 5432; done; done");
         var nowhere = await vendor.RunAsync("nc -z -X 5 -x 127.0.0.1:1080 10.2.0.6 5432; curl -s localhost:8003/metrics");
 
         connections.Succeeded();

@@ -82,6 +82,7 @@ internal static class EndpointPart
 
         public override string Description => "another node";
 
-        public override ValueTask<TunnelStream> OpenAsync(StreamClient? client, ActivityContext trace, CancellationToken cancellationToken) => throw new NotSupportedException();
+        public override ValueTask<TunnelStream> OpenAsync(StreamClient? client, ActivityContext trace, CancellationToken cancellationToken) =>
+            throw new NotSupportedException();
     }
 }
