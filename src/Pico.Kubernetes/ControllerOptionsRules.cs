@@ -23,7 +23,7 @@ public static class ControllerOptionsRules
         if (agent.ServerCa.Length > 0 && !ServerAuthorities.AreFor(agent.Server))
             yield return ("agent.server-ca", "no server of agent.server begins with wss://, so nobody is to be trusted; leave it out, or give a wss:// server");
         if (agent.ServerName.Length > 0 && !ServerAuthorities.AreFor(agent.Server))
-            yield return ("agent.server-name", "no server of agent.server begins with wss://, so there is no certificate; leave it out, or give a wss:// server");
+            yield return ("agent.server-name", "no server of agent.server begins with wss://, so none has a certificate; leave it out, or give one");
         if (Quantity.IsMore(agent.CpuRequest, agent.CpuLimit))
             yield return ("agent.cpu-request", "more than agent.cpu-limit");
         if (Quantity.IsMore(agent.MemoryRequest, agent.MemoryLimit))

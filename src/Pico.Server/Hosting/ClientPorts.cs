@@ -7,7 +7,8 @@ namespace Pico.Server.Hosting;
 
 /// <summary>The ports that clients connect to, for draining: they close before all else.</summary>
 internal sealed class ClientPorts(
-    ListeningPorts ports, EndpointPorts endpoints, RawConnections raw, ClientConnections connections, ForwardAcceptor forwards, LoneDrain lone, Sessions sessions)
+    ListeningPorts ports, EndpointPorts endpoints, RawConnections raw, ClientConnections connections, ForwardAcceptor forwards, LoneDrain lone,
+    Sessions sessions)
 {
     /// <summary>How many connections of clients are open.</summary>
     public int Connections => connections.Count;

@@ -4,7 +4,7 @@ using Pico.Server.Upstreams.Metrics;
 
 namespace Pico.Server.Hosting;
 
-/// <summary>What would break if this node stopped now: TCP connections, WebSockets and running requests, of its own clients and relayed for other nodes.</summary>
+/// <summary>What would break if this node stopped now: TCP connections, WebSockets and running requests, relayed ones included.</summary>
 internal sealed class Sessions(RawConnections raw, ClientConnections connections, ServerMetrics metrics)
 {
     private int _abandoned;
@@ -21,7 +21,7 @@ internal sealed class Sessions(RawConnections raw, ClientConnections connections
     /// <summary>The drain gives up, so all that are open now will be cut.</summary>
     public void RecordAbandoned() => _abandoned = Count;
 
-    /// <summary>One look of a lingering node: closes what has been idle for <paramref name="limit"/>. The closes are spread over <paramref name="spread"/>.</summary>
+    /// <summary>One look of a lingering node: closes what has been idle for <paramref name="limit"/>.</summary>
     public void CloseIdle(TimeSpan now, TimeSpan limit, TimeSpan spread)
     {
         raw.CloseIdle(now, limit, spread);

@@ -44,7 +44,7 @@ internal sealed class RawConnections(TimeProvider time)
         return end;
     }
 
-    /// <summary>As <see cref="StreamSplice.RunAsync"/>, for another node's HTTP stream. <paramref name="isLong"/>: it is a WebSocket or an event stream.</summary>
+    /// <summary>As <see cref="StreamSplice.RunAsync"/>, for another node's HTTP stream. <paramref name="isLong"/>: a WebSocket or event stream.</summary>
     public async Task<StreamError> RelayHttpAsync(SpliceEnd client, SpliceEnd service, bool isLong)
     {
         var bytes = isLong ? new SpliceBytes() : null;

@@ -29,7 +29,8 @@ internal sealed class NodeAnnouncer(
     public void Announce() => _gossip?.Set(
         NodeFacts.Key,
         new NodeFacts(
-            identity.Fingerprint, node.Software, node.Zone, lifecycle.IsDraining, listeners.AddressOf(ServerPort.Proxy).ToString(), lifecycle.StartedAt, node.Place)
+            identity.Fingerprint, node.Software, node.Zone, lifecycle.IsDraining, listeners.AddressOf(ServerPort.Proxy).ToString(),
+            lifecycle.StartedAt, node.Place)
         {
             Lingering = lifecycle.Lingering,
         }.Encode());

@@ -1,0 +1,195 @@
+using System.Net.Sockets;
+using System.Text;
+using Pico.Server.Hosting;
+using Pico.Server.Node;
+using Pico.Tests.Agent;
+using Pico.Tests.Server.Cluster;
+using Pico.Tunnel.Protocol;
+using static Pico.Tests.Server.Hosting.Ports.PortClients;
+
+namespace Pico.Tests.Server.Hosting;
+
+/// <summary>A stopping node with <c>session-grace-period</c>. Its <c>grace-period</c> is zero, so whatever survives owes that to the lingering.</summary>
+public sealed class LingerTests : IDisposable
+{
+    private const string Upgrade = "Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n";
+    private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
+
+    private readonly RecordingLogger _log = new();
+    private readonly TestClock _time = new();
+
+    private string LastLine => _log.Messages.Last(entry => entry.Message.StartsWith("The node has stopped", StringComparison.Ordinal)).Message;
+
+    public void Dispose() => _log.Dispose();
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(0)] // it has the agent, and relays
+    [InlineData(1)] // it has the clients
+    public async Task Stop_WithSessions_KeepsThemShowsThemAtEveryNodeAndEndsWithTheLast(int stopped)
+    {
+        await using var cluster = await TestCluster.StartAsync(2, Lingering(Hour));
+        await using var database = await cluster[0].ServeTcpAsync("db");
+        await using var web = await ServeWebSocketsAsync(cluster[0]);
+        await cluster.KnowAsync("db", 1);
+        await cluster.KnowAsync("web", 1);
+        await using var session = await OpenSessionAsync(cluster[1]);
+        await using var socket = await OpenWebSocketAsync(cluster[1]);
+        await database.Tunnel.DeregisterAsync(1, Stop);
+        await web.Tunnel.DeregisterAsync(1, Stop);
+
+        var stopping = cluster[stopped].Server.StopAsync(TestContext.Current.CancellationToken);
+
+        var shown = await UntilLingeringAsync(sessions: 2);
+        Assert.InRange(shown.Until - TimeProvider.System.GetUtcNow(), Hour - TimeSpan.FromMinutes(2), Hour);
+        await session.EchoAsync();
+        session.Close();
+        await UntilLingeringAsync(sessions: 1);
+        await socket.EchoAsync();
+        Assert.False(stopping.IsCompleted);
+        socket.Close();
+        await stopping;
+
+        async Task<Lingering> UntilLingeringAsync(int sessions)
+        {
+            await cluster[stopped].StatusAsync(status => status.Nodes[0].Lingering?.Sessions == sessions);
+            var status = await cluster[1 - stopped].StatusAsync(status => status.Nodes[1].Lingering?.Sessions == sessions);
+            Assert.Equal("draining", status.Nodes[1].State);
+            return status.Nodes[1].Lingering!;
+        }
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Stop_WithIdleSessions_ClosesThemAfterThreeMinutesAndCountsThem()
+    {
+        await using var server = await TestServer.StartAsync(Lingering(Hour), _log, _time);
+        await using var database = await server.ServeTcpAsync("db");
+        await using var web = await ServeWebSocketsAsync(server);
+        await using var busy = await OpenSessionAsync(server);
+        await using var busySocket = await OpenWebSocketAsync(server);
+        await using var idle = await OpenSessionAsync(server);
+        await using var idleSocket = await OpenWebSocketAsync(server);
+        var ends = Task.WhenAll(WhenEndedAsync(idle), WhenEndedAsync(idleSocket));
+        var stopping = await BeginLingeringAsync(server);
+
+        await PassAsync(Linger.IdleLimit - Linger.LookInterval, busy, busySocket);
+        Assert.Equal(4, (await server.StatusAsync()).Nodes[0].Lingering!.Sessions);
+        await PassAsync(TimeSpan.FromMinutes(1), busy, busySocket);
+        await ends;
+        busy.Close();
+        busySocket.Close();
+
+        await stopping;
+        Assert.Equal("The node has stopped: only idle sessions were left. It cut 0 sessions that were in use, and closed 2 idle ones.", LastLine);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Stop_SessionOutlastsThePeriod_IsCutAndCounted()
+    {
+        var period = TimeSpan.FromSeconds(10);
+        await using var server = await TestServer.StartAsync(Lingering(period), _log, _time);
+        await using var web = await ServeWebSocketsAsync(server);
+        await using var socket = await OpenWebSocketAsync(server);
+        var stopping = await BeginLingeringAsync(server);
+        await PassAsync(period - Linger.LookInterval, socket);
+
+        _time.Advance(Linger.LookInterval);
+
+        await stopping;
+        await WhenEndedAsync(socket);
+        Assert.Equal("The node has stopped: unfinished work was aborted. It cut 1 sessions that were in use, and closed 0 idle ones.", LastLine);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Stop_WatchOfThePlatformFails_EndsTheSessions()
+    {
+        var failure = new TaskCompletionSource<string>();
+        await using var server = await TestServer.StartAsync(Lingering(Hour) + (o => o.WhenWatchFails = _ => failure.Task), _log);
+        await using var database = await server.ServeTcpAsync("db");
+        await using var session = await OpenSessionAsync(server);
+        var stopping = await BeginLingeringAsync(server);
+        await session.EchoAsync();
+
+        failure.SetResult("its watch has failed");
+
+        await stopping;
+        await WhenEndedAsync(session);
+        Assert.Contains(_log.Messages, entry => entry.Message.EndsWith("access is withdrawn: its watch has failed.", StringComparison.Ordinal));
+        Assert.Contains("It cut 1 sessions", LastLine, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Stop_WithoutSessions_DoesNotWait()
+    {
+        await using var server = await TestServer.StartAsync(Lingering(Hour), _log);
+
+        await server.Server.StopAsync(TestContext.Current.CancellationToken);
+
+        Assert.Equal("The node has stopped: everything was finished. It cut 0 sessions that were in use, and closed 0 idle ones.", LastLine);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Stop_WithoutTheOption_CountsTheSessionThatItCuts()
+    {
+        await using var server = await TestServer.StartAsync(o => (o.Proxy.Ports, o.GracePeriod) = ([Port("db")], Hour), _log);
+        await using var database = await server.ServeTcpAsync("db");
+        await using var session = await OpenSessionAsync(server);
+
+        await server.Server.StopAsync(TestContext.Current.CancellationToken);
+
+        Assert.Equal("The node has stopped: unfinished work was aborted. It cut 1 sessions that were in use, and closed 0 idle ones.", LastLine);
+    }
+
+    private static Action<ServerOptions> Lingering(TimeSpan period) =>
+        o => (o.Proxy.Ports, o.GracePeriod, o.SessionGracePeriod) = ([Port("db"), Port("web")], TimeSpan.Zero, period);
+
+    private static async Task<TestAgent> ServeWebSocketsAsync(TestServer server)
+    {
+        var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, new() { Id = "web", Name = "web", Software = "test/1" }, serve: async stream =>
+        {
+            stream.Input.AdvanceTo((await stream.Input.ReadAsync()).Buffer.End);
+            await stream.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 101 Switching Protocols\r\n{Upgrade}"));
+            await TestAgent.EchoAsync(stream);
+        });
+        Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
+        return agent;
+    }
+
+    private static async Task<NetworkStream> OpenSessionAsync(TestServer server)
+    {
+        var client = await ConnectAsync((await server.PortAsync("db")).Port);
+        await client.ExpectAsync("db");
+        return client;
+    }
+
+    private static async Task<NetworkStream> OpenWebSocketAsync(TestServer server)
+    {
+        var client = await ConnectAsync((await server.PortAsync("web")).Port);
+        await client.WriteAsync(Encoding.ASCII.GetBytes($"GET / HTTP/1.1\r\nHost: web\r\n{Upgrade}"), Stop);
+        await client.ExpectAsync("HTTP/1.1 101");
+        var next = new byte[1];
+        for (var head = ""; !head.EndsWith("\r\n\r\n", StringComparison.Ordinal); head += (char)next[0])
+            await client.ReadExactlyAsync(next, Stop);
+        return client;
+    }
+
+    private static Task<IOException> WhenEndedAsync(Stream client) => Assert.ThrowsAnyAsync<IOException>(() => client.ExpectAsync("x"));
+
+    // Gives the task of the stop.
+    private async Task<Task> BeginLingeringAsync(TestServer server)
+    {
+        var stopping = server.Server.StopAsync(Stop);
+        var lingering = server.StatusAsync(status => status.Nodes[0].Lingering is not null);
+        await _time.FireTimersUntilAsync(lingering, isAwaited: left => left.TotalMilliseconds is 200 or 5); // those of the ports that close
+        return stopping;
+    }
+
+    private async Task PassAsync(TimeSpan time, params Stream[] inUse)
+    {
+        for (var passed = TimeSpan.Zero; passed < time; passed += Linger.LookInterval)
+        {
+            await _time.ElapseAsync(Linger.LookInterval);
+            foreach (var session in inUse)
+                await session.EchoAsync();
+        }
+    }
+}
