@@ -19,7 +19,7 @@ public static class DrainVerb
                 ("In a container whose agent has --bind-addr :8004, or PICO_BIND_ADDR", $"{program} drain"),
                 ("An agent on another port, waiting up to a minute", $"{program} drain --bind-addr :9004 --timeout 1m"),
             ],
-            Docs = "docs/kubernetes.md, docs/configuration.md",
+            Docs = "docs/sidecars.md, docs/configuration.md",
         },
         () => DrainSettings.Definitions,
         (settings, context) => OwnPort.AskAsync(settings.BindAddress, "POST /drain", settings.Timeout, "drained", context));

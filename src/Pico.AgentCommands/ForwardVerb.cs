@@ -27,7 +27,7 @@ public static class ForwardVerb
                 ("psql -h localhost reaches the endpoint db", $"{program} forward 5432 db --server ws://pico.example.com:8000"),
                 ("For anyone who can reach this machine, through TLS with a token", $"{program} forward 0.0.0.0:6379 cache --server wss://pico.example.com --token-file /run/secrets/pico"),
             ],
-            Docs = "docs/endpoints.md, docs/configuration.md",
+            Docs = "docs/expose.md, docs/configuration.md",
         },
         () => ForwardSettings.Definitions,
         RunAsync)

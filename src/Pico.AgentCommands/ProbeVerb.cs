@@ -21,7 +21,7 @@ public static class ProbeVerb
                 ("In a container whose agent has --bind-addr :8004, or PICO_BIND_ADDR", $"{program} probe"),
                 ("Whether an agent on another port is ready", $"{program} probe --ready --bind-addr :9004"),
             ],
-            Docs = "docs/kubernetes.md, docs/configuration.md",
+            Docs = "docs/sidecars.md, docs/configuration.md",
         },
         () => ProbeSettings.Definitions,
         (settings, context) =>

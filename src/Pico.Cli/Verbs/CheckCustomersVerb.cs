@@ -20,7 +20,7 @@ internal static class CheckCustomersVerb
                 "Reads the file as upstream.auth.customers-file, and prints every mistake with its line, and what each wrong record would lose. "
                 + "Exit code: 0 if the file is right, 1 if a record has a mistake, 2 if a server would not start with the file.",
             Examples = [("Check an edit, and put it in force only if it is right", "pico check-customers customers.new && mv customers.new customers.yaml")],
-            Docs = "docs/security.md",
+            Docs = "docs/records.md",
         },
         () => new OptionSet<Settings>(),
         (settings, context) => Task.FromResult(Run(settings.File, context)))

@@ -24,7 +24,7 @@ internal static class ControllerVerb
                 ("Two namespaces only, with permissions in those", "pico controller --watch-namespaces shop,billing"),
                 ("On a developer's machine, without the webhook", "pico controller --kube-config ~/.kube/config --namespace pico --webhook.bind-addr ''"),
             ],
-            Docs = "docs/kubernetes.md, docs/configuration.md",
+            Docs = "docs/chart.md, docs/configuration.md",
         },
         () => ControllerSettings.Definitions,
         RunAsync);

@@ -28,6 +28,9 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     {
         ["docs/install.md"] = "needs the files of a release: PackagedChartTests",
         ["docs/upgrade.md"] = "needs the files of two releases: UpgradeTests",
+        ["docs/sign-up.md"] = "needs the sample and a browser: SignUpTests",
+        ["docs/door.md"] = "creates the same Secret as sign-up.md",
+        ["docs/tcp-balancer.md"] = "needs a balancer: LingeringServersTests",
     };
 
     /// <summary>Commands that are not run here, by how they begin.</summary>

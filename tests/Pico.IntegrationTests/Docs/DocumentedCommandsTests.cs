@@ -10,8 +10,8 @@ namespace Pico.IntegrationTests.Docs;
 /// </summary>
 public sealed class DocumentedCommandsTests
 {
-    /// <summary>The page that begins with nothing, and shows whole what its commands print.</summary>
-    private const string WalkThrough = "docs/operations.md";
+    /// <summary>The pages that begin with nothing, and show whole what their commands print.</summary>
+    private static readonly string[] WalkThroughs = ["docs/operations.md", "docs/first-customer.md"];
 
     /// <summary>Pages whose commands need what one machine has not.</summary>
     private static readonly Dictionary<string, string> NotHere = new()
@@ -20,6 +20,9 @@ public sealed class DocumentedCommandsTests
         ["docs/getting-started.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/remote-services.md"] = "needs a cluster: RemoteServiceTests of Pico.ClusterTests",
         ["docs/customer-credentials.md"] = "needs a cluster: RemoteServiceTests of Pico.ClusterTests",
+        ["docs/sign-up.md"] = "needs a cluster: SignUpTests of Pico.ClusterTests",
+        ["docs/door.md"] = "needs a customer's network: DoorGuideTests",
+        ["docs/door-clients.md"] = "needs a customer's network: DoorGuideTests",
         ["docs/install.md"] = "needs the files of a release",
         ["docs/customers.md"] = "installs a service: ServiceTests run its commands in a root of their own",
         ["docs/aspnetcore.md"] = "needs the files of a release: LibraryTests",
@@ -55,6 +58,7 @@ public sealed class DocumentedCommandsTests
             "pico server",
             "pico agent --name edge-berlin --endpoints printers/localhost:1,my-endpoint/localhost:4000",
         ],
+        ["docs/first-customer.md"] = ["unset http_proxy no_proxy NO_PROXY"], // or curl would pass the door by
         ["docs/expose.md"] = ["pico server"],
         ["docs/logs.md"] = ["pico server"],
         ["docs/admin-api.md"] = ["pico server --node-id pico-1"],
@@ -68,8 +72,8 @@ public sealed class DocumentedCommandsTests
 
         var results = await Task.WhenAll(pages.Select(p => RunAsync(p.Page, p.Commands)));
 
-        string[] expected = ["README.md", "docs/clustering.md", "docs/observability.md", "docs/security.md", "docs/expose.md", "docs/records.md", WalkThrough];
-        Assert.Superset(expected.ToHashSet(), pages.Select(p => p.Page).ToHashSet());
+        string[] expected = ["README.md", "docs/clustering.md", "docs/observability.md", "docs/security.md", "docs/expose.md", "docs/records.md"];
+        Assert.Superset(expected.Concat(WalkThroughs).ToHashSet(), pages.Select(p => p.Page).ToHashSet());
         Assert.All(results, r => Assert.True(r.ExitCode == 0, $"{r.Error}\nIt ran until there:\n{r.Text}\nA command that cannot run on one machine belongs in DocumentedCommandsTests, with the reason."));
     }
 
@@ -132,7 +136,7 @@ public sealed class DocumentedCommandsTests
             if (Fails.Any(f => Regex.IsMatch(command.Text, f)))
                 kind = "fails";
             script.Append($"step {command.Where} {kind} {Quote(command.Text)}\n");
-            if (command.Page == WalkThrough && command.Shown.Count > 0)
+            if (WalkThroughs.Contains(command.Page) && command.Shown.Count > 0)
                 script.Append($"printed {Quote(string.Join('\n', command.Shown))}\n");
         }
 
