@@ -13,6 +13,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 DOCS = ROOT / "docs"
 INDEX = DOCS / "README.md"
+NOT_SOURCES = {"bin", "obj", "packages.lock.json"}
 
 # Code comes first, so that what only looks like a link inside it stays as it is.
 CODE_OR_LINK = re.compile(r"^ *(?P<fence>`{3,}).*?^ *(?P=fence)|`[^`\n]*`|\]\((?P<file>[^)\s#:]+)(?P<anchor>#[^)\s]*)?\)", re.M | re.S)
@@ -35,7 +36,8 @@ def markdown(path: Path) -> str:
     """A page as it is, a folder as the list of its files, and any other file as one block of code."""
     name = path.relative_to(ROOT)
     if path.is_dir():
-        return f"# `{name}`\n\n" + "".join(f"* [`{item.name}`]({path.name}/{item.name})\n" for item in sorted(path.iterdir()))
+        items = sorted(item.name for item in path.iterdir() if item.name not in NOT_SOURCES)
+        return f"# `{name}`\n\n" + "".join(f"* [`{item}`]({path.name}/{item})\n" for item in items)
     text = path.read_text(encoding="utf-8")
     if path.suffix == ".md":
         return text

@@ -14,17 +14,22 @@ internal static class MetricsPage
 
         <!-- Generated from the instruments by `make docs`; do not edit. -->
 
-        Servers and controllers serve `/metrics` on their admin ports, an agent on its `--bind-addr`.
-        Servers and controllers add the runtime's metrics (`dotnet_*`).
-        They also speak OpenMetrics, with `…_created` series and with exemplars that link durations to traces.
+        Servers and controllers serve `/metrics` on their admin ports. An agent serves it at its `--bind-addr`.
+        Beside the metrics below, servers and controllers have those of the .NET runtime (`dotnet_*`).
+        They also support the format OpenMetrics, which adds `…_created` series, and exemplars that link durations to traces.
         The chart has [dashboards and alerts](observability.md#dashboards-and-alerts).
 
-        * Each node counts its own traffic since its start, so sum over the nodes. A labelled series can be missing until its first event.
-        * A node tracks 1,000 endpoints separately and counts the rest as `other`. Offline endpoints keep their name; unknown names get an empty one.
-        * Counters forget an endpoint after 10 minutes without upstreams and requests. Histograms keep 2,000 names, then use `otel_metric_overflow="true"`.
-        * A node has at most 7,000 series with the label `customer`: 1,000 for offline customers, and three for each of the 2,000 with the most traffic.
-          The exporter keeps 10,000 label sets of each of these metrics until the node restarts, and then uses `otel_metric_overflow="true"`.
-        * Buckets end at 1, 2.5, 5, 10, 25, 50, 100, 250 and 500 ms, and 1, 2.5, 5, 10, 30 and 60 s (controller: up to 30 s).
+        * Each node counts its own traffic from its start, so add up the nodes.
+        * A series with labels can be missing until its first event.
+        * A node counts 1,000 endpoints under their own names, and the rest as `other`.
+          Requests for an offline endpoint keep its name. Requests for an unknown name have an empty label.
+        * Counters forget an endpoint after it has had no upstream and no request for 10 minutes.
+          Histograms keep 2,000 names, and count further ones under `otel_metric_overflow="true"`.
+        * A node has at most 7,000 series with the label `customer`. Up to 1,000 are for offline customers,
+          and there are three for each of the 2,000 customers with the most traffic.
+          Until the node restarts, each of these metrics remembers 10,000 sets of labels. It counts further ones under `otel_metric_overflow="true"`.
+        * The buckets of histograms end at 1, 2.5, 5, 10, 25, 50, 100, 250 and 500 ms, and 1, 2.5, 5, 10, 30 and 60 s.
+          The controller's buckets end at 30 s.
 
         """;
 

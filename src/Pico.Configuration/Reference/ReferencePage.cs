@@ -15,31 +15,35 @@ public static class ReferencePage
 
         <!-- Generated from the definitions of the options by `make docs`; do not edit. -->
 
-        You can set every option in three places. The first one wins:
+        This page lists every command and its options. You can set an option in three places. If it is set in several, the first in this list wins:
 
         1. A flag, before or after the command: `--proxy.bind-addr :80`.
-        2. A variable, in capitals with `_` for `.` and `-`: `PICO_PROXY_BIND_ADDR=:80`.
-        3. The YAML file that `--config` or `PICO_CONFIG` names, with a level for each dot: `proxy: {bind-addr: ":80"}`.
-           It is UTF-8 or UTF-16, up to 1 MiB. [Complete files](operations.md#configure-a-server-and-an-agent)
-           Anchors and merge keys work, and a top-level key `x-…` may define an anchor. Pico does not expand `${VARIABLES}`.
+        2. An environment variable. Its name is in capitals, with `_` in place of each `.` and `-`: `PICO_PROXY_BIND_ADDR=:80`.
+        3. The YAML file that `--config` or `PICO_CONFIG` names. Each dot of the option starts a new level: `proxy: {bind-addr: ":80"}`.
 
-        `--print-config` prints each option in effect with its source, hides secrets, and exits.
+        The manual has [complete files for a server and an agent](operations.md#configure-a-server-and-an-agent).
+        A file can be in UTF-8 or UTF-16, and have up to 1 MiB. Pico does not expand `${VARIABLES}` in it.
+        YAML's anchors and merge keys work. To define an anchor outside the options, put it under a top-level key that begins with `x-`.
+
+        With `--print-config`, a command prints each option's value and where it comes from, and then exits. It hides secrets.
 
         | value | syntax |
         | --- | --- |
         | duration | `250ms`, `30s`, `1h30m`, `1d` |
         | size | `512` (bytes), `64KiB`, `16MiB`, `1GiB`, `10MB` (ten million) |
-        | switch | `true`, `yes` or `on`; `false`, `no` or `off`; the flag alone |
-        | list | commas, a repeated flag, or a YAML sequence |
-        | `[host]:port` | `8000` or `:8000` (all addresses), `localhost:8000`, `[::1]:8000`; port 0 takes a free one |
-        | server | A URL. A bare `host:port` uses TLS only for ports 443 and 8443; on others a token travels in clear text. |
+        | switch | `true`, `yes` or `on`; `false`, `no` or `off`. A flag without a value means `true`. |
+        | list | Separate the items with commas, repeat the flag, or write a YAML sequence. |
+        | `[host]:port` | `8000` or `:8000` (all addresses), `localhost:8000`, `[::1]:8000`. With port 0, Pico takes a free port. |
+        | server | A URL. A bare `host:port` uses TLS only for ports 443 and 8443. On other ports, a token travels in clear text. |
 
         Pico reports all unknown flags, unknown keys and invalid values together, before it starts.
         An unknown `PICO_…` variable only causes a warning, unless it looks like a misspelt option for tokens, keys or TLS.
-        Pico ignores other commands' variables, their keys in the `PICO_CONFIG` file, `PICO_TEST_…`, and the service variables of Kubernetes and Docker.
+        A command ignores the variables of other commands, and their keys in the `PICO_CONFIG` file.
+        It also ignores `PICO_TEST_…`, and the variables that Kubernetes and Docker set for their services.
 
         The exit code is 0 after a clean stop, 1 after a failure, and 2 for an invalid option or file.
-        SIGINT and SIGTERM drain; a second signal exits at once with 1. SIGHUP [reads files again](operations.md#read-files-again).
+        SIGINT and SIGTERM make a program drain. After a second signal, it exits at once with 1.
+        SIGHUP makes it [read its files again](operations.md#read-files-again).
 
         For tools, [reference.json](reference.json) lists all options, variables, metrics, error codes, paths, fields, annotations and chart values.
 

@@ -31,7 +31,8 @@ internal sealed class CustomerMetrics
         meter.CreateObservableGauge(
             "pico.customers", MeasureStates, "{customer}", "Customers whose records have endpoints. Each ready node counts the whole cluster.");
         meter.CreateObservableGauge(
-            SeriesLimits.PerCustomer, MeasureOffline, null, "1 for each customer of whom no endpoint has an agent; the 1,000 that were lost last.");
+            SeriesLimits.PerCustomer, MeasureOffline, null,
+            "1 for each customer that has no agent and is not suspended. Only the last 1,000 to go offline are listed.");
         meter.CreateObservableGauge(
             "pico.customers.warned", MeasureWarnings, "{customer}", "Customers with a warning about the agents that have a tunnel to this node.");
         meter.CreateObservableCounter(
