@@ -9,21 +9,27 @@ namespace Pico.ClusterTests.Load;
 /// <summary>Each earlier release is upgraded to this one and rolled back. The nodes need the images of <c>make released-images</c>.</summary>
 [Collection(nameof(Alone))]
 [RunsLast(2)]
-[Trait(UnderLoad.Trait, UnderLoad.Runs)]
 public sealed class UpgradeTests(PicoRelease pico)
 {
     private const string First = "55c4bf5";
     private const string Third = "072ad27";
     private const string Remote = "customer";
-    private const int RequestsPerSecond = 30;
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
     private static readonly string[] KeyValues = ["auth.agents.keysSecret=customer-keys", "auth.agents.publicKeyEntries={pico.pub}"];
 
+    /// <summary>At a rate that a whole cluster on two cores can bear. <c>make test-images</c> makes this release's images too.</summary>
+    [Fact]
+    public Task LastRelease_UpgradedAndRolledBackAtALowRate_KeepsEveryResourceAndRequest() => UpgradeAndRollBackAsync(Third, requestsPerSecond: 3);
+
     [Theory]
+    [Trait(UnderLoad.Trait, UnderLoad.Runs)]
     [InlineData(First)]
     [InlineData("76efb38")]
     [InlineData(Third)]
-    public async Task Release_UpgradedAndRolledBackUnderLoad_KeepsEveryResourceAndRequest(string released)
+    public Task Release_UpgradedAndRolledBackUnderLoad_KeepsEveryResourceAndRequest(string released) =>
+        UpgradeAndRollBackAsync(released, requestsPerSecond: 30);
+
+    private async Task UpgradeAndRollBackAsync(string released, int requestsPerSecond)
     {
         await pico.ClusterWithoutItAsync();
         await using var scene = await TestNamespace.CreateAsync(pico);
@@ -52,7 +58,7 @@ public sealed class UpgradeTests(PicoRelease pico)
 
             async Task UnderLoadAsync(string step, string image, Func<LoadRun, Task> change)
             {
-                var loads = await Task.WhenAll(ways.Select(way => client.BeginAsync(way.Endpoint, RequestsPerSecond, way.Through)));
+                var loads = await Task.WhenAll(ways.Select(way => client.BeginAsync(way.Endpoint, requestsPerSecond, way.Through)));
                 await change(loads[0]);
                 await pico.UntilServersAsync(3);
                 await UntilGatewayRunsAsync(scene, image);
@@ -79,6 +85,7 @@ public sealed class UpgradeTests(PicoRelease pico)
     }
 
     [Fact]
+    [Trait(UnderLoad.Trait, UnderLoad.Runs)]
     public async Task RemoteEndpoint_DuringAnUpgradeAndAfterARollback_NeverLeadsToAnOldServer()
     {
         const string Home = PicoRelease.Namespace;
