@@ -7,8 +7,11 @@ namespace Pico.Server.Tcp;
 /// <summary>Where the client of a TCP endpoint comes in.</summary>
 internal enum TcpEntrance
 {
-    /// <summary>The proxy port, with <c>pico forward</c>. Only here can a client show a token.</summary>
+    /// <summary>The proxy port, with <c>pico forward</c>.</summary>
     Forward,
+
+    /// <summary>The proxy port, with SOCKS5 or HTTP CONNECT. The client's token names the endpoint in full.</summary>
+    Door,
 
     /// <summary>The TLS passthrough port.</summary>
     Passthrough,
@@ -35,6 +38,15 @@ internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer
     /// <summary>The host and port that it has asked this node for, by SOCKS5 or HTTP CONNECT; null if it has not.</summary>
     public string? Destination { get; init; }
 
-    /// <summary>The subject that the agent's connection log is to show; null for none.</summary>
-    public string? Subject { get; init; }
+    /// <summary>True if it has spoken SOCKS5 at the door.</summary>
+    public bool SpeaksSocks { get; init; }
+
+    /// <summary>What it speaks, as the access log names it.</summary>
+    public string Protocol => this switch
+    {
+        { SpeaksSocks: true } => "SOCKS5",
+        { Entrance: TcpEntrance.Door } => "CONNECT",
+        { Entrance: TcpEntrance.Passthrough } => "TLS",
+        _ => "TCP",
+    };
 }

@@ -50,13 +50,7 @@ internal sealed partial class TcpRelay(
     /// </summary>
     public async ValueTask<RelayedStream> ConnectAsync(string endpointId, TcpCaller caller, CancellationToken waitOver, CancellationToken cancellationToken)
     {
-        RequestWatch? watch = null;
-        if (observer.IsOn)
-        {
-            watch = new RequestWatch(observer);
-            watch.BeginOther(caller.Entrance == TcpEntrance.Passthrough ? "TLS" : "TCP", caller.Address);
-        }
-
+        var watch = Observe(caller);
         var relayed = Admit(endpointId, caller, out var verdict);
         if (relayed.Error == ProxyError.None)
             relayed = await OpenAsync(relayed with { Watch = watch }, verdict.Policy, caller, waitOver, cancellationToken);
@@ -66,6 +60,13 @@ internal sealed partial class TcpRelay(
         if (relayed.Error != ProxyError.None)
             watch?.End(knownId, status: 0, relayed.Error);
         return relayed;
+    }
+
+    /// <summary>Counts and logs a client whose login was refused. It counts for no endpoint.</summary>
+    public void RecordRefusal(TcpCaller caller, ProxyError error)
+    {
+        observer.Metrics.TcpConnected("", error);
+        Observe(caller)?.End("", status: 0, error);
     }
 
     /// <summary>
@@ -118,12 +119,23 @@ internal sealed partial class TcpRelay(
         _ => $"Nobody listens on the endpoint '{endpointId}'.",
     };
 
+    private RequestWatch? Observe(TcpCaller caller)
+    {
+        if (!observer.IsOn)
+            return null;
+        var watch = new RequestWatch(observer);
+        watch.BeginOther(caller.Protocol, caller.Address);
+        watch.Identify(caller.Token, caller.Destination);
+        return watch;
+    }
+
     private AdmissionVerdict Judge(string endpointId, TcpCaller caller, out EndpointUpstreams? endpoint, out AdmissionFacts facts)
     {
         var routingError = Route(endpointId, caller.Entrance, out endpoint);
         var policy = endpoint?.Policy ?? EndpointPolicy.None;
         facts = access.FactsOf(port: null, routingError == ProxyError.InvalidEndpoint ? "" : endpointId, endpoint, policy, routingError);
-        facts.PortNeedsToken &= caller.Entrance == TcpEntrance.Forward; // with proxy.auth, the other entrances exist only if the operator has opened them
+        // With proxy.auth, the other entrances exist only if the operator has opened them.
+        facts.PortNeedsToken &= caller.Entrance is TcpEntrance.Forward or TcpEntrance.Door;
         facts.IsPrivate &= caller.Entrance != TcpEntrance.OwnPort;
         facts.IsTcp = true;
         facts.Client = caller.SureAddress;
@@ -159,7 +171,8 @@ internal sealed partial class TcpRelay(
         watch?.BeginConnectionSpan(endpoint.EndpointId, "tcp " + endpoint.EndpointId, caller.Address);
         var pass = ClientPass.Of(policy, caller.Entrance == TcpEntrance.OwnPort);
         var destination = new Destination(endpoint, pass, AgentKeys.OfAddress(policy.Session, endpoint, caller.SureAddress));
-        var client = new StreamClient(ForwardedClient.AsCaller(caller.Peer, caller.Address), caller.Destination, caller.Subject);
+        var subject = options.SendSubject && caller.Token is { Subject.Length: > 0 } token ? token.Subject : null;
+        var client = new StreamClient(ForwardedClient.AsCaller(caller.Peer, caller.Address), caller.Destination, subject);
         var result = await connector.ConnectRawAsync(destination, client, watch?.Context ?? default, waitOver, cancellationToken);
         endpoint.Traffic.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, status: 0, result.Error);
         if (result.IsConnected)

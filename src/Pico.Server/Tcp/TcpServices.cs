@@ -3,6 +3,8 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Pico.Server.Node;
+using Pico.Server.Proxy.Connections;
+using Pico.Server.Tcp.Door;
 using Pico.Server.Tcp.Forward;
 using Pico.Server.Tcp.Sni;
 using Pico.Server.Upstreams.Tunnels;
@@ -16,6 +18,7 @@ internal static class TcpServices
         .AddSingleton<TcpRelay>()
         .AddSingleton<PortRelay>()
         .AddSingleton<ForwardAcceptor>()
+        .AddSingleton<IDoor, DoorAcceptor>()
         .AddSingleton<OpenEndpointWarning>()
         .AddSingleton<TlsPassthrough>();
 

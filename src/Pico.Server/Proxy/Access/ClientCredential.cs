@@ -30,6 +30,14 @@ internal ref struct ClientCredential
     /// <summary>It came in <c>Authorization</c>, which the service must not get then.</summary>
     public bool IsInAuthorization { get; private set; }
 
+    /// <summary>True if the bearer token or the password in <paramref name="value"/> begins as a JWT does, with <c>{"</c> in base64url.</summary>
+    public static bool HoldsJwt(ReadOnlySpan<byte> value)
+    {
+        var credential = new ClientCredential { _value = value };
+        credential.TakePassword();
+        return credential.Value.StartsWith("Bearer eyJ"u8);
+    }
+
     /// <summary>If it is of the scheme Basic (RFC 7617), its password counts as a bearer token from now on. The user's name is ignored.</summary>
     public void TakePassword()
     {

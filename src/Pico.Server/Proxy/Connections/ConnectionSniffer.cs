@@ -18,22 +18,24 @@ namespace Pico.Server.Proxy.Connections;
 /// <code>
 ///   accepted ─1▶ peek ─2▶ HTTP/2 preface ──▶ in-memory HTTP/2 listener (Kestrel)
 ///                     ─3▶ TLS handshake ───▶ 400, closed (this port has no TLS)
-///                     ─4▶ anything else ───▶ lean HTTP/1.1 ──not for it──▶ Kestrel's HTTP/1.1
+///                     ─4▶ SOCKS, CONNECT ──▶ the door, if the port has it
+///                     ─5▶ anything else ───▶ lean HTTP/1.1 ──not for it──▶ Kestrel's HTTP/1.1
 /// </code>
 /// On a port with TLS this stands behind it and sees what was decrypted.
 /// </summary>
 internal sealed partial class ConnectionSniffer(
     IHttp1Path http1, HandoverListener http2, TrustedNetworks trusted, DroppedHeaders dropped, ProxyOptions options, TimeProvider time, ILogger<ConnectionSniffer> logger)
 {
-    /// <summary>The connection middleware; <paramref name="next"/> is Kestrel's HTTP/1.1.</summary>
-    public async Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next)
+    /// <summary>The connection middleware; <paramref name="next"/> is Kestrel's HTTP/1.1. Endpoints' own ports have no <paramref name="door"/>.</summary>
+    public async Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next, IDoor? door = null)
     {
         connection.Features.Set(Hop(connection));
         using var own = new ClientStreams();
         connection.Features.Set(own);
 
-        var kind = await PeekAsync(connection); // 1
-        connection.Features.Get<ConnectionWork>()?.NoteHttp();
+        var kind = await PeekAsync(connection, door); // 1
+        if (kind != FirstBytesKind.Door)
+            connection.Features.Get<ConnectionWork>()?.NoteHttp();
         switch (kind)
         {
             case FirstBytesKind.Http2: // 2
@@ -44,7 +46,10 @@ internal sealed partial class ConnectionSniffer(
                 ProblemResponse.WriteHttp11(connection.Transport.Output, ProxyError.BadRequest, headOnly: false, close: true, time.GetUtcNow());
                 await connection.Transport.Output.FlushAsync(CancellationToken.None); // a client that has ended its side still reads
                 break;
-            case FirstBytesKind.Http1: // 4
+            case FirstBytesKind.Door: // 4
+                await door!.ServeAsync(connection);
+                break;
+            case FirstBytesKind.Http1: // 5
                 if (!await http1.ServeAsync(connection))
                 {
                     var tail = new ClientTail(connection, options.IdleTimeout, time);
@@ -72,7 +77,7 @@ internal sealed partial class ConnectionSniffer(
             await output.CompleteAsync();
     }
 
-    private async ValueTask<FirstBytesKind> PeekAsync(ConnectionContext connection)
+    private async ValueTask<FirstBytesKind> PeekAsync(ConnectionContext connection, IDoor? door)
     {
         if (connection.Features.Get<ITlsApplicationProtocolFeature>()?.ApplicationProtocol.Span.SequenceEqual("h2"u8) == true)
             return FirstBytesKind.Http2;
@@ -83,7 +88,7 @@ internal sealed partial class ConnectionSniffer(
             connection.Transport.Input,
             start =>
             {
-                kind = FirstBytes.Decide(start);
+                kind = FirstBytes.Decide(start, door);
                 hasProxyHeader = kind == FirstBytesKind.Http1 && FirstBytes.AreProxyHeader(start);
                 return kind == FirstBytesKind.Undecided ? -1 : 0;
             },

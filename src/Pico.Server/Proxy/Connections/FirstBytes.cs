@@ -1,5 +1,6 @@
 using System.Buffers;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
+using Pico.Tunnel.Proxying;
 
 namespace Pico.Server.Proxy.Connections;
 
@@ -14,6 +15,9 @@ internal enum FirstBytesKind
 
     /// <summary>A TLS handshake on a port without TLS.</summary>
     Tls,
+
+    /// <summary>SOCKS or HTTP CONNECT, on the port that has the door.</summary>
+    Door,
 
     /// <summary>Anything else: HTTP/1.1, or an error that its parser explains.</summary>
     Http1,
@@ -35,8 +39,8 @@ internal static class FirstBytes
         return first.StartsWith(ProxyHeaderV2.Signature) || first.StartsWith("PROXY TCP4 "u8) || first.StartsWith("PROXY TCP6 "u8) || first.StartsWith("PROXY UNKNOWN"u8);
     }
 
-    /// <summary>Decides, with as few bytes as possible.</summary>
-    public static FirstBytesKind Decide(in ReadOnlySequence<byte> start)
+    /// <summary>Decides, with as few bytes as possible. <paramref name="door"/> is the port's, if it has one.</summary>
+    public static FirstBytesKind Decide(in ReadOnlySequence<byte> start, IDoor? door = null)
     {
         var length = (int)Math.Min(start.Length, Http2Preface.Length);
         Span<byte> first = stackalloc byte[length];
@@ -46,6 +50,17 @@ internal static class FirstBytes
             return FirstBytesKind.Undecided;
         if (Http2Preface.StartsWith(first))
             return length == Http2Preface.Length ? FirstBytesKind.Http2 : FirstBytesKind.Undecided;
+
+        if (door is not null && Socks5.Begins(first[0]))
+            return FirstBytesKind.Door;
+        if (door is { IsOpen: true })
+        {
+            var line = first.TrimStart("\r\n"u8); // RFC 9112 2.2
+            if (line.StartsWith(HttpConnect.Method))
+                return FirstBytesKind.Door;
+            if (HttpConnect.Method.StartsWith(line) && length < Http2Preface.Length)
+                return FirstBytesKind.Undecided;
+        }
 
         // A TLS record of type handshake (22), any 3.x version (RFC 8446 5.1). No HTTP method begins with this byte.
         return first[0] == 0x16 ? FirstBytesKind.Tls : FirstBytesKind.Http1;

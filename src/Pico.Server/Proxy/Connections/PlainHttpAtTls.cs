@@ -9,11 +9,13 @@ using Pico.Server.Node;
 using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.Http1;
 using Pico.Server.Proxy.Wire;
+using Pico.Tunnel.Proxying;
 using HttpMethod = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpMethod;
 
 namespace Pico.Server.Proxy.Connections;
 
 /// <summary>Connection middleware in front of TLS. It answers plain HTTP, which TLS would close without a word: a page is redirected to https, all else is told.</summary>
+/// <remarks>On the proxy port it also refuses SOCKS in clear, before the client has sent its token. TLS would wait for more bytes.</remarks>
 internal sealed partial class PlainHttpAtTls(ProxyOptions options, TimeProvider time, ILogger<PlainHttpAtTls> logger)
 {
     /// <summary>As long as Kestrel waits for a handshake.</summary>
@@ -24,19 +26,24 @@ internal sealed partial class PlainHttpAtTls(ProxyOptions options, TimeProvider 
 
     private LogThrottle _throttle;
 
+    /// <summary>The answer that refuses a greeting of SOCKS5 (RFC 1928, section 3).</summary>
+    private static ReadOnlySpan<byte> NoAcceptableMethod => [Socks5.Version, 0xFF];
+
     /// <summary>Gives the connection to <paramref name="next"/>, unless it begins like a request of HTTP.</summary>
     public async Task OnConnectionAsync(ConnectionContext connection, ServerPort port, ConnectionDelegate next)
     {
         var scanner = default(HeadScanner);
         byte[]? head = null;
+        var isSocks = false;
         if (await ConnectionPeeker.PeekAsync(connection.Transport.Input, Look, Patience, time) != PeekEnd.Decided)
             return;
-        await (head is null ? next(connection) : AnswerAsync(connection, port, head));
+        await (isSocks ? RefuseSocksAsync(connection) : head is null ? next(connection) : AnswerAsync(connection, port, head));
 
         long Look(ReadOnlySequence<byte> start)
         {
             if (!new SequenceReader<byte>(start).TryPeek(out var first))
                 return -1;
+            isSocks = port == ServerPort.Proxy && first == Socks5.Version;
             if (!char.IsAsciiLetterUpper((char)first))
                 return 0;
             var status = scanner.Scan(start, options.MaxRequestHeadSize, out var length);
@@ -57,11 +64,23 @@ internal sealed partial class PlainHttpAtTls(ProxyOptions options, TimeProvider 
             Encoding.Latin1.GetBytes($"HTTP/1.1 307 Temporary Redirect\r\nLocation: {location}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", output);
         else
             ProblemResponse.WriteHttp11(output, ProxyError.BadRequest, head.StartsWith("HEAD "u8), close: true, time.GetUtcNow(), problem: ProblemCase.WithoutTls);
+        await CloseAsync(connection);
+    }
 
+    private Task RefuseSocksAsync(ConnectionContext connection)
+    {
+        if (_throttle.TryTake(time))
+            LogSocks(connection.RemoteEndPoint);
+        connection.Transport.Output.Write(NoAcceptableMethod);
+        return CloseAsync(connection);
+    }
+
+    private async Task CloseAsync(ConnectionContext connection)
+    {
         using var linger = new CancellationTokenSource(Linger, time);
         try
         {
-            await output.FlushAsync(linger.Token);
+            await connection.Transport.Output.FlushAsync(linger.Token);
             await connection.Transport.Input.CopyToAsync(Stream.Null, linger.Token);
         }
         catch (Exception exception) when (exception is OperationCanceledException || exception.IsConnectionEnd())
@@ -86,4 +105,8 @@ internal sealed partial class PlainHttpAtTls(ProxyOptions options, TimeProvider 
 
     [LoggerMessage(2109, LogLevel.Information, "{RemoteEndPoint} sent plain HTTP to the {Port} port, which speaks TLS. It needs https:// or wss://.")]
     private partial void LogPlain(EndPoint? remoteEndPoint, string port);
+
+    [LoggerMessage(2108, LogLevel.Information,
+        "{RemoteEndPoint} sent SOCKS5 in clear to the proxy port, which speaks TLS. It needs CONNECT with an https:// proxy.")]
+    private partial void LogSocks(EndPoint? remoteEndPoint);
 }

@@ -11,6 +11,7 @@ namespace Pico.Server.Proxy.Connections;
 /// <code>
 ///   socket ─▶ PROXY protocol (if switched on) ─▶ TLS (if there is a certificate) ─▶ sniffer ─▶ lean HTTP/1.1
 ///                                                                                    │   └───▶ Kestrel's HTTP/1.1 ─▶ general path
+///                                                                                    ├▶ the door: SOCKS5 and CONNECT
 ///                                                                                    └▶ in-memory listener ─▶ Kestrel's HTTP/2 ─▶ general path
 /// </code>
 /// </summary>
@@ -36,11 +37,12 @@ internal static class ProxyPort
         listening.Use(next => connection => proxyProtocol.SkipHeaderAsync(connection, next));
     }
 
-    /// <summary>Gives each connection to what it speaks. Comes last.</summary>
+    /// <summary>Gives each connection to what it speaks. Only this port has the door. Comes last.</summary>
     public static void UseSniffer(this ListenOptions listening)
     {
         var sniffer = listening.ApplicationServices.GetRequiredService<ConnectionSniffer>();
-        listening.Use(next => connection => sniffer.OnConnectionAsync(connection, next));
+        var door = listening.ApplicationServices.GetService<IDoor>();
+        listening.Use(next => connection => sniffer.OnConnectionAsync(connection, next, door));
     }
 
     /// <summary>Listens, in memory, for the HTTP/2 connections that the sniffer hands over.</summary>

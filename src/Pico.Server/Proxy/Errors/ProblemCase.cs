@@ -17,4 +17,7 @@ internal enum ProblemCase : byte
 
     /// <summary>The time was over because of the line to the agent.</summary>
     LateLine,
+
+    /// <summary>The client takes the proxy port for an HTTP proxy, but its request cannot pass the door.</summary>
+    MissesDoor,
 }

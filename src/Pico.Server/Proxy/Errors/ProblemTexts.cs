@@ -13,6 +13,10 @@ internal static class ProblemTexts
             "The agent reached the service, but the connection ended before an answer began. The service may have refused Host or Origin (give the endpoint "
             + "?host=local), may speak TLS (begin its address with https://), or it or its agent has stopped. The request may be sent again if it is safe to repeat."),
         ProblemCase.WithoutTls => ("The port speaks TLS", "The request came as plain HTTP, but this port speaks TLS. Use https:// or wss://."),
+        ProblemCase.MissesDoor => (
+            "The request cannot pass the door",
+            "As a proxy, this port takes only SOCKS5, or CONNECT as a connection's first request, and only if the server has proxy.auth. "
+            + "For an http:// URL, use SOCKS5, or make the client send CONNECT (curl --proxytunnel)."),
         ProblemCase.LateLine => (
             "The agent did not answer in time",
             "The line to the agent is interrupted, silent or overloaded. The service may be well. pico status tunnels shows the line."),

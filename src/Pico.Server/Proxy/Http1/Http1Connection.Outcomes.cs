@@ -93,6 +93,7 @@ internal sealed partial class Http1Connection
         var close = IsLast || !_intake.IsWellFormed || !_intake.Request.KeepsAlive || _intake.Request.IsHttp10 || !_intake.Body.IsComplete || _pump.IsRunning;
         var problem = _isUnanswered ? ProblemCase.Unanswered
             : _isLinesFault && error == ProxyError.UpstreamTimeout ? ProblemCase.LateLine
+            : _intake.MissesDoor ? ProblemCase.MissesDoor
             : _intake.Policy.Access.TakesBasic ? ProblemCase.AsksForPassword : ProblemCase.Usual;
         ProblemResponse.WriteHttp11(_output, error, isHead, close, _path.Heartbeat.Time.GetUtcNow(), _intake.Token, problem);
         OnEnd(ProxyErrors.Status(error), error);

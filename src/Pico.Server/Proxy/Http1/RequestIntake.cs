@@ -98,6 +98,9 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
     /// <summary>True if the request's head could be read: what follows its body can be another request.</summary>
     public bool IsWellFormed { get; private set; }
 
+    /// <summary>True if it is refused as a request for a proxy: CONNECT that has not reached the door, or a URL with a login for the door.</summary>
+    public bool MissesDoor { get; private set; }
+
     /// <summary>True if it asks for events, and has passed no HTTP proxy.</summary>
     public bool IsFromEventSource { get; private set; }
 
@@ -214,7 +217,17 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
         if (status != HeadStatus.Complete)
             return Refuse(status == HeadStatus.TooLarge ? ProxyError.HeadTooLarge : ProxyError.BadRequest);
         if (Request.Method == HttpMethod.Connect || !RequestTarget.TryParse(Request.Target(head), Request.Method == HttpMethod.Options, out var target))
+        {
+            MissesDoor = Request.Method == HttpMethod.Connect && client.Port is null;
             return Refuse(ProxyError.BadRequest);
+        }
+
+        // Its host is a customer's. An endpoint that happens to have this name must get neither the request nor the token.
+        if (target.IsAbsolute && HasDoorLogin(head))
+        {
+            MissesDoor = true;
+            return Refuse(ProxyError.BadRequest);
+        }
 
         IsWellFormed = true;
         IsFromEventSource = Request.AsksForEvents && !Request.HasPassedProxy(head);
@@ -264,6 +277,19 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
         if (facts.Protocol == EndpointProtocol.H2C)
             return IntakeStep.HandOver;
         return IsBodyTooLarge ? Refuse(ProxyError.BodyTooLarge) : IntakeStep.Relay;
+    }
+
+    private bool HasDoorLogin(ReadOnlySpan<byte> head)
+    {
+        if (client.Port is not null || !access.IsEnabled)
+            return false;
+        foreach (ref readonly var field in Request.Fields)
+        {
+            if (field.Known == KnownHeader.ProxyAuthorization && ClientCredential.HoldsJwt(field.Value(head)))
+                return true;
+        }
+
+        return false;
     }
 
     /// <summary>True if the request may go no further (RFC 9110 7.6.2).</summary>

@@ -1,0 +1,65 @@
+using System.Text;
+using Pico.Server.Auth;
+using Pico.Server.Errors;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Proxying;
+
+namespace Pico.Server.Tcp.Door;
+
+/// <summary>
+/// The login of one client at the door. The password must be a token that names the user in full.
+/// It never looks at the routes, so neither its answer nor its time tells which endpoints exist.
+/// </summary>
+/// <param name="gate">Verifies the tokens of clients.</param>
+/// <param name="cancellationToken">Ends a wait for keys.</param>
+internal sealed class DoorLogin(TokenGate gate, CancellationToken cancellationToken)
+{
+    private ProxyLogin? _login;
+
+    /// <summary>The endpoint that the client may reach; empty unless its login was accepted.</summary>
+    public string Endpoint { get; private set; } = "";
+
+    /// <summary>The client's token if its signature is good, also when the login was refused.</summary>
+    public VerifiedToken? Token { get; private set; }
+
+    /// <summary>Why the login was refused; <see cref="ProxyError.None"/> if it was accepted, or if the client has sent none.</summary>
+    public ProxyError Error { get; private set; }
+
+    /// <summary>The same for the server's log. It holds no password, and the user only if that is an endpoint ID: people mix the two up.</summary>
+    public string Reason { get; private set; } = "";
+
+    /// <summary>Judges <paramref name="login"/>. True if it is accepted.</summary>
+    public async ValueTask<bool> AdmitAsync(ProxyLogin login)
+    {
+        _login = login;
+        if (!gate.IsEnabled)
+            return Refuse(ProxyError.Unauthorized, "the proxy port has no keys for tokens; proxy.auth opens the door");
+
+        var credential = $"Bearer {login.Password}";
+        var result = gate.Find(Encoding.UTF8.GetBytes(credential)) is { } known
+            ? TokenResult.Valid(known)
+            : await gate.VerifyAsync(credential, cancellationToken);
+        Token = result.Token ?? result.Holder;
+        if (!result.IsValid)
+        {
+            var reason = result.Failure == TokenFailure.Missing ? "the password is empty; it must be a token" : result.Reason;
+            return Refuse(result.Failure == TokenFailure.Expired ? ProxyError.TokenExpired : ProxyError.Unauthorized, reason);
+        }
+
+        if (!EndpointId.IsValid(login.User))
+            return Refuse(ProxyError.InvalidEndpoint, "the user is no endpoint ID; a bearer token needs the header x-pico-endpoint");
+        if (!result.Token.Endpoints.Name(login.User))
+            return Refuse(ProxyError.EndpointNotPermitted, $"the token {result.Token.Fingerprint} does not name '{login.User}' in full");
+        Endpoint = login.User;
+        return true;
+    }
+
+    /// <summary>Judges the accepted login again. A client of SOCKS5 can hold back its request until its token has expired or is revoked.</summary>
+    public ValueTask<bool> AdmitAgainAsync() => AdmitAsync(_login!);
+
+    private bool Refuse(ProxyError error, string reason)
+    {
+        (Endpoint, Error, Reason) = ("", error, reason);
+        return false;
+    }
+}

@@ -1,0 +1,212 @@
+using Pico.Options.Customers;
+using Pico.Options.Endpoints;
+using Pico.Tests.Server.Auth;
+using static Pico.Tests.Server.Door.DoorCaller;
+using static Pico.Tests.Server.Hosting.Ports.PortClients;
+
+namespace Pico.Tests.Server.Door;
+
+/// <summary>Who gets through the door, and for how long.</summary>
+public sealed class DoorAccessTests
+{
+    [Theory(Timeout = 120_000)]
+    [MemberData(nameof(Protocols), MemberType = typeof(DoorCaller))]
+    public async Task WrongLogin_GetsTheSameBytes_WhetherTheEndpointExistsOrIsOpen_AndNoLogShowsItsToken(string protocol)
+    {
+        await using var scene = await DoorScene.StartAsync(o => o.Proxy.OpenEndpoints = ["*"]);
+        await scene.AddCustomerAsync("acme", "{name: net, public: true}");
+        var (expired, secret) = (scene.Token("acme-net"), CustomerSecret.Create());
+        scene.Date.Advance(TimeSpan.FromHours(2));
+        var (good, ofGlobex) = (scene.Token("acme-net"), scene.Token("globex-net"));
+        var forged = good[..good.LastIndexOf('.')] + ofGlobex[ofGlobex.LastIndexOf('.')..];
+        string[] wrong = [ofGlobex, scene.Token("acme-*"), scene.Token("*"), scene.Token(null), expired, forged, secret, "password", ""];
+        (string User, string Password)[] logins =
+        [
+            .. wrong.SelectMany(password => new[] { ("acme-net", password), ("acme-none", password) }),
+            ("acme", good), ("acme-net2", good), ("acme-*", good), ("", good), (good, good), (good, "acme-net"),
+        ];
+
+        var answers = new HashSet<string>();
+        foreach (var (user, password) in logins)
+        {
+            await using var caller = await scene.DialAsync();
+            Assert.Equal(LoginRefused, await caller.AskAsync(protocol, user, password, scene.Service));
+            answers.Add(await caller.ReadToEndAsync());
+        }
+
+        Assert.Single(answers);
+        Assert.Equal(0, scene.Served);
+        var lines = await scene.LinesAsync(logins.Length);
+        Assert.All(lines, line => Assert.Matches($"^(?!.*\"endpoint\":).*\"protocol\":\"{protocol}\",\"error\":", line));
+        await scene.Log.WaitForAsync("does not name 'acme-net' in full", DoorScene.Patience);
+        Assert.DoesNotMatch("eyJ|pico_secret", string.Concat(lines.Concat(scene.Log.Messages.Select(message => message.Message))));
+        Assert.Equal(Open, await scene.AskAsync(protocol, "ACME-net", good));
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(Socks, "1")]
+    [InlineData(Connect, "503")]
+    public async Task Suspension_EndsTheCustomersConnections_AndRefusesNewOnes(string protocol, string refusal)
+    {
+        await using var scene = await DoorScene.StartAsync();
+        await scene.AddCustomerAsync("acme");
+        await scene.AddCustomerAsync("globex");
+        await using var ended = await scene.OpenAsync(protocol, "acme-net", scene.Token("acme-net"));
+        await using var kept = await scene.OpenAsync(protocol, "globex-net", scene.Token("globex-net"));
+
+        scene.Customers.Change("acme", record => record with { IsSuspended = true });
+
+        await AssertCutAsync(ended);
+        Assert.Equal(refusal, await scene.AskAsync(protocol, "acme-net", scene.Token("acme-net")));
+        await kept.EchoAsync();
+    }
+
+    [Theory(Timeout = 120_000)]
+    [MemberData(nameof(Protocols), MemberType = typeof(DoorCaller))]
+    public async Task Revocation_EndsTheTokensConnections_AndRefusesItsLogin(string protocol)
+    {
+        await using var scene = await DoorScene.StartAsync();
+        await scene.AddCustomerAsync("acme");
+        var token = scene.Token("acme-net", "ann");
+        await using var ended = await scene.OpenAsync(protocol, "acme-net", token);
+        await using var kept = await scene.OpenAsync(protocol, "acme-net", scene.Token("acme-net", "bob"));
+
+        scene.Options.Proxy.Auth.RevokedFeed.Set("ann");
+
+        await AssertCutAsync(ended);
+        Assert.Equal(LoginRefused, await scene.AskAsync(protocol, "acme-net", token));
+        await kept.EchoAsync();
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task SocksLogin_ThatIsKeptPastRevocationOrExpiry_OpensNothing(bool isRevoked)
+    {
+        await using var scene = await DoorScene.StartAsync();
+        await scene.AddCustomerAsync("acme");
+        await using var caller = await scene.DialAsync();
+        Assert.True(await caller.LogInAsync("acme-net", scene.Token("acme-net", "ann")));
+
+        if (isRevoked)
+            scene.Options.Proxy.Auth.RevokedFeed.Set("ann");
+        else
+            scene.Date.Advance(TimeSpan.FromHours(2));
+
+        Assert.Equal(("2", 0), (await caller.RequestAsync(scene.Service), scene.Served));
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Expiry_EndsAConnection_OnlyIfItsTokenCutsOff()
+    {
+        await using var scene = await DoorScene.StartAsync();
+        await scene.AddCustomerAsync("acme");
+        await using var ended = await scene.OpenAsync(Socks, "acme-net", scene.Token("acme-net", cutOff: true));
+        await using var kept = await scene.OpenAsync(Socks, "acme-net", scene.Token("acme-net"));
+
+        scene.Date.Advance(TimeSpan.FromHours(2));
+
+        await AssertCutAsync(ended);
+        await kept.EchoAsync();
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(Socks, "2")]
+    [InlineData(Connect, "403")]
+    public async Task AccessRule_ThatNoLongerAdmitsTheAddress_EndsItsConnections_AndRefusesNewOnes(string protocol, string refusal)
+    {
+        await using var scene = await DoorScene.StartAsync();
+        await scene.AddCustomerAsync("acme", "{name: net, access: {networks: [127.0.0.0/8]}}");
+        await using var ended = await scene.OpenAsync(protocol, "acme-net", scene.Token("acme-net"));
+
+        Assert.True(AccessRule.TryParse("192.0.2.0/24", out var rule));
+        scene.Customers.Change("acme", r => r with { Endpoints = [r.Endpoints[0] with { Policy = r.Endpoints[0].Policy with { Access = rule } }] });
+
+        await AssertCutAsync(ended);
+        Assert.Equal(refusal, await scene.AskAsync(protocol, "acme-net", scene.Token("acme-net")));
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(Socks, "1")]
+    [InlineData(Connect, "503")]
+    public async Task EndpointsLimit_RefusesItsOwnClientsOnly_UntilAConnectionEnds(string protocol, string refusal)
+    {
+        await using var scene = await DoorScene.StartAsync(o => o.Proxy.Limits.RequestsPerEndpoint = 1);
+        await scene.AddCustomerAsync("acme");
+        await scene.AddCustomerAsync("globex");
+        var token = scene.Token("acme-net");
+        await using (await scene.OpenAsync(protocol, "acme-net", token))
+        {
+            Assert.Equal(refusal, await scene.AskAsync(protocol, "acme-net", token));
+            Assert.Equal(Open, await scene.AskAsync(protocol, "globex-net", scene.Token("globex-net")));
+        }
+
+        await Eventually.TrueAsync(async () => await scene.AskAsync(protocol, "acme-net", token) == Open);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(Socks, "1")]
+    [InlineData(Connect, "429")]
+    public async Task ClientsLimit_CountsItsConnectionsToAllEndpoints(string protocol, string refusal)
+    {
+        await using var scene = await DoorScene.StartAsync(o => o.Proxy.Limits.RequestsPerClient = 1);
+        await scene.AddCustomerAsync("acme");
+        await scene.AddCustomerAsync("globex");
+        await using var held = await scene.OpenAsync(protocol, "acme-net", scene.Token("acme-net"));
+
+        Assert.Equal(refusal, await scene.AskAsync(protocol, "globex-net", scene.Token("globex-net")));
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Door_WithoutKeys_IsShut_AndSaysWhatOpensIt()
+    {
+        await using var scene = await DoorScene.StartAsync(o => (o.Proxy.Auth.PublicKey, o.Proxy.Auth.RevokedFile) = ("", ""));
+        await scene.AddCustomerAsync("acme", "{name: net, public: true}");
+        await using var caller = await scene.DialAsync();
+
+        Assert.Equal(LoginRefused, await scene.AskAsync(Socks, "acme-net", scene.Token("acme-net")));
+        Assert.Equal("400", await caller.AskAsync(Connect, "acme-net", scene.Token("acme-net"), scene.Service));
+
+        await scene.Log.WaitForAsync("proxy.auth opens the door", DoorScene.Patience);
+        Assert.Contains("only if the server has proxy.auth", await caller.ReadToEndAsync(), StringComparison.Ordinal);
+        Assert.Equal(0, scene.Served);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task EndpointsOwnPort_ForHttp_HasNoDoor()
+    {
+        await using var scene = await DoorScene.StartAsync(o => o.Proxy.Ports = [Port("globex-net") with { Tokens = true }]);
+        await scene.AddCustomerAsync("acme");
+        await scene.AddCustomerAsync("globex", address: $"http://{scene.Service}");
+        var (port, token) = ((await scene.Server.PortAsync("globex-net")).Port, scene.Token("acme-net"));
+
+        foreach (var sent in new[] { Head("acme-net", token, scene.Service), Greeting + Login("acme-net", token) + Request(scene.Service) + "\r\n\r\n" })
+        {
+            await using var caller = new DoorCaller(await ConnectAsync(port));
+            await caller.SendAsync(sent);
+            Assert.Equal("400", await caller.ReadStatusAsync());
+        }
+
+        Assert.Equal(0, scene.Served);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task PlainRequest_WithALoginForTheDoor_ReachesNoEndpointThatHasItsHostsName()
+    {
+        await using var server = await TestServer.StartAsync(o => (o.Proxy.Auth.PublicKey, o.Proxy.OpenEndpoints) = (TokenMint.PublicKeys, ["*"]));
+        await using var wiki = await server.ServeHttpAsync("wiki");
+        var token = TokenMint.Create("ES256", TimeProvider.System.GetUtcNow());
+        var bearer = $"Proxy-Authorization: Bearer {token}\r\n";
+
+        foreach (var (login, answer) in new[] { (Basic("acme-net", token), "400"), (bearer, "400"), (Basic("ann", "x"), Open) })
+        {
+            await using var caller = new DoorCaller(await ConnectAsync(server.Server.ProxyAddress.Port));
+            await caller.SendAsync($"GET http://wiki.corp/ HTTP/1.1\r\nHost: wiki.corp\r\nConnection: close\r\n{login}\r\n");
+            Assert.Equal(answer, await caller.ReadStatusAsync());
+            Assert.Contains(answer == Open ? "\r\n\r\nwiki" : "cannot pass the door", await caller.ReadToEndAsync(), StringComparison.Ordinal);
+        }
+    }
+
+    // A suspension also closes the tunnel. Either way, the client must not take the end for an orderly one.
+    private static Task<IOException> AssertCutAsync(Stream stream) => Assert.ThrowsAnyAsync<IOException>(() => stream.ReadAsync(new byte[1], Stop).AsTask());
+}

@@ -1,0 +1,62 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using Pico.Agent;
+using Pico.Agent.Endpoints;
+using Pico.Tests.Agent;
+using Pico.Tests.Server.Auth;
+using Pico.Tests.Server.Policies;
+using static Pico.Tests.Server.Hosting.Ports.PortClients;
+
+namespace Pico.Tests.Server.Door;
+
+/// <summary>.NET's <see cref="HttpClient"/> with the settings of the guide, through a node that relays.</summary>
+public sealed class DoorClientTests
+{
+    [Theory(Timeout = 180_000)]
+    [InlineData("socks5")]
+    [InlineData("http")]
+    public async Task HttpClient_ReachesAServiceWithTls(string scheme)
+    {
+        using var certificate = TestCertificate.Create("localhost");
+        using var service = new TcpListener(IPAddress.Loopback, 0);
+        service.Start();
+        await using var site = await Site.StartAsync(nodes: 2, configure: o => o.Proxy.Auth.Secret = TokenMint.Secret);
+        await using var agent = new RunningAgent(new AgentOptions
+        {
+            Endpoints = EndpointSpecParser.Parse([$"acme-net/proxy://?allow={service.LocalEndpoint}"], []),
+            Servers = [new($"ws://{site.Cluster[0].Server.UpstreamAddress}")],
+            Connections = 1,
+        });
+        await site.Cluster.KnowAsync("acme-net", 1);
+        var proxy = $"{scheme}://{site.Cluster[1].Server.ProxyAddress}";
+        var token = TokenMint.Create("HS256", TimeProvider.System.GetUtcNow(), new { endpoints = new[] { "acme-net" } }, withSubject: false);
+
+        var handler = new SocketsHttpHandler
+        {
+            Proxy = new WebProxy(proxy) { Credentials = new NetworkCredential("acme-net", token) },
+        };
+        using var client = new HttpClient(handler);
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) => certificate.Equals(shown);
+        var asking = client.GetStringAsync($"https://{service.LocalEndpoint}/", Stop);
+
+        using var accepted = await service.AcceptTcpClientAsync(Stop);
+        await using var tls = new SslStream(accepted.GetStream());
+        await tls.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificate = certificate }, Stop);
+        await tls.ExpectAsync("GET / HTTP/1.1");
+        await tls.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nwiki"u8.ToArray(), Stop);
+        Assert.Equal("wiki", await asking);
+        await site.Cluster[0].StatusAsync(status => status.Tunnels[0].Streams == 1); // so it did not go around the door
+    }
+
+    [Fact]
+    public void Guide_ShowsTheLinesOfThatTest()
+    {
+        var page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "door-clients.md"));
+        var source = File.ReadAllText(Path.Combine(Repository.Root, "tests", "Pico.Tests", "Server", "Door", $"{nameof(DoorClientTests)}.cs"));
+
+        var shown = page.Split("```csharp\n")[1].Split("```")[0];
+
+        Assert.Contains(shown, source.Replace("\n        ", "\n", StringComparison.Ordinal), StringComparison.Ordinal);
+    }
+}

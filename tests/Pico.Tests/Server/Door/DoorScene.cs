@@ -1,0 +1,148 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using System.Text.Json;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
+using Pico.Agent;
+using Pico.Agent.Endpoints;
+using Pico.Server.Hosting;
+using Pico.Tests.Agent;
+using Pico.Tests.Server.Auth;
+using Pico.Tests.Server.Customers;
+using static Pico.Tests.Server.Hosting.Ports.PortClients;
+
+namespace Pico.Tests.Server.Door;
+
+/// <summary>A node whose door is open, with customers, real agents, and a service that says "hello" and then echoes.</summary>
+internal sealed class DoorScene : IAsyncDisposable
+{
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    private readonly TestFolder _folder = new();
+    private readonly TcpListener _service = new(IPAddress.Loopback, 0);
+    private readonly List<RunningAgent> _agents = [];
+    private int _served;
+
+    private DoorScene()
+    {
+    }
+
+    public TestServer Server { get; private set; } = null!;
+
+    public ServerOptions Options { get; private set; } = null!;
+
+    public TestCustomers Customers { get; } = new();
+
+    public RecordingLogger Log { get; } = new();
+
+    public HeldDate Date { get; } = new();
+
+    /// <summary>The service's address, which agents allow.</summary>
+    public string Service => _service.LocalEndpoint.ToString()!;
+
+    /// <summary>How many connections the service has accepted.</summary>
+    public int Served => Volatile.Read(ref _served);
+
+    public static async Task<DoorScene> StartAsync(Action<ServerOptions>? configure = null)
+    {
+        var scene = new DoorScene();
+        scene._service.Start();
+        _ = scene.AcceptAsync();
+        scene.Server = await TestServer.StartAsync(Configure, scene.Log, scene.Date);
+        return scene;
+
+        void Configure(ServerOptions options)
+        {
+            scene.Options = options;
+            options.Upstream.Auth.CustomerSource = scene.Customers;
+            (options.Proxy.Auth.PublicKey, options.Proxy.Auth.RevokedFile) = (TokenMint.PublicKeys, scene._folder.Write("revoked", ""));
+            (options.Proxy.AccessLog.IsEnabled, options.Proxy.AccessLog.Output) = (true, scene._folder.File("access.log"));
+            options.Proxy.RestartWait = TimeSpan.Zero;
+            configure?.Invoke(options);
+        }
+    }
+
+    /// <summary>Adds a customer with the <paramref name="entry"/> <c>net</c>. Its agent has <paramref name="address"/> for it, by default a proxy.</summary>
+    public async Task AddCustomerAsync(string name, string entry = "{name: net}", string? address = null)
+    {
+        _agents.Add(new(new AgentOptions
+        {
+            Endpoints = EndpointSpecParser.Parse([$"{name}-net/{address ?? $"proxy://?allow={Service}"}"], []),
+            Servers = [new($"ws://{Server.Server.UpstreamAddress}")],
+            Connections = 1,
+            Token = Customers.Add(name, entry),
+            ConnectionLog = _folder.File($"{name}.log"),
+            GracePeriod = TimeSpan.FromSeconds(1),
+        }));
+        await Server.StatusAsync(status => status.Endpoints.Any(endpoint => endpoint.Id == $"{name}-net"));
+    }
+
+    /// <summary>A token for an hour that fits a SOCKS5 password. Without <paramref name="endpoint"/> it has no claim for endpoints.</summary>
+    public string Token(string? endpoint, string subject = "ann", bool cutOff = false)
+    {
+        var pico = new Dictionary<string, object>();
+        if (endpoint is not null)
+            pico["endpoints"] = new[] { endpoint };
+        if (cutOff)
+            pico["cutOff"] = true;
+        var payload = JsonSerializer.Serialize(new { sub = subject, exp = Date.GetUtcNow().AddHours(1).ToUnixTimeSeconds(), pico });
+        var credentials = new SigningCredentials(TokenMint.SigningKey("ES256"), "ES256") { CryptoProviderFactory = new() { CacheSignatureProviders = false } };
+        return new JsonWebTokenHandler { SetDefaultTimesOnTokenCreation = false }.CreateToken(payload, credentials);
+    }
+
+    /// <summary>A new connection to the proxy port.</summary>
+    public async Task<DoorCaller> DialAsync() => new(await ConnectAsync(Server.Server.ProxyAddress.Port));
+
+    /// <summary>Asks for <paramref name="target"/>, by default the service, and gives the answer in the words of <see cref="DoorCaller.AskAsync"/>.</summary>
+    public async Task<string> AskAsync(string protocol, string user, string password, string? target = null)
+    {
+        await using var caller = await DialAsync();
+        return await caller.AskAsync(protocol, user, password, target ?? Service);
+    }
+
+    /// <summary>Opens a connection to the service, and reads its greeting.</summary>
+    public async Task<Stream> OpenAsync(string protocol, string user, string password)
+    {
+        var caller = await DialAsync();
+        Assert.Equal(DoorCaller.Open, await caller.AskAsync(protocol, user, password, Service));
+        await caller.Stream.ExpectAsync("hello");
+        return caller.Stream;
+    }
+
+    /// <summary>Waits until the access log, or the connection log of the customer <paramref name="name"/>, has so many lines.</summary>
+    public async Task<string[]> LinesAsync(int count, string name = "access")
+    {
+        var (file, lines) = (_folder.File($"{name}.log"), Array.Empty<string>());
+        await Eventually.TrueAsync(() => File.Exists(file) && (lines = File.ReadAllText(file).Split('\n')[..^1]).Length >= count);
+        return lines;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var agent in _agents)
+            await agent.DisposeAsync();
+        await Server.DisposeAsync();
+        _service.Dispose();
+        Log.Dispose();
+        _folder.Dispose();
+    }
+
+    private static async Task EchoAsync(Socket socket)
+    {
+        await using var stream = new NetworkStream(socket, ownsSocket: true);
+        await stream.WriteAsync(Encoding.ASCII.GetBytes("hello"));
+        await stream.CopyToAsync(stream);
+    }
+
+    // It ends with an exception when the listener is disposed.
+    private async Task AcceptAsync()
+    {
+        while (true)
+        {
+            var socket = await _service.AcceptSocketAsync();
+            Interlocked.Increment(ref _served);
+            _ = EchoAsync(socket);
+        }
+    }
+}
