@@ -112,6 +112,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
             _status?.RunAsync(over.Token) ?? Task.CompletedTask,
             _options.Source?.WatchAsync(UpdateEndpoints, leave.Token) ?? Task.CompletedTask,
             _credentials.WatchAsync(leave.Token),
+            new FirstContact(_table, _credentials, _time, _logger).RunAsync(leave.Token),
             _health.RunAsync(leave.Token));
         if (_options.Source is not null)
             UpdateEndpoints(); // it may have changed before anybody followed it

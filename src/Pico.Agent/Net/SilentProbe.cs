@@ -10,6 +10,26 @@ internal static class SilentProbe
 {
     private const int TcpLevel = 6;
     private const int TcpQuickAck = 12;
+    private const int TcpNotSentLowWater = 25;
+
+    /// <summary>True on Linux itself. gVisor accepts the probe's options and ignores them; it is known by another option, which it lacks.</summary>
+    public static bool IsSilent
+    {
+        get
+        {
+            if (!OperatingSystem.IsLinux())
+                return false;
+            try
+            {
+                using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+                return socket.GetRawSocketOption(TcpLevel, TcpNotSentLowWater, stackalloc byte[sizeof(int)]) == sizeof(int);
+            }
+            catch (SocketException)
+            {
+                return false;
+            }
+        }
+    }
 
     /// <summary>
     /// Prepares <paramref name="socket"/> before it connects. Linux then holds the last ACK back for 200 ms, so close the socket at once.

@@ -25,14 +25,6 @@ public sealed partial class RemoteServiceTests
         {
             await scene.InviteAsync(mistake.Name);
             await using var agent = scene.StartInvited(mistake.Name, file => file.Replace(mistake.Right, mistake.Wrong, StringComparison.Ordinal));
-            if (mistake.Reason == "ServiceUnreachable")
-            {
-                await scene.UntilCustomerAsync(mistake.Name);
-                await Deadline.UntilAsync("a client has reached the agent", Patience, async _ =>
-                    (await scene.Client.TryAsync($"PGCONNECT_TIMEOUT=2 psql -h {mistake.Name}-db.pico")).ExitCode != 0
-                    && !Conditions.IsTrue((await scene.Kubectl.FindAsync(Home, $"pcu/{mistake.Name}"))!, "Ready"));
-            }
-
             await scene.UntilCustomerAsync(mistake.Name, mistake.Reason);
             await UntilShownAsync(Page.Command("kubectl describe", mistake.Name), mistake.Shown);
             Report($"{mistake.Name}: {Regex.Match(await scene.ShellAsync(Page.Command("kubectl describe", mistake.Name)), @"Events:[\s\S]*")}");

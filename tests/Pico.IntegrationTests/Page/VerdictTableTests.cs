@@ -33,7 +33,7 @@ public sealed class VerdictTableTests(Browser browser)
             $"{Ready} ServedByToken") { NeedsNewController = true },
         new("cloned", CloneAsync, "connected", "cloned_agent", "1/1", "cloned agent", $"{Ready} ClonedAgent") { NeedsNewController = true },
         new("old", LaunchOldAsync, "connected", "old_agent", "1/1", "old agent", $"{Ready} OldAgent") { NeedsNewController = true },
-        new("resumed", ResumeAsync, "offline", "record_changed", "0/1", "before the record last changed", "Connected=False NotConnected 0/1 NotConnected")
+        new("resumed", ResumeAsync, "offline", "record_changed", "0/1", "suspension was lifted", "Connected=False NotConnected 0/1 NotConnected")
         {
             NeedsNewController = true,
         },
@@ -159,8 +159,8 @@ public sealed class VerdictTableTests(Browser browser)
     private static async Task UntilAsync(string pattern, Func<Task<string>> read)
     {
         var text = "";
-        await Record.ExceptionAsync(() => Deadline.UntilAsync(pattern, Patience, async _ => Regex.IsMatch(text = await read(), pattern)));
-        Assert.True(Regex.IsMatch(text, pattern), $"Expected {pattern} in:\n{text}");
+        var failure = await Record.ExceptionAsync(() => Deadline.UntilAsync(pattern, Patience, async _ => Regex.IsMatch(text = await read(), pattern)));
+        Assert.True(Regex.IsMatch(text, pattern), $"Expected {pattern} in:\n{text}\n{failure}");
     }
 
     private static Task HasAsync(VerdictScene scene, string name, string pattern, Func<Task>? before = null) => UntilAsync(pattern, async () =>

@@ -17,6 +17,7 @@ internal sealed class AgentHistory(
     TimeProvider time)
 {
     private const int Capacity = OfflineEndpoints.Capacity;
+    private const string CannotConnect = "The agent cannot connect to the service.";
 
     /// <summary>An agent that stops withdraws its endpoints first, and closes its tunnel within this time.</summary>
     private static readonly TimeSpan StopTime = TimeSpan.FromMinutes(1);
@@ -100,7 +101,9 @@ internal sealed class AgentHistory(
     }
 
     /// <summary>The last change of the service behind an upstream of this node; null if it never failed.</summary>
-    public ServiceChange? ServiceOf(Upstream upstream) => _services.TryGetValue(upstream, out var change) ? change : null;
+    public ServiceChange? ServiceOf(Upstream upstream) => _services.TryGetValue(upstream, out var change) ? change
+        : upstream is LocalUpstream { UnreachableAt: { } at } ? new ServiceChange(at, CannotConnect)
+        : null;
 
     private static string ReasonOf(TunnelRecord tunnel)
     {
@@ -186,7 +189,7 @@ internal sealed class AgentHistory(
     private void OnEjected(Upstream upstream, StreamError error)
     {
         if (error == StreamError.ServiceUnreachable)
-            RecordService(upstream, "The agent cannot connect to the service.");
+            RecordService(upstream, CannotConnect);
         else if (error == StreamError.ServiceTimeout)
             RecordService(upstream, "The service accepted no connection in time.");
     }

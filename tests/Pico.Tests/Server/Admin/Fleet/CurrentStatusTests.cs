@@ -58,6 +58,22 @@ public sealed class CurrentStatusTests
     }
 
     [Fact]
+    public async Task Service_ThatTheAgentHasNotReached_ShowsWithoutAClient_UntilItRegistersAnew()
+    {
+        await using var scene = await FleetScene.StartAsync();
+        var tunnel = (await scene.ConnectAsync(1, "acme", "web")).Tunnel;
+        var registration = new Registration { Id = 100, EndpointId = "acme-db", Protocol = EndpointProtocol.Tcp, IsUnreachable = true };
+        var cancel = TestContext.Current.CancellationToken;
+
+        Assert.Null(await tunnel.RegisterAsync(registration, cancel));
+        await scene.CustomerAsync("acme", customer => customer is { Cause: "service_unreachable", ReadyEndpoints: 1 });
+
+        Assert.Null(await tunnel.RegisterAsync(registration with { Id = 101, IsUnreachable = false }, cancel));
+        await tunnel.DeregisterAsync(registration.Id, cancel);
+        await scene.CustomerAsync("acme", customer => customer.State == "connected");
+    }
+
+    [Fact]
     public async Task Setting_OfARecord_NamesTheRecordAsItsSource()
     {
         await using var scene = await FleetScene.StartAsync();

@@ -1,0 +1,104 @@
+using Microsoft.Extensions.Logging;
+using Pico.Agent.Dialing;
+using Pico.Agent.Endpoints;
+using Pico.Agent.Net;
+using Pico.Options.Customers;
+using Pico.Tunnel;
+
+namespace Pico.Agent.Health;
+
+/// <summary>
+/// A customer's agent tries each service until it has reached it once, so that the vendor sees a wrong address before a client fails.
+/// It begins anew only for a changed address, and tries nothing where the service would see that (<see cref="SilentProbe"/>).
+/// </summary>
+internal sealed partial class FirstContact(EndpointTable table, ICredentialSource credentials, TimeProvider time, ILogger logger)
+{
+    /// <summary>The pause after the first failure. It doubles up to <see cref="LongestPause"/>.</summary>
+    public static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
+
+    /// <summary>A service that starts late is shown as unreachable for this long at the most.</summary>
+    public static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(15);
+
+    private static readonly HealthCheckSettings Connect = new() { Timeout = TimeSpan.FromSeconds(5) };
+
+    // IDs with the addresses that have answered. Only the loop uses it.
+    private readonly HashSet<string> _reached = [];
+
+    /// <summary>Follows the table until <paramref name="stop"/>.</summary>
+    public async Task RunAsync(CancellationToken stop)
+    {
+        try
+        {
+            if (await HasSecretAsync(stop) && SilentProbe.IsSilent)
+                await FollowAsync(stop);
+        }
+        catch (OperationCanceledException)
+        {
+            // The agent stops.
+        }
+    }
+
+    private static string KeyOf(Endpoint endpoint) => $"{endpoint.Spec.Id} {endpoint.Spec.Target}";
+
+    private async Task<bool> HasSecretAsync(CancellationToken stop)
+    {
+        try
+        {
+            return credentials is CredentialSource && CustomerSecret.HasPrefix((await credentials.ReadAsync(stop)).Token);
+        }
+        catch (TunnelException)
+        {
+            return false; // the tunnels say that the token cannot be read
+        }
+    }
+
+    private async Task FollowAsync(CancellationToken stop)
+    {
+        var pause = FirstPause;
+        while (true)
+        {
+            var changed = table.Changed;
+            var due = FindDue();
+            var failures = await Task.WhenAll(Array.ConvertAll(due, endpoint => TryAsync(endpoint, stop)));
+            for (var i = 0; i < due.Length; i++)
+                Note(due[i], failures[i]);
+
+            var hasFailed = Array.Exists(failures, static failure => failure is not null);
+            await changed.WaitAsync(hasFailed ? pause : Timeout.InfiniteTimeSpan, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            stop.ThrowIfCancellationRequested();
+            pause = changed.IsCompleted ? FirstPause : pause * 2 < LongestPause ? pause * 2 : LongestPause;
+        }
+    }
+
+    // A health check says more, and withdraws the endpoint.
+    private Endpoint[] FindDue()
+    {
+        Endpoint[] endpoints = [.. table.Endpoints.Values.Where(static endpoint => endpoint.Spec is { HasAddress: true, Health: null })];
+        _reached.IntersectWith(endpoints.Select(KeyOf));
+        return Array.FindAll(endpoints, endpoint => !_reached.Contains(KeyOf(endpoint)));
+    }
+
+    // The service would see a TLS handshake, so only its port is tried.
+    private Task<string?> TryAsync(Endpoint endpoint, CancellationToken stop) =>
+        HealthCheck.RunAsync(new Endpoint(endpoint.Spec with { Tls = null }, wasHealthy: true, time), Connect, time, stop);
+
+    private void Note(Endpoint endpoint, string? failure)
+    {
+        if (failure is null)
+            _reached.Add(KeyOf(endpoint));
+        if (endpoint.IsUnreachable == failure is not null)
+            return;
+        endpoint.IsUnreachable = failure is not null;
+        table.SignalChange();
+        if (failure is null)
+            LogReached(endpoint.Spec);
+        else
+            LogNotReached(endpoint.Spec, failure);
+    }
+
+    [LoggerMessage(3411, LogLevel.Warning, "Cannot connect to the service of {Endpoint}: {Reason}. Start the service, or correct its address.")]
+    private partial void LogNotReached(EndpointSpec endpoint, string reason);
+
+    [LoggerMessage(3412, LogLevel.Information, "The service of {Endpoint} accepts connections now")]
+    private partial void LogReached(EndpointSpec endpoint);
+}

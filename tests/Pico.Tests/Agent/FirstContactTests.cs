@@ -1,0 +1,103 @@
+using System.Net;
+using System.Net.Sockets;
+using Pico.Agent;
+using Pico.Agent.Dialing;
+using Pico.Agent.Endpoints;
+using Pico.Agent.Health;
+using Pico.Agent.Tunnels;
+using Pico.Options.Customers;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Tests.Agent;
+
+/// <summary>What a customer's agent does so that its record's status is current.</summary>
+public sealed class FirstContactTests : IDisposable
+{
+    private readonly TestClock _time = new();
+    private readonly RecordingLogger _logger = new();
+    private readonly CancellationTokenSource _soon = new(TimeSpan.FromMinutes(1), TimeProvider.System);
+
+    // A port that is taken, and refuses connections until the test listens.
+    private readonly Socket _service = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+
+    public FirstContactTests() => _service.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+
+    private EndpointSpec Spec =>
+        new() { Id = "acme-db", Protocol = EndpointProtocol.Tcp, Host = "127.0.0.1", Port = ((IPEndPoint)_service.LocalEndPoint!).Port };
+
+    public void Dispose()
+    {
+        _service.Dispose();
+        _logger.Dispose();
+        _soon.Dispose();
+    }
+
+    [Fact]
+    public async Task Service_ThatStartsLate_IsRegisteredAsUnreachable_UntilItListens()
+    {
+        await using var node = new TestNode();
+        await using var agent = new RunningAgent(Options(node), _logger);
+        var (_, handler) = await node.NextTunnelAsync(_soon.Token);
+
+        while (!(await handler.Registered.Reader.ReadAsync(_soon.Token)).IsUnreachable)
+            continue; // the first registration does not wait for the try
+        _service.Listen();
+
+        Assert.False((await handler.Registered.Reader.ReadAsync(_soon.Token)).IsUnreachable);
+        Assert.Single(_logger.Messages, m => m.Message.Contains("Cannot connect to the service", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Service_ThatWasReached_IsTriedAgainOnlyAtAnotherAddress()
+    {
+        using var table = new EndpointTable(_time);
+        table.Update([Spec]);
+        var running = Start(table, CustomerSecret.Create());
+        await _time.WhenTimerAsync(FirstContact.FirstPause);
+        _service.Listen();
+        _time.Advance(FirstContact.FirstPause);
+        await Eventually.TrueAsync(() => !table.Endpoints["acme-db"].IsUnreachable);
+        var spec = Spec;
+        _service.Close();
+
+        table.Update([spec with { Until = DateTimeOffset.MaxValue }, spec with { Id = "acme-new" }]);
+
+        await Eventually.TrueAsync(() => table.Endpoints["acme-new"].IsUnreachable);
+        Assert.False(table.Endpoints["acme-db"].IsUnreachable);
+        table.Update([spec with { Host = "127.0.0.2" }]);
+        await Eventually.TrueAsync(() => table.Endpoints["acme-db"].IsUnreachable);
+        await _soon.CancelAsync();
+        await running;
+    }
+
+    [Fact]
+    public async Task Agent_WithoutACustomersSecret_TriesNothing()
+    {
+        using var table = new EndpointTable(_time);
+        table.Update([Spec]);
+
+        await Start(table, "a.b.c");
+
+        Assert.False(table.Endpoints["acme-db"].IsUnreachable);
+    }
+
+    [Fact]
+    public async Task Secret_ThatIsRefused_IsTriedAgainWithin15Seconds()
+    {
+        await using var node = new TestNode { Answer = TestNode.Unauthorized };
+        _service.Listen();
+        await using var agent = new RunningAgent(Options(node), _logger, _time);
+        await _logger.WaitForAsync("rejected", TimeSpan.FromSeconds(20));
+        await _time.WhenTimerAsync(ReconnectBackoff.SecretMin, ReconnectBackoff.SecretMax);
+        node.Answer = "101 Switching Protocols";
+
+        _time.Advance(TimeSpan.FromSeconds(14));
+
+        await node.NextTunnelAsync(_soon.Token);
+    }
+
+    private Task Start(EndpointTable table, string token) =>
+        new FirstContact(table, new CredentialSource(token, "", _time, _logger), _time, _logger).RunAsync(_soon.Token);
+
+    private AgentOptions Options(TestNode node) => new() { Servers = [node.Url], Endpoints = [Spec], Connections = 1, Token = CustomerSecret.Create() };
+}
