@@ -74,6 +74,10 @@ internal static class ServiceApi
     [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
     public static extern bool Change(Handle service, int level, in RequiredPrivileges privileges);
 
+    [DllImport(Library, EntryPoint = "ChangeServiceConfig2W", SetLastError = true)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
+    public static extern bool Change(Handle service, int level, in int flag);
+
     [DllImport(Library, EntryPoint = "QueryServiceConfigW", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
     public static extern bool QueryConfig(Handle service, [Out] int[] config, int size, out int needed);

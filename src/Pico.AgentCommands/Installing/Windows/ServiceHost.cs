@@ -69,10 +69,8 @@ public sealed class ServiceHost : IDisposable
         };
         var exitCode = RunAgentAsync().GetAwaiter().GetResult();
 
-        // Windows starts a service again that ends without a report. That is no cure for a wrong configuration.
-        if (!_stop.IsCancellationRequested && exitCode != ExitCode.Usage)
-            Environment.Exit(exitCode);
-        Report(ServiceState.Stopped, _halt.IsCancellationRequested ? ExitCode.Clean : exitCode);
+        // Windows starts a service again that has failed. That is no cure for a wrong configuration, and must not undo a stop.
+        Report(ServiceState.Stopped, exitCode, hasFailed: !_stop.IsCancellationRequested && exitCode != ExitCode.Usage);
     }
 
     private async Task<int> RunAgentAsync()
@@ -107,13 +105,13 @@ public sealed class ServiceHost : IDisposable
         return 0;
     }
 
-    private void Report(ServiceState state, int exitCode = ExitCode.Clean)
+    private void Report(ServiceState state, int exitCode = ExitCode.Clean, bool hasFailed = false)
     {
         // The first report of the end closes the handle.
         if (state == ServiceState.Stopped ? !_ended.TrySetResult() : _ended.Task.IsCompleted)
             return;
         var accepted = state == ServiceState.Running ? AcceptsStopAndShutdown : 0;
         var waitHint = state == ServiceState.Stopping ? (int)Math.Min(_stopTime.TotalMilliseconds, int.MaxValue) : 0;
-        _ = ServiceApi.Report(_handle, new(ServiceApi.OwnProcess, state, accepted, exitCode == ExitCode.Clean ? 0 : HasOwnExitCode, exitCode, 0, waitHint));
+        _ = ServiceApi.Report(_handle, new(ServiceApi.OwnProcess, state, accepted, hasFailed ? HasOwnExitCode : 0, exitCode, 0, waitHint));
     }
 }

@@ -64,7 +64,7 @@ internal sealed class WindowsService(string name, TimeProvider time)
     /// <summary>Has Windows start it again after each failure, and takes away the privileges that every service gets, such as that to impersonate.</summary>
     public void Configure()
     {
-        const int OnFailure = 2, Privileges = 6, Restart = 1;
+        const int OnFailure = 2, OnReportedFailure = 4, Privileges = 6, Restart = 1;
         using var service = Open(MayDoAll);
         // Windows repeats the last action for all further failures.
         var actions = GC.AllocateArray<int>(2, pinned: true);
@@ -72,7 +72,8 @@ internal sealed class WindowsService(string name, TimeProvider time)
         var onFailure = new ServiceApi.FailureActions(0, 0, 0, Count: 1, Marshal.UnsafeAddrOfPinnedArrayElement(actions, 0));
         Require(ServiceApi.Change(service, OnFailure, onFailure), "changed");
         GC.KeepAlive(actions);
-        // A service manager that lacks the setting still runs the agent.
+        // A service manager that lacks these settings still runs the agent.
+        Require(ServiceApi.Change(service, OnReportedFailure, flag: 1) || Marshal.GetLastPInvokeError() == UnknownSetting, "changed");
         var privileges = new ServiceApi.RequiredPrivileges("SeChangeNotifyPrivilege\0");
         Require(ServiceApi.Change(service, Privileges, privileges) || Marshal.GetLastPInvokeError() == UnknownSetting, "changed");
     }
@@ -98,7 +99,8 @@ internal sealed class WindowsService(string name, TimeProvider time)
             var drainsOn = control == ServiceControl.Halt && !isTold && state == ServiceState.Stopping;
             if (drainsOn || time.GetElapsedTime(began) > patience)
                 process?.Kill();
-            if (time.GetElapsedTime(began) > patience + InstalledAgent.StartTimeout)
+            // Without a process, the manager has only to notice the end.
+            if (time.GetElapsedTime(began) > (process is null ? TimeSpan.Zero : patience) + InstalledAgent.StartTimeout)
                 throw new IOException($"the service {name} does not stop");
             await Task.Delay(PollInterval, time);
         }
