@@ -31,7 +31,7 @@ public sealed class MixedProxyTests
             try
             {
                 foreach (var agent in agents)
-                    await agent.Process.WaitForLogAsync("Registered net/");
+                    await agent.Process.WaitUntilAsync("it is ready", IsReady(agent), BackgroundProcess.StartPatience);
                 foreach (var node in cluster.Nodes)
                 {
                     await WaitUntilServedAsync(node, port, service.Port);
@@ -47,6 +47,8 @@ public sealed class MixedProxyTests
             }
         }
     }
+
+    private static Func<CancellationToken, Task<bool>> IsReady(AgentProcess agent) => token => Readiness.IsOkAsync(new(agent.Admin, "/ready"), token);
 
     // In order, so that no node keeps the tunnel for a resume.
     private static async Task StopAsync(AgentProcess agent)
