@@ -1,0 +1,140 @@
+using System.Text.Json;
+using Pico.IntegrationTests.Controls;
+using Pico.IntegrationTests.Fixtures;
+
+namespace Pico.IntegrationTests.Door;
+
+/// <summary>Runs the commands and programs of the door's pages, through a node that relays. <c>DoorClientTests</c> runs the one in C#.</summary>
+public sealed class DoorGuideTests
+{
+    private static readonly Tool Java = new("java", "default-jdk-headless");
+    private static readonly Tool Ncat = new("ncat", "ncat");
+    private static readonly Tool ProxyChains = new("proxychains4", "proxychains4");
+
+    [Slow]
+    [Fact(Timeout = 900_000)]
+    public async Task EachClient_ReachesTheCustomer_AndBothLogsSayWhoCame()
+    {
+        await RequireClientsAsync();
+        await using var network = await DoorNetwork.StartAsync("acme");
+        var tls = await Certificates.MakeAsync(network.Vendor.Folder, "pico.example.com");
+        File.Copy(tls.Certificate, network.Vendor.Folder.File("ca.pem"));
+        await network.AddNodeAsync("secure", "127.0.0.2:443", release: null, "--proxy.tls.certificate-file", tls.Certificate, "--proxy.tls.key-file", tls.Key);
+        var (acme, agent) = await network.AddCustomerAsync("acme");
+        await StartSshAsync(network, acme);
+        await StartPostgresAsync(acme);
+
+        Assert.Equal("acme", await OutputAsync(network, Guide.Script("Give a job a token")));
+        var token = await OutputAsync(network, Guide.Script("End sessions at expiry") + "echo $TOKEN");
+        Assert.Equal("acme acme acme acme acme", await OutputAsync(network, Guide.Script("curl"), token));
+        Assert.Equal("build host of acme", await OutputAsync(network, Guide.Script("ssh"), token));
+        File.Copy(network.WikiTls.Certificate, network.Vendor.Folder.File("acme-ca.pem"));
+        network.Vendor.Folder.Write("wiki.py", Guide.Blocks("Python", "python")[0]);
+        Assert.Equal("acme", await OutputAsync(network, $"{Tool.Python.Require()} wiki.py", token));
+        network.Vendor.Folder.Write("Wiki.java", Guide.Blocks("Java", "java")[0]);
+        Assert.Equal("acme", await OutputAsync(network, TrustWikiInJava(network) + Guide.Script("Java"), token));
+        Assert.Equal("postgres", await OutputAsync(network, Guide.Script("PostgreSQL"), token));
+
+        await network.Door.WaitForLogAsync("\"destination\":\"db.corp:5432\"");
+        var logged = Lines(network.Door)[0];
+        foreach (var shown in JsonElement.Parse(Guide.Blocks("See who came", "json")[0]).EnumerateObject())
+            Assert.Equal(shown.Name == "client" ? "127.0.0.1" : shown.Value.GetString(), logged.GetProperty(shown.Name).GetString());
+        Assert.All(Lines(network.Door), line => Assert.Equal("hub", line.GetProperty("relayNode").GetString()));
+
+        // Only the node with TLS lacks proxy.send-subject.
+        await agent.WaitUntilAsync("ten connections are recorded", () => Lines(agent).Length == 10);
+        var subjects = Lines(agent).CountBy(line => line.TryGetProperty("subject", out var subject) ? subject.GetString()! : "");
+        Assert.Equal(new Dictionary<string, int> { ["job-42"] = 1, ["ann@example.com"] = 8, [""] = 1 }, subjects.ToDictionary());
+        Assert.DoesNotContain("eyJ", network.Log + agent.Log, StringComparison.Ordinal);
+    }
+
+    /// <summary>It needs <c>mongod</c> on the PATH, as conda-forge's package mongodb has it: <c>--filter-trait Runs=BeforeRelease</c>.</summary>
+    [Fact(Timeout = 900_000)]
+    [Trait("Runs", "BeforeRelease")]
+    public async Task MongoDriver_WithOneSeed_DiscoversThreeMembers_AndFollowsAnElection()
+    {
+        var mongod = new Tool("mongod", "mongodb").Require();
+        NodeService.Require("mongodb");
+        var client = $"{Tool.Node.Require()} {Path.Combine(AppContext.BaseDirectory, "Peers", "mongo_client.js")}";
+        await using var network = await DoorNetwork.StartAsync("acme");
+        var (acme, _) = await network.AddCustomerAsync("acme");
+        foreach (var address in DoorNetwork.MongoAddresses)
+        {
+            var data = Directory.CreateDirectory(acme.Folder.File(address)).FullName;
+            await acme.StartAsync("Waiting for connections", mongod, "--replSet", "rs", "--bind_ip", address, "--dbpath", data, "--nounixsocket", "--quiet");
+        }
+
+        (await acme.RunAsync($"{client} initiate")).Succeeded();
+
+        var used = await OutputAsync(network, $"{client} use \"{Guide.Blocks("MongoDB", "text")[0].Trim()}\"", await network.MintAsync("--endpoints acme-net"));
+
+        Assert.Equal("members m0.mongo.corp:27017 m1.mongo.corp:27017 m2.mongo.corp:27017\nanother primary\ndocuments 2", used);
+    }
+
+    private static async Task RequireClientsAsync()
+    {
+        foreach (var tool in new[] { Java, Ncat, ProxyChains, Tool.Psql, Tool.Ssh, Tool.Sshd })
+            tool.Require();
+        if ((await Command.RunAsync(Tool.Python, "-c", "import requests")).ExitCode != 0)
+            throw Tool.Missing("The module requests", "python3-requests");
+    }
+
+    private static async Task<string> OutputAsync(DoorNetwork network, string script, string token = "")
+    {
+        var result = await network.RunAsync(script, token);
+        Assert.True(result.ExitCode == 0, $"{script}\nended with {result.ExitCode}.\n{result.Error}\n{result.Text}\n{network.Log}");
+        return result.Text.Trim();
+    }
+
+    private static JsonElement[] Lines(BackgroundProcess program) =>
+        [.. program.Log.Split('\n').Where(line => line.StartsWith('{')).Select(line => JsonElement.Parse(line))];
+
+    private static string TrustWikiInJava(DoorNetwork network) => $"""
+        openssl pkcs12 -export -in {network.WikiTls.Certificate} -inkey {network.WikiTls.Key} -passout pass:secret -out trust.p12
+        export JAVA_TOOL_OPTIONS='-Djavax.net.ssl.trustStore=trust.p12 -Djavax.net.ssl.trustStorePassword=secret -XX:TieredStopAtLevel=1'
+
+        """;
+
+    // The vendor's ssh gets a configuration of the test's own, with the key and the known host.
+    private static async Task StartSshAsync(DoorNetwork network, Site customer)
+    {
+        var key = customer.Folder.File("key");
+        (await Command.RunAsync(Tool.SshKeygen, "-q", "-t", "ed25519", "-N", "", "-f", key)).Succeeded();
+        var known = customer.Folder.Write("known_hosts", $"acme.build.corp {await File.ReadAllTextAsync($"{key}.pub", TestContext.Current.CancellationToken)}");
+        await network.AddProgramAsync(
+            "ssh", $"exec {Tool.Ssh.Require()} -F none -i {key} -o BatchMode=yes -o IdentityAgent=none -o UserKnownHostsFile={known} \"$@\"");
+        var configuration = customer.Folder.Write("sshd_config", $"""
+            ListenAddress 10.2.0.5:22
+            HostKey {key}
+            AuthorizedKeysFile {key}.pub
+            AuthenticationMethods publickey
+            DisableForwarding yes
+            StrictModes no
+            PidFile none
+            ForceCommand echo build host of acme
+            """);
+        Directory.CreateDirectory("/run/sshd"); // root's sshd needs it, and leaves it to systemd to make
+        await customer.StartAsync("Server listening", Tool.Sshd.Require(), "-D", "-e", "-f", configuration);
+    }
+
+    // PostgreSQL refuses to run as root. With these settings, a killed server leaves no shared memory behind.
+    private static async Task StartPostgresAsync(Site customer)
+    {
+        if (!Directory.Exists("/usr/lib/postgresql"))
+            throw Tool.Missing("PostgreSQL", "postgresql");
+        var programs = Directory.GetDirectories("/usr/lib/postgresql").Order(StringComparer.Ordinal).Last() + "/bin";
+        var asPostgres = $"{Tool.SetPriv.Require()} --reuid postgres --regid postgres --init-groups";
+        (await customer.RunAsync($"""
+            set -e
+            chmod o+x . && install -d -o postgres -m 700 data
+            {asPostgres} {programs}/initdb -D data -U postgres -A trust --no-sync -E UTF8 --locale=C
+            echo 'host all all 10.2.0.0/24 trust' >> data/pg_hba.conf
+            """)).Succeeded();
+        await customer.StartAsync(
+            "ready to accept connections",
+            [
+                "unshare", "--ipc", .. asPostgres.Split(' '), $"{programs}/postgres", "-D", "data", "-c", "listen_addresses=10.2.0.5",
+                "-c", "unix_socket_directories=", "-c", "fsync=off", "-c", "shared_buffers=16MB", "-c", "dynamic_shared_memory_type=mmap",
+            ]);
+    }
+}

@@ -1,0 +1,90 @@
+using Pico.IntegrationTests.Fixtures;
+using Pico.IntegrationTests.Released;
+
+namespace Pico.IntegrationTests.Door;
+
+/// <summary>Customers with the same subnet and the same names, behind one door.</summary>
+[Slow(OnlyWaits = true)]
+public sealed class DoorIsolationTests
+{
+    /// <summary>What curl exits with when a SOCKS5 proxy refuses it.</summary>
+    private const int ProxyError = 97;
+
+    [Fact(Timeout = 900_000)]
+    public async Task EachToken_ReachesItsOwnCustomer_AndNeverTheOther()
+    {
+        await using var network = await DoorNetwork.StartAsync("acme", "globex");
+        await network.AddCustomerAsync("acme");
+        var (_, globexAgent) = await network.AddCustomerAsync("globex");
+        var (ofAcme, ofGlobex) = (await network.MintAsync("--endpoints acme-net --subject ann"), await network.MintAsync("--endpoints globex-net"));
+
+        // Another user name, a prefix, and no endpoints at all.
+        foreach (var token in new[] { ofAcme, await network.MintAsync("--endpoints 'globex-*'"), await network.MintAsync("") })
+        {
+            Assert.Equal(ProxyError, (await network.RunAsync($"curl -sS {BySocks("globex-net")}", token)).ExitCode);
+            Assert.Equal("407", await ConnectStatusAsync(network, "globex-net", token));
+        }
+
+        // A kept connection stays with its customer, whatever a later request on it says.
+        var forGlobex = $"-H 'x-pico-endpoint: globex-net' -H 'x-pico-authorization: Bearer {ofGlobex}'";
+        var kept = await network.RunAsync($"curl -sS -w '%{{num_connects}} ' {forGlobex} {BySocks("acme-net")} http://wiki.corp", ofAcme);
+        Assert.Equal("acme 1 acme 0 ", kept.Succeeded().Text);
+
+        // One program that serves both in turn. With CONNECT, curl would reuse its first connection, as the guide warns.
+        var inTurn = $"curl -sS {BySocks("acme-net")} --next {BySocks("globex-net", ofGlobex)} --next {BySocks("acme-net")}";
+        Assert.Equal("acme globex acme ", (await network.RunAsync(inTurn, ofAcme)).Succeeded().Text);
+
+        (await network.RunAsync("echo ann > new.txt && mv new.txt revoked.txt")).Succeeded();
+        await network.Door.WaitUntilAsync(
+            "the token is refused", async _ => await ConnectStatusAsync(network, "acme-net", ofAcme) == "407", BackgroundProcess.StartPatience);
+        Assert.Equal(ProxyError, (await network.RunAsync($"curl -sS {BySocks("acme-net")}", ofAcme)).ExitCode);
+        Assert.Equal("globex ", (await network.RunAsync($"curl -sS {BySocks("globex-net")}", ofGlobex)).Succeeded().Text);
+
+        await globexAgent.WaitUntilAsync("globex has recorded its token's two connections", () => CountConnections(globexAgent) >= 2);
+        Assert.Equal(2, CountConnections(globexAgent));
+    }
+
+    [Fact(Timeout = 900_000)]
+    public async Task AgentAndNode_OfTheLastRelease_AreNoWayThroughTheDoor_AndTheLogSaysWhy()
+    {
+        var release = await ReleasedPrograms.GetAsync(ReleasedPrograms.Third);
+        await using var network = await DoorNetwork.StartAsync("acme", "globex", "initech");
+        var oldUpstreamPort = await network.AddNodeAsync("old", "127.0.0.1:8200", release);
+        await network.AddCustomerAsync("acme");
+        var (_, atOldNode) = await network.AddCustomerAsync("globex", oldUpstreamPort);
+        var (_, oldAgent) = await network.AddCustomerAsync("initech", release: release);
+        var (ofAcme, ofOthers) = (await network.MintAsync("--endpoints acme-net"), await network.MintAsync("--endpoints globex-net,initech-net"));
+        Assert.Equal("acme ", (await network.RunAsync($"curl -sS {BySocks("acme-net")}", ofAcme)).Succeeded().Text);
+
+        foreach (var endpoint in new[] { "globex-net", "initech-net" })
+        {
+            Assert.Equal("503", await ConnectStatusAsync(network, endpoint, ofOthers));
+            Assert.Equal(ProxyError, (await network.RunAsync($"curl -sS {BySocks(endpoint)}", ofOthers)).ExitCode);
+            await network.Door.WaitForLogAsync($"The agents of '{endpoint}', or the nodes that hold their tunnels, are older than 0.3.0");
+            Assert.Equal("407", await ConnectStatusAsync(network, endpoint, ofAcme));
+            Assert.Equal("400", await ConnectStatusAsync(network, endpoint, ofAcme, port: 8200));
+        }
+
+        // pico forward is the old node's only way to a TCP endpoint. It still serves both, but not for acme's token.
+        foreach (var (port, endpoint, token) in new[] { (1080, "globex-net", ofAcme), (1081, "globex-net", ofOthers), (1082, "initech-net", ofOthers) })
+        {
+            await network.Vendor.StartAsync(
+                "", release.Programs!.Agent!, "forward", $"{port}", endpoint, "--server", "ws://127.0.0.1:8200", "--token", token);
+            await network.UntilAsync("pico forward listens", $"ss -ltn | grep :{port}");
+        }
+
+        Assert.Equal(ProxyError, (await network.RunAsync("curl -sS -x socks5h://127.0.0.1:1080 http://wiki.corp")).ExitCode);
+        Assert.Equal((0, 0), (CountConnections(atOldNode), CountConnections(oldAgent)));
+        var served = await network.RunAsync("for port in 1081 1082; do curl -sS -x socks5h://127.0.0.1:$port http://wiki.corp; done");
+        Assert.Equal("globex initech ", served.Succeeded().Text);
+    }
+
+    private static string BySocks(string user, string token = "$TOKEN") => $"-x socks5h://{user}:{token}@pico-proxy.pico:8000 http://wiki.corp";
+
+    private static string ByConnect(string user, string token, int port) => $"-p -x http://{user}:{token}@pico-proxy.pico:{port} http://wiki.corp";
+
+    private static async Task<string> ConnectStatusAsync(DoorNetwork network, string user, string token, int port = 8000) =>
+        (await network.RunAsync($"curl -s -o /dev/null -w '%{{http_connect}}' {ByConnect(user, token, port)}")).Text;
+
+    private static int CountConnections(BackgroundProcess agent) => agent.Log.Split('\n').Count(line => line.StartsWith('{'));
+}
