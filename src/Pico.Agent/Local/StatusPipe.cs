@@ -21,7 +21,7 @@ internal sealed class StatusPipe : IDisposable
     private readonly Address _address;
     private NamedPipeServerStream _waiting;
 
-    /// <summary>Listens at <paramref name="path"/>. Throws <see cref="AgentConfigurationException"/> if that fails, as when another process has the name.</summary>
+    /// <summary>Listens at <paramref name="path"/>. Throws <see cref="AgentConfigurationException"/> if that fails.</summary>
     public StatusPipe(string path)
     {
         _address = new(path);
@@ -72,7 +72,8 @@ internal sealed class StatusPipe : IDisposable
         using var self = WindowsIdentity.GetCurrent();
         var rights = new PipeSecurity();
         rights.AddAccessRule(new(self.User!, PipeAccessRights.FullControl, AccessControlType.Allow));
-        rights.AddAccessRule(new(new SecurityIdentifier(WellKnownSidType.BuiltinAdministratorsSid, null), PipeAccessRights.FullControl, AccessControlType.Allow));
+        rights.AddAccessRule(
+            new(new SecurityIdentifier(WellKnownSidType.BuiltinAdministratorsSid, null), PipeAccessRights.FullControl, AccessControlType.Allow));
         return NamedPipeServerStreamAcl.Create(
             _address.Name, PipeDirection.InOut, MaxClients + 1, PipeTransmissionMode.Byte, PipeOptions.Asynchronous | options, 0, 0, rights);
     }

@@ -90,7 +90,8 @@ public sealed class Wine : IAsyncDisposable
     private async Task ShellAsync(string script)
     {
         var log = _folder.File("wine.log");
-        var result = await new Command(Tool.Bash, "-ec", $"exec </dev/null >>{log} 2>&1\n{script}") { Environment = _environment, Timeout = Patience }.RunAsync();
+        var result = await new Command(Tool.Bash, "-ec", $"exec </dev/null >>{log} 2>&1\n{script}") { Environment = _environment, Timeout = Patience }
+            .RunAsync();
         Assert.True(result.ExitCode == 0, await File.ReadAllTextAsync(log));
     }
 }

@@ -89,7 +89,8 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
         var web = Keep(await NginxService.StartAsync("return 200 web;"));
         var records = _folder.Write("customers.yaml", Controls.Customers.RecordOfHashes("initech", [new string('0', 64)], ["web"]));
         var server = Keep(await ServerProcess.StartAsync("--upstream.auth.customers-file", records));
-        await File.WriteAllTextAsync(Path.Combine(wine.Drive, "initech.yaml"), $"server: ws://{server.Upstream.Authority}\nendpoints: [initech-web/{web.Port}]\n");
+        await File.WriteAllTextAsync(
+            Path.Combine(wine.Drive, "initech.yaml"), $"server: ws://{server.Upstream.Authority}\nendpoints: [initech-web/{web.Port}]\n");
 
         var hash = Hash().Match(await InstallAsync("initech.yaml")).Groups[1].Value;
         _folder.Write("customers.yaml", Controls.Customers.RecordOfHashes("initech", [hash], ["web"]));
