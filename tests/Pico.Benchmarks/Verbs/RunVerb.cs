@@ -18,8 +18,9 @@ internal static class RunVerb
     private static readonly Option<string[]> Targets = CommonOptions.Names(
         "--targets", "Targets", Target.All.Select(target => target.Name), byDefault: "the first four, which have TLS");
     private static readonly Option<string[]> Scenarios = CommonOptions.Names(
-        "--scenarios", "Scenarios", EveryScenario.Select(scenario => scenario.Name).Concat([ColdStart.Name, TcpPort.Name, ApplicationWays.Name]),
-        byDefault: "each target's own; the last three run only by name");
+        "--scenarios", "Scenarios",
+        EveryScenario.Select(scenario => scenario.Name).Concat([ColdStart.Name, TcpPort.Name, DoorTransfer.Name, ApplicationWays.Name]),
+        byDefault: "each target's own; the last four run only by name");
     private static readonly Option<int[]> Connections = new("--connections")
     {
         Description = "Numbers of connections, instead of each scenario's own.",
@@ -64,6 +65,8 @@ internal static class RunVerb
             Show(ColdStart.Name, await ColdStart.RunAsync(context, plan.Repeat, cancellation));
         if (Runs(TcpPort.Name))
             Show(TcpPort.Name, await TcpPort.RunAsync(context, plan, cancellation));
+        if (Runs(DoorTransfer.Name))
+            Show(DoorTransfer.Name, await DoorTransfer.RunAsync(context, plan, cancellation));
         if (Runs(ApplicationWays.Name))
             Show(ApplicationWays.Name, await ApplicationWays.RunAsync(context, plan, cancellation));
 
