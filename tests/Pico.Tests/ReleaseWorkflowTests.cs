@@ -7,20 +7,15 @@ namespace Pico.Tests;
 /// <summary>The workflow's restore is locked, and the SDK chooses the version of the native compiler. So it needs the SDK of the lock files.</summary>
 public sealed class ReleaseWorkflowTests
 {
-    private static readonly YamlNode Workflow = Load();
+    private static readonly string GitHub = Path.Combine(Repository.Root, ".github");
 
-    private static string WorkflowSdk => Workflow["env"]["SDK"].ToString();
+    private static string WorkflowSdk => Assert.Single(SdkSteps(Path.Combine(GitHub, "actions", "tools", "action.yml")))["with"]["dotnet-version"].ToString();
 
     [Fact]
-    public void Workflow_InEveryJob_InstallsOneExactSdk()
+    public void Workflows_InEveryJob_InstallOneExactSdk()
     {
-        var steps = Workflow.AllNodes.OfType<YamlMappingNode>()
-            .Where(step => step.Children.TryGetValue("uses", out var action) && action.ToString().StartsWith("actions/setup-dotnet@", StringComparison.Ordinal))
-            .ToArray();
-
-        Assert.NotEmpty(steps);
-        Assert.All(steps, step => Assert.Equal(new YamlMappingNode("dotnet-version", "${{ env.SDK }}"), step["with"]));
         Assert.Matches(@"^\d+\.\d+\.\d{3}$", WorkflowSdk);
+        Assert.All(Directory.GetFiles(Path.Combine(GitHub, "workflows")), workflow => Assert.Empty(SdkSteps(workflow)));
     }
 
     /// <summary>CI allows no skipped test, so there it also fails when only the workflow has kept an older SDK.</summary>
@@ -31,7 +26,7 @@ public sealed class ReleaseWorkflowTests
     {
         Assert.SkipUnless(
             BuiltWith("Sdk") == WorkflowSdk,
-            $"This is SDK {BuiltWith("Sdk")}, and the release workflow installs {WorkflowSdk}. Set SDK there when you commit lock files of another SDK.");
+            $"This is SDK {BuiltWith("Sdk")}, and .github/actions/tools installs {WorkflowSdk}. Change that when you commit lock files of another SDK.");
 
         var lockFile = JsonNode.Parse(File.ReadAllText(Path.Combine(Repository.Root, "src", project, "packages.lock.json")))!;
 
@@ -41,10 +36,11 @@ public sealed class ReleaseWorkflowTests
     private static string? BuiltWith(string key) =>
         typeof(ReleaseWorkflowTests).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(metadata => metadata.Key == key).Value;
 
-    private static YamlNode Load()
+    private static IEnumerable<YamlMappingNode> SdkSteps(string file)
     {
         var yaml = new YamlStream();
-        yaml.Load(new StringReader(File.ReadAllText(Path.Combine(Repository.Root, ".github", "workflows", "release.yml"))));
-        return yaml.Documents[0].RootNode;
+        yaml.Load(new StringReader(File.ReadAllText(file)));
+        return yaml.Documents[0].AllNodes.OfType<YamlMappingNode>()
+            .Where(step => step.Children.TryGetValue("uses", out var action) && action.ToString().StartsWith("actions/setup-dotnet@", StringComparison.Ordinal));
     }
 }

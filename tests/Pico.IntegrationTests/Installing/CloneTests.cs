@@ -16,6 +16,7 @@ public sealed class CloneTests
         using var clone = await CloneAsync();
 
         await AssertDemoAsync(clone, $"make run ARGS='{AnyPorts}'");
+        await RunAsync(clone, $"for architecture in {architectures}; do release/sysroot $architecture; done");
         await RunAsync(clone, $"unshare --map-current-user --net make release VERSION={ReleaseFolder.Version} ARCHITECTURES='{architectures}'");
 
         var again = await File.ReadAllLinesAsync(clone.File($"artifacts/release/{ReleaseFolder.Version}/SHA256SUMS"));
