@@ -772,8 +772,7 @@ spec:
                       type: string
                     port:
                       description: The port of the Service CUSTOMER-NAME, which the
-                        controller creates. Without it, the entry only permits the
-                        ID.
+                        controller creates. Without it, the entry has no Service.
                       format: int32
                       maximum: 65535
                       minimum: 1
@@ -911,6 +910,9 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              connected:
+                description: True while the condition Connected is.
+                type: boolean
               endpoints:
                 items:
                   properties:
@@ -925,6 +927,12 @@ spec:
                       description: Ready, or why it is not.
                       type: string
                   type: object
+                type: array
+              heldIds:
+                description: The endpoint IDs that no workload's PicoEndpoint can
+                  take from this record.
+                items:
+                  type: string
                 type: array
               lastRefusal:
                 description: The last tunnel or registration of this customer that
@@ -953,6 +961,9 @@ spec:
               observedGeneration:
                 format: int64
                 type: integer
+              ready:
+                description: True while the condition Ready is.
+                type: boolean
               readyEndpoints:
                 description: Ready and all endpoints.
                 type: string
