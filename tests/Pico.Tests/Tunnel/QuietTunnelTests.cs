@@ -147,7 +147,8 @@ public sealed class QuietTunnelTests
             pair.Clock.Advance(Step);
             var now = pair.Clock.GetTimestamp();
             if (wire.MessagesUp + wire.MessagesDown != before)
-                await Eventually.TrueAsync(() => pair.Client.KeepAlive.LastReceived > now - Step.Ticks && pair.Server.KeepAlive.LastReceived > now - Step.Ticks);
+                await Eventually.TrueAsync(() => pair.Client.KeepAlive.LastReceived > now - Step.Ticks
+                    && pair.Server.KeepAlive.LastReceived > now - Step.Ticks);
         }
     }
 }

@@ -13,7 +13,8 @@ internal static class QuietPart
     private const string Idle = "idle", Pool = "a pool of idle sessions", Requests = "a request in 10 s";
     private const double MaxPackets = 2, MaxAgentWakeUps = 2;
 
-    private static readonly string[] Columns = ["tunnels", "each has", "node's CPU per tunnel, µs/s", "packets per tunnel, /s", "node's wake-ups, /s", "an agent's wake-ups, /s"];
+    private static readonly string[] Columns =
+        ["tunnels", "each has", "node's CPU per tunnel, µs/s", "packets per tunnel, /s", "node's wake-ups, /s", "an agent's wake-ups, /s"];
 
     public static async Task<ScaleResult> RunAsync(ScaleContext context, CancellationToken cancellation)
     {
@@ -86,7 +87,8 @@ internal static class QuietPart
         return
         [
             row.Tunnels.ToString("N0", CultureInfo.InvariantCulture), row.Case,
-            Both(cost => cost.NodeMicroseconds, "N1"), Both(cost => cost.Packets, "N2"), Both(cost => cost.NodeWakeUps, "N0"), Both(cost => cost.AgentWakeUps, "N1"),
+            Both(cost => cost.NodeMicroseconds, "N1"), Both(cost => cost.Packets, "N2"),
+            Both(cost => cost.NodeWakeUps, "N0"), Both(cost => cost.AgentWakeUps, "N1"),
         ];
 
         string Both(Func<QuietCost, double> value, string format) => value(row.Cost).ToString(format, CultureInfo.InvariantCulture)

@@ -42,7 +42,8 @@ public sealed class DoorClientTests
 
         using var accepted = await service.AcceptTcpClientAsync(Stop);
         await using var tls = new SslStream(accepted.GetStream());
-        await tls.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificate = certificate }, Stop);
+        var context = SslStreamCertificateContext.Create(certificate, null, offline: true);
+        await tls.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificateContext = context }, Stop);
         await tls.ExpectAsync("GET / HTTP/1.1");
         await tls.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nwiki"u8.ToArray(), Stop);
         Assert.Equal("wiki", await asking);
