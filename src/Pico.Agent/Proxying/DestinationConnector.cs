@@ -33,6 +33,8 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
     {
         var found = destination.Address is { } given ? [given] : await ResolveAsync(allow, destination, timeout, cancellationToken);
         var allowed = Array.FindAll(found, address => allow.Allows(destination, address, IsOwnPort(address, destination.Port)));
+        if (destination.Name is { } name)
+            _names.RecordVerdict(name, isAllowed: allowed.Length > 0);
         if (allowed.Length == 0)
             throw new ForbiddenDestinationException($"no rule allows port {destination.Port} of {string.Join(" or ", found.AsEnumerable())}");
 

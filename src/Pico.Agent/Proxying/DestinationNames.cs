@@ -26,12 +26,23 @@ internal sealed class DestinationNames(TimeProvider time, Func<string, IPAddress
     private readonly Dictionary<string, Entry> _names = []; // under its own lock
 
     /// <summary>Gives the addresses of <paramref name="name"/>, and throws, as <see cref="ResolvedName.GetAsync"/> does.</summary>
-    public async ValueTask<IPAddress[]> GetAsync(string name, TimeSpan connectTimeout, CancellationToken cancellationToken)
+    public ValueTask<IPAddress[]> GetAsync(string name, TimeSpan connectTimeout, CancellationToken cancellationToken) =>
+        Find(name).Name.GetAsync(connectTimeout, cancellationToken);
+
+    /// <summary>
+    /// Records whether a rule allows an address of <paramref name="name"/>. A name that was never allowed is forgotten.
+    /// Otherwise its next refusal would come sooner than that of an unknown name, and tell the client that it exists.
+    /// </summary>
+    public void RecordVerdict(string name, bool isAllowed)
     {
-        var entry = Find(name);
-        var addresses = await entry.Name.GetAsync(connectTimeout, cancellationToken);
-        entry.HasResolved = true;
-        return addresses;
+        lock (_names)
+        {
+            if (!_names.TryGetValue(name, out var entry))
+                return;
+            entry.WasAllowed |= isAllowed;
+            if (!entry.WasAllowed)
+                _names.Remove(name);
+        }
     }
 
     /// <inheritdoc/>
@@ -49,12 +60,12 @@ internal sealed class DestinationNames(TimeProvider time, Func<string, IPAddress
         }
     }
 
-    // Names that never had an address go first, so that a client who guesses names takes nobody's last addresses away.
+    // Names that were never allowed go first, so that a client who guesses names takes nobody's last addresses away.
     private void MakeRoom()
     {
         foreach (var (name, entry) in _names)
         {
-            if (!entry.HasResolved)
+            if (!entry.WasAllowed)
                 _names.Remove(name);
         }
 
@@ -82,6 +93,6 @@ internal sealed class DestinationNames(TimeProvider time, Func<string, IPAddress
     {
         public ResolvedName Name { get; } = name;
 
-        public bool HasResolved { get; set; }
+        public bool WasAllowed { get; set; }
     }
 }

@@ -39,6 +39,9 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
 
     private const int Shares = 3;
 
+    /// <summary>An agent whose firewall drops the packets to a destination is never ejected. So each client that meets it pays this wait.</summary>
+    private static readonly TimeSpan DestinationShare = TimeSpan.FromSeconds(1);
+
     private static readonly ConnectResult ClientGone = ConnectResult.Failed(ProxyError.ClientGone, "The client went away.");
 
     private readonly TimeSpan _timeout = connectTimeout > TimeSpan.Zero ? connectTimeout : Timeout.InfiniteTimeSpan;
@@ -165,11 +168,13 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         using var timeout = new CancellationTokenSource(_timeout, time);
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         var share = onlyHere ? _share / 2 : _share; // the node that asked has not lost its patience yet when another is tried here
+        var untilHedge = request.GoesToDestination(first) && DestinationShare < share ? DestinationShare : share;
         var tried = new TriedUpstreams { Wanted = agent, HasDestination = request.HasDestination };
         var opens = new OpenRace(endpoint, client, trace, cancel, time);
         Upstream? upstream = first;
         var latest = first;
         Exception? failure = null;
+        Exception? withoutVerdict = null; // of an agent that could not judge the destination
         var ofDestination = StreamError.None;
         var beside = 0;
         try
@@ -183,7 +188,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
                     latest = upstream;
                 }
 
-                if (await opens.NextAsync(share) is { } ended)
+                if (await opens.NextAsync(untilHedge) is { } ended)
                 {
                     if (ended.Stream.IsCompletedSuccessfully)
                         return Opened(endpoint, ended.Upstream, await ended.Stream, onlyHere);
@@ -201,6 +206,8 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
                         ended.Upstream.OpenAbandoned();
                     if (error == StreamError.TooManyStreams)
                         tried.RecordFull(ended.Upstream);
+                    if (error is StreamError.TooManyStreams or StreamError.TunnelLost)
+                        withoutVerdict = failure;
 
                     if (StreamErrors.IsOfDestination(error))
                     {
@@ -230,6 +237,10 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
             foreach (var loser in opens.End())
                 GiveUp(request, loser, share, cancellationToken);
         }
+
+        // One agent's list says nothing of another's, and a client does not retry what is forbidden.
+        if (ofDestination == StreamError.DestinationForbidden && (withoutVerdict is not null || timeout.IsCancellationRequested))
+            (ofDestination, failure) = (StreamError.None, withoutVerdict);
 
         return cancellationToken.IsCancellationRequested ? ClientGone
             : ofDestination != StreamError.None ? ConnectResult.DestinationFailed(endpoint.EndpointId, ofDestination)

@@ -48,6 +48,20 @@ public sealed class DestinationTroubleTests : IDisposable
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Name_ThatIsForbidden_IsLookedUpEachTime_WhetherItExistsOrNot(bool exists)
+    {
+        var lookUps = 0;
+        _resolve = _ => ++lookUps > 0 && exists ? [IPAddress.Parse("127.0.0.2")] : [];
+
+        for (var i = 0; i < 3; i++)
+            await Assert.ThrowsAsync<ForbiddenDestinationException>(() => ConnectAsync("hr.other"));
+
+        Assert.Equal(3, lookUps);
+    }
+
+    [Theory]
     [InlineData("db.corp", SocketError.HostNotFound, true)]
     [InlineData("db.corp", SocketError.NoData, true)]
     [InlineData("wiki.corp", SocketError.TryAgain, true)]

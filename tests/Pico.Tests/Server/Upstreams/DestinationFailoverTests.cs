@@ -59,6 +59,31 @@ public sealed class DestinationFailoverTests
     }
 
     [Fact]
+    public async Task Destination_ThatOneAgentForbidsWhileAnotherIsFull_IsNotCalledForbidden()
+    {
+        Add(1, StreamError.DestinationForbidden);
+        Add(2, StreamError.TooManyStreams);
+
+        for (var i = 0; i < 20; i++)
+            Assert.Equal(ProxyError.Overloaded, (await ConnectAsync()).Error);
+    }
+
+    [Fact]
+    public async Task Destination_ThatIsSilentAtOneAgent_IsTriedAtAnotherAfterASecond()
+    {
+        await using var pair = await TunnelPair.CreateAsync();
+        var (accepted, _) = await pair.OpenAsync(Cancel);
+        Add(1, StreamError.None).OnOpen = token => new(new TaskCompletionSource<TunnelStream>().Task.WaitAsync(token));
+        var connecting = ConnectAsync();
+        var good = Add(2, StreamError.None);
+        good.OnOpen = _ => ValueTask.FromResult(accepted);
+
+        await _time.ElapseAsync(TimeSpan.FromSeconds(1));
+
+        Assert.Same(good, (await connecting).Upstream);
+    }
+
+    [Fact]
     public async Task Destination_ThatIsSilentToTheEnd_IsNotTriedByAnotherWayToTheSameAgent_AndEjectsNobody()
     {
         TestUpstream[] ways = [Add(1, StreamError.None), Add(1, StreamError.None)];
@@ -66,8 +91,8 @@ public sealed class DestinationFailoverTests
             way.OnOpen = token => new(new TaskCompletionSource<TunnelStream>().Task.WaitAsync(token));
 
         var connecting = ConnectAsync();
-        await _time.ElapseAsync(TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(4));
-        await _time.ElapseAsync(TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(4));
+        await _time.ElapseAsync(TimeSpan.FromSeconds(1));
+        await _time.ElapseAsync(TimeSpan.FromSeconds(1));
         _time.Advance(UpstreamConnector.DefaultTimeout);
 
         Assert.Equal(ProxyError.UpstreamTimeout, (await connecting).Error);
