@@ -68,6 +68,9 @@ internal sealed class RecordDraft
         }
     }
 
+    /// <summary>True if an entry has a port, and so a Service in Kubernetes.</summary>
+    public bool HasServices => _spec["endpoints"] is JsonArray entries && entries.Any(entry => entry!["port"] is not null);
+
     /// <summary>Adds the entry for <paramref name="endpoint"/>, whose ID is the entry's name. An existing entry keeps its port.</summary>
     /// <param name="endpoint">The service.</param>
     /// <param name="isPublic">True makes the entry public.</param>
@@ -116,18 +119,8 @@ internal sealed class RecordDraft
         ["spec"] = _spec.DeepClone(),
     };
 
-    // A record with such a name that has a port already is in a customers file, which takes it.
-    private int PortOf(EndpointSpec endpoint)
-    {
-        if (!char.IsAsciiLetter(_customer[0]) && !ListOf("endpoints").Any(entry => entry!["port"] is not null))
-        {
-            throw new FormatException(
-                $"Kubernetes would refuse the record, since the name of the Service {_customer}-{endpoint.Id} must begin with a letter. "
-                + "Rename the customer, or give --no-services, which changes nothing for a customers file");
-        }
-
-        return endpoint.Allow is not null ? SocksPort : endpoint.Protocol == EndpointProtocol.Tcp ? endpoint.Port : HttpPort;
-    }
+    private static int PortOf(EndpointSpec endpoint) =>
+        endpoint.Allow is not null ? SocksPort : endpoint.Protocol == EndpointProtocol.Tcp ? endpoint.Port : HttpPort;
 
     private JsonArray ListOf(string key) => (_spec[key] ??= new JsonArray()).AsArray();
 }

@@ -66,7 +66,9 @@ internal sealed class InviteSettings
             "output", OptionTypes.Matching("format", "yaml or json", _ => true), s => s.Output, (s, v) => s.Output = v,
             "yaml prints the record. json prints the record, the secret and the customer's file, and writes that file only with --out. "
             + "Only the flag counts, so that a variable meant for other commands prints no secret.")
-        .Add("expires", OptionTypes.Duration(TimeSpan.FromSeconds(1), Longest, "never"), s => s.Lifetime, (s, v) => s.Lifetime = v, "The secret's lifetime.")
+        .Add(
+            "expires", OptionTypes.Duration(TimeSpan.FromSeconds(1), Longest, "never"), s => s.Lifetime, (s, v) => s.Lifetime = v,
+            "The secret's lifetime. By default, it never expires.")
         .Add("namespace", Name, s => s.Namespace, (s, v) => s.Namespace = v, "The namespace of Pico's release, for a new record.")
         .Add("force", OptionTypes.Switch, s => s.Force, (s, v) => s.Force = v, "Replace an existing file atomically.")
         .Rules(s => s.Problems());

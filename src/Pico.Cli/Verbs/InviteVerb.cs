@@ -49,7 +49,7 @@ internal static class InviteVerb
         {
             var isJson = WantsJson(settings, context);
             var secret = settings.HasOwnSecret || settings.Hash.Length > 0 ? null : CustomerSecret.Create();
-            var draft = Draft(settings, secret is null ? settings.Hash : CustomerSecret.Hash(secret));
+            var draft = Draft(settings, secret is null ? settings.Hash : CustomerSecret.Hash(secret), context);
             var record = draft.Read();
             var file = settings.Hash.Length == 0 ? ComposeFile(settings, secret, context) : null;
             if (file is not null && (!isJson || settings.Out.Length > 0))
@@ -74,7 +74,7 @@ internal static class InviteVerb
         }
     }
 
-    private static RecordDraft Draft(InviteSettings settings, string hash)
+    private static RecordDraft Draft(InviteSettings settings, string hash, VerbContext context)
     {
         var draft = settings.Record.Length == 0
             ? RecordDraft.Create(settings.Customer, settings.Namespace)
@@ -83,9 +83,25 @@ internal static class InviteVerb
             draft.RetireCredentials(TimeProvider.System.GetUtcNow(), settings.Overlap);
         if (hash.Length > 0)
             draft.AddCredential(hash, settings.Lifetime > TimeSpan.Zero ? TimeProvider.System.GetUtcNow() + settings.Lifetime : null);
+        var hadServices = draft.HasServices;
         foreach (var endpoint in settings.Endpoints)
             draft.AddEndpoint(endpoint, settings.Public.Contains(endpoint.Id), !settings.HasNoServices, settings.From);
+        if (hadServices && settings.HasNoServices)
+            context.Warn("the record's earlier entries keep their Services, which need no token; to remove one, delete its port from the record");
+        // A record with such a name that had a port already is in a customers file.
+        if (!hadServices && draft.HasServices && !char.IsAsciiLetter(settings.Customer[0]))
+            RefuseServiceName($"{settings.Customer}-{settings.Endpoints[0].Id}", context);
         return draft;
+    }
+
+    // A customers file takes such a name, and scripts for 0.2.0 append these records to one. So a record that goes into a file gets only a warning.
+    private static void RefuseServiceName(string service, VerbContext context)
+    {
+        var problem = $"Kubernetes would refuse the record, since the name of the Service {service} must begin with a letter. "
+            + "Rename the customer, or give --no-services, which changes nothing for a customers file";
+        if (context.Out != Console.Out || !StandardStreams.IsOutputAFile())
+            throw new FormatException(problem);
+        context.Warn(problem);
     }
 
     private static void TellOfEarlierSecrets(CustomerRecord record, VerbContext context) => context.Error.WriteLine(

@@ -1,3 +1,5 @@
+using Microsoft.Win32.SafeHandles;
+
 namespace Pico.Options.Files;
 
 /// <summary>Standard output and standard error, as the logs write to them. A service of Windows has neither, and puts files in their place.</summary>
@@ -11,6 +13,15 @@ public static class StandardStreams
 
     /// <summary>Standard output.</summary>
     public static Stream OpenOutput() => _output ?? Console.OpenStandardOutput();
+
+    /// <summary>True if standard output is known to go into a file, and not to a pipe or a terminal.</summary>
+    public static bool IsOutputAFile()
+    {
+        if (OperatingSystem.IsWindows() || !Console.IsOutputRedirected)
+            return false;
+        using var output = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+        return output.CanSeek;
+    }
 
     /// <summary>Standard error.</summary>
     public static Stream OpenError() => _error ?? Console.OpenStandardError();

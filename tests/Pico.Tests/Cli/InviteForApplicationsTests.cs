@@ -84,6 +84,18 @@ public sealed class InviteForApplicationsTests : IDisposable
         Assert.Equal([1, 80], CustomerDocuments.Read(YamlDocuments.Read(text)).Single().Endpoints.Select(entry => entry.Port));
     }
 
+    [Fact]
+    public async Task NoServices_ForARecordThatHasOne_SaysThatItStays()
+    {
+        var record = _folder.Write(
+            "record.yaml", "{apiVersion: pico.dev/v1alpha1, kind: PicoCustomer, metadata: {name: acme}, spec: {endpoints: [{name: web, port: 80}]}}");
+
+        var (exitCode, _, error) = await CommandLine.RunAsync("invite", "acme", "web/80", Server, "--record", record, "--no-services", "--out", Out);
+
+        Assert.Equal(0, exitCode);
+        Assert.Contains("earlier entries keep their Services", error, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("12345 web/80", "Service 12345-web must begin with a letter")]
     [InlineData("acme web/80 web/81", "web")]
