@@ -132,6 +132,8 @@ public sealed partial class TunnelConnection
         (_timedOut, _writtenAtBreak) = (null, null);
         _options.ResumeTable?.CountResume();
         _silence.SignalLineIsBack();
+        if (_isClient && StreamCount > 0)
+            _silence.Watch(); // what is sent again does not pass the sender, and may be lost again
         Call(() => _handler.OnResumed(this)); // 3
         return null;
     }

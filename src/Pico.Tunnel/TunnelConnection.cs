@@ -292,6 +292,9 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         }
         catch (Exception e)
         {
+            // The wait for a connection is over. The reader is about to end the tunnel, and knows why.
+            if (e is IOException && _resumable is { IsDetached: true })
+                await _reading;
             BeginEnd(new TunnelEnd(TunnelError.TransportLost, $"sending failed: {TransportFailure.Words(e)}"), sayWhy: false);
         }
     }

@@ -35,7 +35,7 @@ internal struct TriedUpstreams
     {
         foreach (var upstream in upstreams)
         {
-            if (upstream.AgentKey == agent && !Contains(upstream))
+            if (upstream.SoleAgent == agent && !Contains(upstream))
                 Add(upstream);
         }
     }

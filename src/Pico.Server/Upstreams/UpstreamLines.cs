@@ -31,6 +31,18 @@ internal static class UpstreamLines
         return false;
     }
 
+    /// <summary>True while the upstream's line is silent, and another agent can take its requests. Its own agent's other tunnels may be silent too.</summary>
+    public static bool IsSilentBesideAnotherAgent(this Upstream upstream, EndpointUpstreams endpoint)
+    {
+        foreach (var other in upstream.IsLineSilent(endpoint) ? endpoint.Upstreams : [])
+        {
+            if (other is { IsOpen: true, IsEjected: false } && (other.SoleAgent == 0 || other.SoleAgent != upstream.SoleAgent))
+                return true;
+        }
+
+        return false;
+    }
+
     /// <summary>
     /// Takes a kept stream. Nobody probes a quiet tunnel's agent, and a request on a kept stream cannot go elsewhere. So where another agent could
     /// serve, only a stream that was heard lately will do.

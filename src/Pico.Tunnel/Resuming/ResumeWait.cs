@@ -52,15 +52,16 @@ internal sealed record ResumeWait(ConnectionLoss Loss, TimeSpan Timeout, TimeSpa
 
     private bool KeepsTrying => ProbeInterval > TimeSpan.Zero;
 
-    private bool HasMissedOwnProbe => Silence >= ProbeInterval + SilenceWatch.ResumeAfter;
+    private TimeSpan UntilProbe => (WasInUse ? SilenceWatch.AgentProbeInterval : ProbeInterval) - Silence;
+
+    private bool HasMissedOwnProbe => -UntilProbe >= SilenceWatch.ResumeAfter;
 
     /// <summary>The length of the wait, as far as is known. <paramref name="extendedTo"/> comes from <see cref="LossHistory.FindExtension"/>.</summary>
     public TimeSpan Length(TimeSpan? extendedTo)
     {
         if (IsLong)
             return Timeout;
-        var untilProbe = (WasInUse ? SilenceWatch.AgentProbeInterval : ProbeInterval) - Silence;
-        var length = KeepsTrying ? Max(MinTimeout, untilProbe + (HasStream ? TimeToSaveStreams : TimeToDial)) : MinTimeout; // 3
+        var length = KeepsTrying ? Max(MinTimeout, UntilProbe + (HasStream ? TimeToSaveStreams : TimeToDial)) : MinTimeout; // 3
         length = Max(length, extendedTo - Began ?? TimeSpan.Zero); // 4
         return length < Timeout ? length : Timeout;
     }

@@ -72,6 +72,23 @@ public sealed class QuietTunnelTests
         Assert.True(pair.Client.IsSilent);
     }
 
+    [Fact(Timeout = 180_000)]
+    public async Task Agent_WhoseResumedConnectionFallsSilent_KnowsWithinThreeSeconds()
+    {
+        var (first, second) = (new Wire(), new Wire());
+        await using var pair = await CreateUsedAsync(first);
+        await PassAsync(pair, first, seconds: 3);
+        first.Cut();
+        await pair.ClientOwner.Lost.Reader.ReadAsync(Cancel);
+        await pair.ResumeAsync(second, Cancel);
+        await pair.Client.DeregisterAsync(1, Cancel); // a round trip that uses no stream
+        second.Silence();
+
+        Advance(pair.Clock, seconds: 3.05);
+
+        Assert.True(pair.Client.IsSilent);
+    }
+
     [Theory(Timeout = 180_000)]
     [InlineData(0.5, 5)] // the agent's next probe is due within a second
     [InlineData(3, 7)] // it has probed 2 s ago, and does so again in 3 s

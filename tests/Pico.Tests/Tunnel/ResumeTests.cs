@@ -53,6 +53,26 @@ public sealed class ResumeTests
         Assert.Equal(TunnelError.UnknownTunnel, refusal.Error);
     }
 
+    [Fact(Timeout = 180_000)]
+    public async Task Tunnel_WhoseSenderWaitsForAConnection_SaysThatItWasNotResumed()
+    {
+        // The end of the wait wakes sender and reader, in either order.
+        for (var round = 0; round < 20; round++)
+        {
+            var wire = new Wire();
+            await using var pair = await ResumablePair.CreateAsync(wire);
+            TunnelStream[] streams = [(await pair.OpenAsync(Cancel)).Server, (await pair.OpenAsync(Cancel)).Server];
+            wire.Cut();
+            var wait = await pair.ServerOwner.Lost.Reader.ReadAsync(Cancel);
+            foreach (var stream in streams)
+                await stream.WriteAsync(new byte[12 * 1024], Cancel);
+
+            pair.Clock.Advance(wait);
+
+            Assert.Contains("not resumed within 5 s", (await pair.Server.Completion.WaitAsync(Cancel)).Message, StringComparison.Ordinal);
+        }
+    }
+
     [Theory(Timeout = 180_000)]
     [InlineData(true)]
     [InlineData(false)]

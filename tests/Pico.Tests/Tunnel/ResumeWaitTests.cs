@@ -18,6 +18,8 @@ public sealed class ResumeWaitTests
     [InlineData(4, 5.9, false, 5, 5)]
     [InlineData(4, 6, false, 5, 120)] // its probe has not come, so the line was silent
     [InlineData(4, 0, true, 5, 5)]
+    [InlineData(5, 2.9, true, 5, 5)]
+    [InlineData(5, 3, true, 5, 120)] // a busy agent probes after 1 s
     [InlineData(4, 0, true, 1, 5)]
     [InlineData(4, 0, true, 30, 30)]
     [InlineData(4, 0, true, 600, 120)]

@@ -76,9 +76,9 @@ public sealed class QuietAgentsTests : IDisposable
         await using var far = await HttpService.StartAsync(protocols, context => context.Response.WriteAsync("well"));
         await using var cluster = await TestCluster.StartAsync(2);
         using var balancer = new TestBalancer(cluster[0].Server.UpstreamAddress);
-        await using var frozen = await StartAgentAsync(balancer.Url, $"web/{scheme}://127.0.0.1:{near.Port}");
+        await using var frozen = await StartAgentAsync(balancer.Url, $"web/{scheme}://127.0.0.1:{near.Port}", connections: 2);
         await using var well = await StartAgentAsync(UrlOf(cluster[1]), $"web/{scheme}://127.0.0.1:{far.Port}");
-        await cluster.KnowAsync("web", upstreams: 2);
+        await cluster.KnowAsync("web", upstreams: 3);
         Assert.Equal("frozen", await GetAsync(cluster[0]));
         await Task.Delay(Pause, TimeProvider.System, Cancel);
 
@@ -106,6 +106,23 @@ public sealed class QuietAgentsTests : IDisposable
         await Task.Delay(Pause, TimeProvider.System, Cancel);
 
         Assert.Equal(connection, await GetAsync(cluster[0]));
+    }
+
+    [Theory(Timeout = 180_000)]
+    [Slow(OnlyWaits = true)]
+    [InlineData("http", HttpProtocols.Http1)]
+    [InlineData("h2c", HttpProtocols.Http2)]
+    public async Task Request_JustAfterANatForgotBothTunnelsOfTheOnlyAgent_IsServed(string scheme, HttpProtocols protocols)
+    {
+        await using var service = await HttpService.StartAsync(protocols, context => context.Response.WriteAsync("served"));
+        await using var node = await TestServer.StartAsync(options => options.Proxy.ConnectTimeout = TimeSpan.FromMinutes(1));
+        using var balancer = new TestBalancer(node.Server.UpstreamAddress);
+        await using var agent = await StartAgentAsync(balancer.Url, $"web/{scheme}://127.0.0.1:{service.Port}", connections: 2);
+        await node.StatusAsync(status => status.Tunnels.Count(tunnel => tunnel.Endpoints.Count == 1) == 2);
+
+        balancer.Silence();
+
+        Assert.Equal("served", await GetAsync(node));
     }
 
     [Theory]

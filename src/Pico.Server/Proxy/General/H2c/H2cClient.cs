@@ -10,7 +10,7 @@ internal sealed class H2cClient(HttpMessageInvoker invoker, TimeProvider time)
     private bool _isRetired;
     private long _usedAt = time.GetTimestamp();
 
-    /// <summary>How long ago a request last began or ended.</summary>
+    /// <summary>How long ago a request last began, or got its whole answer.</summary>
     public TimeSpan Idle => time.GetElapsedTime(Volatile.Read(ref _usedAt));
 
     /// <summary>Sends the requests. Use it only after entering this client.</summary>
@@ -29,10 +29,11 @@ internal sealed class H2cClient(HttpMessageInvoker invoker, TimeProvider time)
         return false;
     }
 
-    /// <summary>Counts a request out.</summary>
-    public void Exit()
+    /// <summary>Counts a request out. One that its client has given up proves nothing about the agent.</summary>
+    public void Exit(bool wasAnswered)
     {
-        Volatile.Write(ref _usedAt, time.GetTimestamp());
+        if (wasAnswered)
+            Volatile.Write(ref _usedAt, time.GetTimestamp());
         if (Interlocked.Decrement(ref _users) == 0)
             invoker.Dispose();
     }
@@ -41,6 +42,6 @@ internal sealed class H2cClient(HttpMessageInvoker invoker, TimeProvider time)
     public void Retire()
     {
         if (!Interlocked.Exchange(ref _isRetired, true))
-            Exit();
+            Exit(wasAnswered: false);
     }
 }

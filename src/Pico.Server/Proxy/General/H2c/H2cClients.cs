@@ -81,9 +81,9 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
             {
                 await cancel.CancelAsync();
                 await ((Task)opening).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                // The service is not to blame, and the upstream is left out already.
+                // The service is not to blame, and the upstream is left out already. With this error the request may come back once the line has resumed.
                 if (opening.IsCanceled)
-                    throw new StreamNotOpenedException(new(StreamError.ServiceTimeout, $"The line to the agent of '{endpoint.EndpointId}' is silent."));
+                    throw new StreamNotOpenedException(new(StreamError.TunnelLost, $"The line to the agent of '{endpoint.EndpointId}' is silent."));
             }
 
             var stream = await opening;
@@ -102,12 +102,12 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
         }
     }
 
-    /// <summary>True as soon as the open waits for a silent line while another upstream is left. False if it ends first.</summary>
+    /// <summary>True as soon as the open waits for a silent line while another agent is left. False if it ends first.</summary>
     private static async Task<bool> FallsSilentAsync(EndpointUpstreams endpoint, Upstream upstream, Task opening)
     {
         for (var changed = endpoint.Changed; !opening.IsCompleted; changed = endpoint.Changed)
         {
-            if (upstream.IsLineSilent(endpoint) && Array.Exists(endpoint.Upstreams.ToArray(), static other => other is { IsOpen: true, IsSilent: false }))
+            if (upstream.IsSilentBesideAnotherAgent(endpoint))
                 return true;
             await Task.WhenAny(opening, changed);
         }

@@ -119,6 +119,9 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
 
             if (result is { Error: ProxyError.Overloaded, IsRefused: false })
                 tried.RecordFull(upstream);
+            // Each further tunnel of a frozen agent would take as long again to fall silent.
+            if (upstream.SoleAgent != 0 && upstream.IsSilentBesideAnotherAgent(endpoint))
+                tried.AddAgent(endpoint.Upstreams, upstream.SoleAgent);
             exchange.Context.Response.Clear(); // 3
         }
 
@@ -155,7 +158,7 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
             (error, exception) = (ForwarderError.ResponseHeaders, e);
         }
 
-        client.Exit();
+        client.Exit(wasAnswered: error == ForwarderError.None);
         var isUpgraded = isUpgrade && context.Response.StatusCode is StatusCodes.Status101SwitchingProtocols or StatusCodes.Status200OK;
         if (error == ForwarderError.None)
             return (ForwardResult.Done with { IsUpgraded = isUpgraded }, true);
