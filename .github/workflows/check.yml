@@ -41,7 +41,10 @@ jobs:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/tools
       - run: dotnet publish src/Pico.WindowsCli --configuration Release --output artifacts/windows
-      - run: dotnet build tests/Pico.IntegrationTests --configuration Release
+      # The SDK adds this machine's platform to the native programs, whose lock files cover Linux only.
+      - run: dotnet build tests/Pico.IntegrationTests --configuration Release -p:RestoreLockedMode=false
+      # Under Git Bash, new files belong to the user instead of the administrators, and install refuses them.
       - run: dotnet tests/Pico.IntegrationTests/bin/Release/net10.0/Pico.IntegrationTests.dll -trait Runs=OnWindows -failSkips
+        shell: pwsh
         env:
           PICO_TEST_WINDOWS_AGENT: ${{ github.workspace }}\artifacts\windows\pico-agent.exe

@@ -51,10 +51,10 @@ jobs:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/tools
       - run: release/tools && make release VERSION="$VERSION"
-      - name: Test the release's files, those for arm64 too
+      - name: Test the release's files, those for arm64 and Windows too
         run: |
           PICO_TEST_ARTIFACTS=$PWD/artifacts/release/$VERSION PROJECTS=Pico.IntegrationTests \
-            make test NATIVE=0 ARGS="--filter-class *.ReleaseTests *.LinuxProgramTests"
+            make test NATIVE=0 ARGS="--filter-class *.ReleaseTests *.LinuxProgramTests *.WineTests"
       - uses: actions/upload-artifact@v4
         with: {name: linux, path: "artifacts/release/${{ inputs.version }}", overwrite: true}
 

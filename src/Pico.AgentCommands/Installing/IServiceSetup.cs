@@ -11,6 +11,11 @@ internal interface IServiceSetup
     /// <summary>Why this process cannot set up or remove services; null if it can.</summary>
     string? FindObstacle();
 
+    /// <summary>Keeps other users from the keys that an administrator has put beside the agent, even if the installation then fails.</summary>
+    void ProtectExistingFiles()
+    {
+    }
+
     /// <summary>The files of a configuration that an administrator could use in the check, but the service could not. A message for each.</summary>
     List<string> FindProblems(AgentSettings settings);
 

@@ -56,6 +56,7 @@ internal static class InstallVerb
         if (File.Exists(Path.Combine(AppContext.BaseDirectory, "pico-agent.dll")))
             return context.Fail("this program needs .NET and other files; install the one of the release's archive for this system");
 
+        setup.ProtectExistingFiles();
         var config = InputFile.ReadBytes(install.File, YamlText.MaxSize); // (1)
         var secret = NewSecret.Find(config);
         if (secret is not null && !agent.IsInstalled)

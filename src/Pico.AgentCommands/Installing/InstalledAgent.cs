@@ -93,6 +93,12 @@ internal abstract class InstalledAgent(string name)
         return Path.ChangeExtension(Config, $"{CustomerSecret.Hash(urls)[..16]}.secret");
     }
 
+    /// <summary>Says what is left after a failed update from <paramref name="previous"/> to <paramref name="config"/> has been undone.</summary>
+    public string DescribeUndo(byte[] config, byte[]? previous) =>
+        previous is not null && File.Exists(Config) && File.ReadAllBytes(Config).AsSpan().SequenceEqual(config)
+            ? $"{Config} was edited in place, and still has your edits. The agent may stay down until you correct that file and install it again."
+            : "The earlier program and file are in place again.";
+
     /// <summary>What the agent says now; null if it does not run.</summary>
     public Task<AgentState?> AskAsync() => AgentState.TryAskAsync(StatusSocket, CancellationToken.None);
 

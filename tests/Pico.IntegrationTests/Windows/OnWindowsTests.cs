@@ -108,6 +108,10 @@ public sealed class OnWindowsTests : IDisposable
                 Assert.Throws<UnauthorizedAccessException>(() => File.OpenHandle($@"\\.\pipe\pico-agent-{_name}"));
             });
 
+            // Every user may send the control with which `stop` ends all connections.
+            await RunSystemAsync("sc", "control", $"pico-agent-{_name}", "128");
+            Assert.Contains("RUNNING", (await RunSystemAsync("sc", "query", $"pico-agent-{_name}")).Text, StringComparison.Ordinal);
+
             (await RunSystemAsync("icacls", secret, "/grant", $"{_name}:R")).Succeeded();
             var again = await Command.RunAsync(_agent, "install", _folder.File($"{_name}.yaml"), "--force");
             Assert.Contains($"{_name} can read or change it", again.Error, StringComparison.Ordinal);

@@ -51,8 +51,11 @@ public sealed class Wine : IAsyncDisposable
     internal Task StartAsync() => _started.Value;
 
     /// <summary>Runs a Windows program to its end.</summary>
-    internal Task<CommandResult> RunAsync(params string[] command) =>
-        new Command(Loader, command) { Environment = _environment, WorkingDirectory = Drive, Timeout = Patience }.RunAsync();
+    internal Task<CommandResult> RunAsync(params string[] command) => RunInAsync("", command);
+
+    /// <summary>The same in a folder of the drive.</summary>
+    internal Task<CommandResult> RunInAsync(string folder, params string[] command) =>
+        new Command(Loader, command) { Environment = _environment, WorkingDirectory = Path.Combine(Drive, folder), Timeout = Patience }.RunAsync();
 
     /// <summary>Starts a Windows program that stays.</summary>
     internal BackgroundProcess Start(params string[] command) => BackgroundProcess.Start(Loader.Program, command, _environment);

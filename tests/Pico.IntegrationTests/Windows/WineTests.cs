@@ -96,7 +96,13 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
         _folder.Write("customers.yaml", Controls.Customers.RecordOfHashes("initech", [hash], ["web"]));
 
         await Deadline.UntilAsync("it is connected", TimeSpan.FromMinutes(2), async _ => (await wine.RunAsync(Agent, "status", "initech")).ExitCode == 0);
-        await RunAsync([@"C:\ProgramData\pico-agent-initech\pico-agent.exe", "uninstall", "initech"], part: "is removed");
+
+        // An edit in place has no earlier file to go back to.
+        await File.AppendAllTextAsync(Path.Combine(wine.Drive, "ProgramData/pico-agent-initech/initech.yaml"), $"bind-addr: 127.0.0.1:{web.Port}\n");
+        await InstallAsync(@"C:\ProgramData\pico-agent-initech\initech.yaml", exitCode: 1, "was edited in place, and still has your edits");
+
+        var removal = await wine.RunInAsync("ProgramData/pico-agent-initech", @".\pico-agent.exe", "uninstall", "initech");
+        Assert.Contains("is removed", removal.Succeeded().Text, StringComparison.Ordinal);
         await RunAsync(["wineboot"]); // the next boot deletes the program
         await AssertNothingIsLeftAsync("initech");
     }

@@ -77,7 +77,7 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
             await TidyAsync();
             if (isRestarted && wasActive)
                 await Machine.SystemctlAsync($"restart {agent.Service}", LongestStop);
-            throw new IOException($"{e.Message}\n{(wasInstalled ? "The earlier program and file are in place again." : "Nothing is installed.")}", e);
+            throw new IOException($"{e.Message}\n{(wasInstalled ? agent.DescribeUndo(config, previous) : "Nothing is installed.")}", e);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
+using Microsoft.Win32;
 using Pico.Configuration.Commands;
 using Pico.Configuration.Loading;
 using Pico.Options.Files;
@@ -22,6 +23,7 @@ public sealed class ServiceHost : IDisposable
 
     private const string ConnectionLog = "connections";
     private const int AcceptsStopAndShutdown = 0x5;
+    private const int AccessDenied = 5;
     private const int NotImplemented = 120;
     private const int HasOwnExitCode = 1066;
 
@@ -97,6 +99,9 @@ public sealed class ServiceHost : IDisposable
     {
         if (control is not (ServiceControl.Stop or ServiceControl.Shutdown or ServiceControl.Halt))
             return control == ServiceControl.Interrogate ? 0 : NotImplemented;
+        // Every user may send a service its own controls. Only an administrator can disable it, which `stop` does first.
+        if (control == ServiceControl.Halt && !IsDisabled())
+            return AccessDenied;
         Report(ServiceState.Stopping);
         _ = _stop.CancelAsync();
         // At a shutdown Windows waits only for seconds. They are needed for the lines of the open connections.
@@ -104,6 +109,10 @@ public sealed class ServiceHost : IDisposable
             _ = _halt.CancelAsync();
         return 0;
     }
+
+    // Not by the service manager, which is waiting for the handler.
+    private bool IsDisabled() =>
+        Registry.GetValue($@"HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\{_agent.Service}", "Start", null) is (int)StartType.Disabled;
 
     private void Report(ServiceState state, int exitCode = ExitCode.Clean, bool hasFailed = false)
     {

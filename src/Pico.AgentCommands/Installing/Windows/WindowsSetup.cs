@@ -24,6 +24,12 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
     public string? FindObstacle() =>
         Environment.IsPrivilegedProcess ? null : "only an administrator may change services: start PowerShell with \"Run as administrator\"";
 
+    public void ProtectExistingFiles()
+    {
+        if (Directory.Exists(agent.Folder))
+            Protect();
+    }
+
     public List<string> FindProblems(AgentSettings settings)
     {
         var options = settings.Agent;
@@ -94,7 +100,7 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
             else
                 changes.Undo();
             Tidy();
-            throw new IOException($"{e.Message}\n{(startType is null ? "Nothing is installed." : "The earlier program and file are in place again.")}", e);
+            throw new IOException($"{e.Message}\n{(startType is null ? "Nothing is installed." : agent.DescribeUndo(config, previous))}", e);
         }
     }
 
@@ -115,11 +121,28 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
             DeleteOwnProgram();
         foreach (var file in agent.Files)
             File.Delete(file);
-        if (isInstalled && Directory.Exists(agent.Folder))
-            Directory.Delete(agent.Folder, recursive: true);
+        // Windows does not delete a folder that is a process's current one.
+        Environment.CurrentDirectory = Environment.SystemDirectory;
         if (isInstalled)
+        {
             _service.Delete();
+            DeleteFolder();
+        }
+
         Tidy();
+    }
+
+    private void DeleteFolder()
+    {
+        try
+        {
+            if (Directory.Exists(agent.Folder))
+                Directory.Delete(agent.Folder, recursive: true);
+        }
+        catch (IOException e)
+        {
+            throw new IOException($"the service and its secret are removed, but {agent.Folder} is left; delete it when no program uses it: {e.Message}", e);
+        }
     }
 
     private async Task TakeBackAsync(FileChanges changes, StartType? startType, bool wasRunning)
@@ -131,21 +154,27 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
         if (!wasRunning)
             await Task.Delay(WindowsService.RestartDelay * 1.5, time);
         await _service.StopAsync(ServiceControl.Stop, LongestStop);
-        changes.Undo();
         if (startType is not { } earlier)
         {
             _service.Delete();
+            changes.Undo();
             Directory.Delete(agent.Logs, recursive: true);
             return;
         }
 
-        if (wasRunning)
+        try
         {
-            _service.StartType = StartType.AtBoot;
-            _service.Start();
+            changes.Undo();
+            if (wasRunning)
+            {
+                _service.StartType = StartType.AtBoot;
+                _service.Start();
+            }
         }
-
-        _service.StartType = earlier;
+        finally
+        {
+            _service.StartType = earlier; // also if a virus scanner holds the new program
+        }
     }
 
     private void Protect()
