@@ -173,7 +173,11 @@ internal sealed partial class Informer<T, TItem>(
         }
     }
 
-    private Task RestAsync(CancellationToken stop) => Task.Delay(KubeRetries.Watching.Pause(++_pauses), time, stop);
+    private Task RestAsync(CancellationToken stop)
+    {
+        var retry = Guard is { TurnedOn.IsCancellationRequested: true } ? WatchGuard.Retry : KubeRetries.Watching;
+        return Task.Delay(retry.Pause(++_pauses), time, stop);
+    }
 
     private void Recovered()
     {

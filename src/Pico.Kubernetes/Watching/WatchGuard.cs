@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Pico.Resilience;
 
 namespace Pico.Kubernetes.Watching;
 
@@ -13,6 +14,9 @@ internal sealed class WatchGuard : IDisposable
 
     /// <summary>How long a watch may go without a proof. An API server restarts within this time.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
+
+    /// <summary>The pauses after failures while the guard is on. The usual ones could reach <see cref="Limit"/> long after the API server is back.</summary>
+    public static readonly EndlessRetry Retry = KubeRetries.Watching with { Longest = TimeSpan.FromSeconds(2) };
 
     private readonly CancellationTokenSource _on = new();
     private readonly ConcurrentDictionary<IInformer, (string Resource, long At)> _proofs = new();

@@ -34,7 +34,10 @@ internal sealed partial class RevokedList : IDisposable
     public event Action? Changed;
 
     /// <summary>True if there is a list, even an empty one.</summary>
-    public bool IsEnabled => _file is not null || _feed.Text is not null;
+    public bool IsEnabled => _file is not null || IsFed;
+
+    /// <summary>True if the platform hands over the list, beside the file.</summary>
+    public bool IsFed => _feed.Text is not null;
 
     /// <summary>The same at all nodes that revoke the same tokens, also if one has an empty list and another has none.</summary>
     public string Digest => _digest;

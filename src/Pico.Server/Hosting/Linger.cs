@@ -37,7 +37,7 @@ internal sealed partial class Linger(Sessions sessions, NodeLifecycle lifecycle,
         var longest = left - (left / 10 < LastCall ? left / 10 : LastCall);
         LogLingering(sessions.Count, until.UtcDateTime);
         using var over = new CancellationTokenSource();
-        var failing = options.WhenWatchFails?.Invoke(over.Token) ?? new TaskCompletionSource<string>().Task;
+        var failing = options.WhenWatchFails is { } watch ? Task.WhenAny(lifecycle.Removed, watch(over.Token)).Unwrap() : lifecycle.Removed;
         var ending = Task.WhenAny(finishing, failing);
         for (var now = TimeSpan.Zero; now < longest && !ending.IsCompleted; now = time.GetElapsedTime(began))
         {

@@ -7,6 +7,7 @@ internal sealed class NodeLifecycle : IDisposable
     private readonly TimeProvider _time;
     private readonly TaskCompletionSource _drainRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _takesClients = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<string> _removed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _listening;
     private volatile bool _joined;
     private volatile bool _draining;
@@ -60,6 +61,9 @@ internal sealed class NodeLifecycle : IDisposable
     /// <summary>Completes when an operator has asked for the node's end.</summary>
     public Task DrainRequested => _drainRequested.Task;
 
+    /// <summary>Completes with the reason when the platform has removed this node, although its process still runs.</summary>
+    public Task<string> Removed => _removed.Task;
+
     /// <summary>What keeps the node from joining its cluster; null if nothing is known to.</summary>
     public string? JoinProblem { get; set; }
 
@@ -95,6 +99,9 @@ internal sealed class NodeLifecycle : IDisposable
         Failure = reason;
         RequestDrain();
     }
+
+    /// <summary>Completes <see cref="Removed"/>. Idempotent.</summary>
+    public void MarkRemoved(string reason) => _removed.TrySetResult(reason);
 
     /// <summary>An operator asks for the node's end. Idempotent.</summary>
     public void RequestDrain() => _drainRequested.TrySetResult();

@@ -12,6 +12,14 @@ public sealed class LingeringServersTests(PicoRelease pico) : IAsyncDisposable
 {
     private const string Lingers = "server.sessionGracePeriod=30m";
 
+    private static readonly string[] Kinds = ["busy:acme-db.pico", "resting:acme-db.pico", "websocket:acme-web.pico", "download:acme-web.pico"];
+
+    private static readonly string[] Load =
+    [
+        .. Enumerable.Range(1, 3).SelectMany(copy => Kinds.Select(kind => $"{kind.Split(':')[0]}-{copy}={kind}")),
+        "new=connections:acme-db.pico,acme-web.pico",
+    ];
+
     private readonly BalancedScene _scene = new(pico);
     private readonly List<BackgroundProcess> _running = [];
 
@@ -24,9 +32,7 @@ public sealed class LingeringServersTests(PicoRelease pico) : IAsyncDisposable
 
         var first = await FollowServersAsync();
         var ended = await OpenAsync("never", "suspended=busy:hooli-db.pico", "revoked=busy:globex-db.pico");
-        string[] kinds = ["busy:acme-db.pico", "resting:acme-db.pico", "websocket:acme-web.pico", "download:acme-web.pico"];
-        string[] lasting = [.. Enumerable.Range(1, 3).SelectMany(copy => kinds.Select(kind => $"{kind.Split(':')[0]}-{copy}={kind}"))];
-        var sessions = await OpenAsync("finish", [.. lasting, "new=connections:acme-db.pico,acme-web.pico"]);
+        var sessions = await OpenAsync("finish", Load);
         _running.Add(_scene.Client.Start("exec node /peers/pool.js acme-db.pico 10"));
         var pool = _running[^1];
 
@@ -44,13 +50,14 @@ public sealed class LingeringServersTests(PicoRelease pico) : IAsyncDisposable
         await UntilAsync(sessions, "the downloads have ended", log =>
             log.Split('\n').Count(line => line.StartsWith("download", StringComparison.Ordinal)) == 6);
         await _scene.Client.RunAsync(": >finish");
-        await UntilAsync(sessions, "all have ended", log => log.Split('\n').Length == 2 * (lasting.Length + 1));
+        await UntilAsync(sessions, "all have ended", log => log.Split('\n').Length == 2 * Load.Length);
         Report(string.Join("; ", sessions.Log.Split('\n').Where(line => !line.EndsWith(" open", StringComparison.Ordinal))));
         Assert.DoesNotContain("failed", sessions.Log + pool.Log, StringComparison.Ordinal);
 
         await TimeAsync("only idle connections are left, and the old pods are gone", () => pico.Kubectl.UntilAsync(
             "only three servers are left", Home, PicoRelease.ServerPods, TimeSpan.FromMinutes(5), pods => pods.Count == 3));
         Assert.All(await LastLinesAsync(first), line => Assert.Contains("It cut 0 sessions", line, StringComparison.Ordinal));
+        await EndsWhenDeletedByForceAsync();
         await EndsAfterUninstallAsync();
     }
 
@@ -105,17 +112,18 @@ public sealed class LingeringServersTests(PicoRelease pico) : IAsyncDisposable
         Assert.Contains("127.0.0.1", (await acme)["status"]!.ToJsonString(), StringComparison.Ordinal);
     }
 
-    // Switches lingering on, and gives the time that this upgrade of servers without it has taken.
+    // Switches lingering on, and gives the time that this upgrade of servers without it has taken under the same load.
     private async Task<TimeSpan> StopsAsBeforeByDefaultAsync()
     {
         var servers = await FollowServersAsync();
-        var session = await OpenAsync("never", "default=busy:acme-db.pico");
+        var session = await OpenAsync("upgraded", Load);
 
         var usual = await TimeAsync("an upgrade of servers that do not linger has returned", () => _scene.UpgradeAsync(Lingers));
 
         await pico.UntilServersAsync(3);
-        await UntilAsync(session, "the session is cut", log => log.Contains("default failed", StringComparison.Ordinal));
-        Assert.Contains(await LastLinesAsync(servers), line => line.Contains("It cut 1 sessions", StringComparison.Ordinal));
+        await UntilAsync(session, "the session is cut", log => log.Contains("busy-1 failed", StringComparison.Ordinal));
+        Assert.Contains(await LastLinesAsync(servers), line => !line.Contains("It cut 0 sessions", StringComparison.Ordinal));
+        await _scene.Client.RunAsync(": >upgraded");
         return usual;
     }
 
@@ -127,13 +135,30 @@ public sealed class LingeringServersTests(PicoRelease pico) : IAsyncDisposable
         Assert.Matches($@"lingers: +({string.Join('|', first)}), for \d+ sessions, until ", table);
     }
 
-    // No resource names this WebSocket's endpoint, so only the loss of the permissions can end it.
-    private async Task EndsAfterUninstallAsync()
+    // No resource names this WebSocket's endpoint, so no deleted resource can end it.
+    private async Task<(Dictionary<string, BackgroundProcess> Servers, BackgroundProcess Session)> LingerForAWebSocketAsync()
     {
         var servers = await FollowServersAsync();
         var session = await OpenAsync("never", "last=websocket:initech-web@pico-proxy.pico:8000");
         await pico.Kubectl.RunAsync(["delete", "pods", .. servers.Keys, "--namespace", Home, "--wait=false"]);
         await Deadline.UntilAsync("the servers linger", Patience, () => servers.Values.All(log => log.Log.Contains("It lingers", StringComparison.Ordinal)));
+        return (servers, session);
+    }
+
+    private async Task EndsWhenDeletedByForceAsync()
+    {
+        var (servers, session) = await LingerForAWebSocketAsync();
+
+        await WithdrawAsync(session, "last", () => pico.Kubectl.RunAsync(
+            ["delete", "pods", .. servers.Keys, "--namespace", Home, "--force", "--ignore-not-found"]));
+
+        await pico.UntilServersAsync(3);
+        await _scene.Client.UntilAsync("postgres", "answer N", "initech-db.pico:5432");
+    }
+
+    private async Task EndsAfterUninstallAsync()
+    {
+        var (servers, session) = await LingerForAWebSocketAsync();
 
         var time = await TimeAsync("helm uninstall has begun, and the last server is gone", async () =>
         {

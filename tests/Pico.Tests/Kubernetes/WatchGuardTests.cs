@@ -3,6 +3,7 @@ using k8s.Models;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Watching;
+using Pico.Tests.Server;
 
 namespace Pico.Tests.Kubernetes;
 
@@ -52,6 +53,29 @@ public sealed class WatchGuardTests : IDisposable
         await UntilWatchesAsync(30);
         Assert.False(failing.IsCompleted);
         Assert.Equal(1, _api.Count("GET /api/v1/services?limit="));
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task ApiServer_IsBackJustBeforeTheLimit_IsAskedInTime()
+    {
+        Start();
+        await UntilWatchesAsync(1);
+        var began = _time.GetTimestamp();
+        var back = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _api.Intercept = request =>
+        {
+            if (_time.GetElapsedTime(began) < WatchGuard.Limit - TimeSpan.FromSeconds(10))
+                return new(HttpStatusCode.Forbidden);
+            if (request.RequestUri!.Query.Contains("watch=true", StringComparison.Ordinal))
+                back.TrySetResult();
+            return null;
+        };
+
+        var failing = _guard.WhenFailingAsync(_time, TestContext.Current.CancellationToken);
+        await _time.FireTimersUntilAsync(back.Task, isAwaited: left => left <= TimeSpan.FromSeconds(2));
+
+        Assert.InRange(_time.GetElapsedTime(began), TimeSpan.Zero, WatchGuard.Limit);
+        Assert.False(failing.IsCompleted);
     }
 
     public void Dispose()

@@ -2,11 +2,12 @@ using Pico.Model;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Customers;
+using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Fleet;
 
 /// <summary>The lists that this node obeys: what is wrong in them, and digests by which other nodes compare theirs. Any thread.</summary>
-internal sealed class OwnLists(CustomerBook customers, AuthGates gates, AuthSettings settings, IPortList ports, TimeProvider time)
+internal sealed class OwnLists(CustomerBook customers, AuthGates gates, AuthSettings settings, IPortList ports, NodeLifecycle lifecycle, TimeProvider time)
 {
     private readonly DigestHistory _customers = new(time);
 
@@ -42,7 +43,10 @@ internal sealed class OwnLists(CustomerBook customers, AuthGates gates, AuthSett
             AwaitsCustomers
                 ? new(name, customers.FileError ?? "The node has not read the records, so it admits no customer. Its log says why.")
                 : new(name, customers.FileError, customers.List.Digest, _customers.Earlier()),
-            .. _revoked.Select(static each => new ListState(each.Name, each.List.FileError, each.List.Digest, each.History.Earlier())),
+            // The kubelet renews no file of a lingering pod. So that node keeps a line that the others have dropped, which admits nobody.
+            .. _revoked.Select(each => each.List.IsFed && lifecycle.Lingering is not null
+                ? new ListState(each.Name, each.List.FileError)
+                : new ListState(each.Name, each.List.FileError, each.List.Digest, each.History.Earlier())),
             new("proxy.ports-file", ports.FileError),
         ];
     }

@@ -11,7 +11,8 @@ namespace Pico.Server.Cluster.Discovery;
 /// gone, and (3) learn this node's zone unless <see cref="ClusterOptions.Zone"/> sets it.
 /// </summary>
 internal sealed partial class NodeSeeker(
-    ClusterOptions options, NodeIdentity node, DiscoveredNodes nodes, LifeRegistry lives, PeerDirectory peers, NodeAnnouncer announcer, RemoteRoutes routes, ILogger<NodeSeeker> logger)
+    ClusterOptions options, NodeIdentity node, DiscoveredNodes nodes, LifeRegistry lives, PeerDirectory peers, NodeAnnouncer announcer, RemoteRoutes routes,
+    NodeLifecycle lifecycle, ILogger<NodeSeeker> logger)
     : INodeObserver, IDisposable
 {
     private readonly CancellationTokenSource _stop = new();
@@ -46,6 +47,9 @@ internal sealed partial class NodeSeeker(
         nodes.Remove(node.Instance);
         LogGone(node.NodeId, node.Instance);
         lives.End(node.Instance); // 2
+        // The kubelet lets a terminating pod run for its first grace period, even after a deletion by force. But the pod's token is no longer valid.
+        if (node.Instance == options.Discovery!.Instance)
+            lifecycle.MarkRemoved("its pod was deleted by force");
         Join();
     }
 

@@ -4,6 +4,7 @@ using Pico.Server.Hosting;
 using Pico.Server.Node;
 using Pico.Tests.Agent;
 using Pico.Tests.Server.Cluster;
+using Pico.Tests.Server.Cluster.Discovery;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
@@ -115,6 +116,40 @@ public sealed class LingerTests : IDisposable
         await WhenEndedAsync(session);
         Assert.Contains(_log.Messages, entry => entry.Message.EndsWith("access is withdrawn: its watch has failed.", StringComparison.Ordinal));
         Assert.Contains("It cut 1 sessions", LastLine, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Stop_OwnPodIsDeletedByForce_EndsTheSessions()
+    {
+        var discovery = new TestDiscovery("own");
+        await using var cluster = await TestCluster.StartAsync(1, Lingering(Hour) + (o => o.Cluster.Discovery = discovery));
+        await using var database = await cluster[0].ServeTcpAsync("db");
+        await using var session = await OpenSessionAsync(cluster[0]);
+        await discovery.LoseAsync("node-0", "an earlier pod");
+        var stopping = await BeginLingeringAsync(cluster[0]);
+        await session.EchoAsync();
+
+        await discovery.LoseAsync("node-0", "own");
+
+        await stopping;
+        await WhenEndedAsync(session);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Stop_RevokedListFromThePlatform_IsNoLongerCompared()
+    {
+        await using var server = await TestServer.StartAsync(Lingering(Hour) + (o => o.Upstream.Auth.RevokedFeed.Set("ann")), _log);
+        await using var database = await server.ServeTcpAsync("db");
+        await using var session = await OpenSessionAsync(server);
+        using var client = new HttpClient();
+        var stopping = await BeginLingeringAsync(server);
+
+        var metrics = await client.GetStringAsync(new Uri($"http://{server.Server.AdminAddress}/metrics"), TestContext.Current.CancellationToken);
+
+        Assert.DoesNotMatch("pico_list_digest.*upstream.auth.revoked-file", metrics);
+        Assert.Matches("pico_list_digest.*proxy.auth.revoked-file", metrics);
+        session.Close();
+        await stopping;
     }
 
     [Fact(Timeout = 120_000)]
