@@ -3,7 +3,7 @@ using Pico.Benchmarks.Lines;
 
 namespace Pico.Benchmarks.Scale.Quiet;
 
-/// <summary>What a nearly idle process has done since this object was made. The CPU in <c>/proc</c> counts in steps of 10 ms, which is too coarse here.</summary>
+/// <summary>What a nearly idle process has done since this object was made. The CPU in <c>/proc</c> counts in steps of 10 ms, too coarse for it.</summary>
 internal sealed class Activity(int processId)
 {
     private const string Sleeps = "voluntary_ctxt_switches:";

@@ -76,6 +76,17 @@ internal sealed partial class QuietFleet(ScaleContext context, int index, int tu
     public Task<FleetSession[]> OpenPoolAsync(CancellationToken cancellation) => FleetSession.OpenAsync(
         [.. Enumerable.Range(0, tunnels * SessionsPerTunnel).Select(session => AddressOf(session % Agents))], context.Time, cancellation);
 
+    /// <summary>Uses each idle session once more, and closes it. Gives how many no longer worked.</summary>
+    public async Task<int> ClosePoolAsync(FleetSession[] pool, CancellationToken cancellation)
+    {
+        var ended = await FleetSession.CountEndedAsync(pool, cancellation);
+        if (ended > 0)
+            context.Say($"{ended:N0} of {pool.Length:N0} idle sessions of {context.Pico.Server} have ended.\n{Node.LastLines()}");
+        Array.ForEach(pool, session => session.Dispose());
+        await Node.WaitForMetricAsync("pico_tunnels", tunnels, Patience, cancellation);
+        return ended;
+    }
+
     /// <summary>Sends small requests to the agents in turn, evenly, for <paramref name="duration"/>. Throws if one fails.</summary>
     public async Task RequestAsync(TimeSpan duration, CancellationToken cancellation)
     {

@@ -51,11 +51,11 @@ internal static class QuietPart
         List<Row> rows = [];
         await CaseAsync(Idle, settling);
 
-        var sessions = (await Task.WhenAll(fleets.Select(fleet => fleet.OpenPoolAsync(cancellation)))).SelectMany(pool => pool).ToList();
+        var pools = await Task.WhenAll(fleets.Select(fleet => fleet.OpenPoolAsync(cancellation)));
         await CaseAsync(Pool, context.Sizes.QuietSettling);
-        if (await FleetSession.CountEndedAsync(sessions, cancellation) is > 0 and var ended)
-            throw new BenchmarkException($"{ended:N0} of {sessions.Count:N0} idle sessions have ended.");
-        sessions.ForEach(session => session.Dispose());
+        rows[^1] = rows[^1] with { Ended = await fleets[0].ClosePoolAsync(pools[0], cancellation) };
+        foreach (var (fleet, pool) in fleets.Zip(pools).Skip(1))
+            await fleet.ClosePoolAsync(pool, cancellation);
 
         await Task.WhenAll([CaseAsync(Requests, settling), .. fleets.Select(fleet => fleet.RequestAsync(settling + duration, cancellation))]);
         return rows;
@@ -77,6 +77,8 @@ internal static class QuietPart
             yield return ScaleFigure.AtMost($"{name}: the node's CPU against the baseline", ratio, row.Case == Idle ? 1.25 : 1 / 3.0, null, "0.00", " ×");
         }
 
+        if (row.Case == Pool)
+            yield return ScaleFigure.AtMost($"{name}: sessions that ended", row.Ended, 0, null, "0", "");
         yield return row.Case == Idle
             ? ScaleFigure.AtMost($"{name}: an agent's wake-ups", row.Cost.AgentWakeUps, MaxAgentWakeUps, null, "0.0", "/s")
             : ScaleFigure.AtMost($"{name}: packets for each tunnel", row.Cost.Packets, MaxPackets, null, "0.0", "/s");
@@ -95,5 +97,5 @@ internal static class QuietPart
             + (row.Baseline is null ? "" : $" ({value(row.Baseline).ToString(format, CultureInfo.InvariantCulture)})");
     }
 
-    private sealed record Row(int Tunnels, string Case, QuietCost Cost, QuietCost? Baseline);
+    private sealed record Row(int Tunnels, string Case, QuietCost Cost, QuietCost? Baseline, int Ended = 0);
 }
