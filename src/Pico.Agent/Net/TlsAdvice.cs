@@ -24,7 +24,10 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
     private const int SchannelNoCommonCipher = unchecked((int)0x80090331);
 
     public static TlsAdvice Service { get; } =
-        new("add ?ca=FILE, or ?insecure=true to try", "add ?server-name=NAME", "http://") { Ciphers = OperatingSystem.IsWindows() ? WindowsCiphers : "add ?ciphers=legacy" };
+        new("add ?ca=FILE, or ?insecure=true to try", "add ?server-name=NAME", "http://")
+        {
+            Ciphers = OperatingSystem.IsWindows() ? WindowsCiphers : "add ?ciphers=legacy",
+        };
 
     public static TlsAdvice Server { get; } = new("add --server-tls.ca-file FILE, or --server-tls.insecure to try", "add --server-tls.server-name NAME", "ws://");
 

@@ -59,9 +59,9 @@ internal static class TokenKeyVerb
             context.Out.WriteLine(new JsonObject(files.Select(f => KeyValuePair.Create(f.Kind, (JsonNode?)f.Path)).Prepend(new("algorithm", settings.Algorithm))).ToJsonString());
         foreach (var file in settings.Json ? [] : files)
             context.Out.WriteLine(file.Path);
-        context.Error.WriteLine(key.IsSecret
-            ? $"Keep {files[0].Path} secret: who has it can make tokens. Servers: --upstream.auth.secret-files {files[0].Path}"
-            : $"Keep {files[0].Path} secret: who has it can make tokens. Servers: --upstream.auth.public-key-files {files[1].Path}");
+        var option = key.IsSecret ? $"auth.secret-files {files[0].Path}" : $"auth.public-key-files {files[1].Path}";
+        context.Error.WriteLine($"Keep {files[0].Path} secret: whoever has it can make tokens.");
+        context.Error.WriteLine($"Give the servers --upstream.{option} if the tokens are for agents, or --proxy.{option} if they are for clients.");
         return ExitCode.Clean;
     }
 }

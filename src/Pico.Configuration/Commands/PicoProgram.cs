@@ -64,7 +64,8 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
     {
         ArgumentNullException.ThrowIfNull(args);
         ArgumentNullException.ThrowIfNull(error);
-        var environment = new VerbEnvironment(name, variables, WithGroups().SelectMany(v => v.Options).Concat(ForeignOptions.Select(OptionDefinition.Foreign)), output, error)
+        var known = WithGroups().SelectMany(v => v.Options).Concat(ForeignOptions.Select(OptionDefinition.Foreign));
+        var environment = new VerbEnvironment(name, variables, known, output, error)
         {
             Signals = Signals,
         };

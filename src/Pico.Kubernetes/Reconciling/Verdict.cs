@@ -14,7 +14,7 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
             return new Verdict(false, "Invalid", string.Join("; ", problems) + ".");
         var owner = index.Owner(endpoint.Spec.EndpointId!);
         if (!endpoint.IsRemote && (owner is { IsRemote: true } || index.IsHeld(endpoint.Spec.EndpointId!)))
-            return new Verdict(false, "Conflict", $"The endpoint ID \"{endpoint.Spec.EndpointId}\" is reserved for a remote endpoint: give another spec.endpointId.");
+            return new(false, "Conflict", $"The endpoint ID \"{endpoint.Spec.EndpointId}\" is reserved for a remote endpoint: give another spec.endpointId.");
         if (owner is null || owner.Key == endpoint.Key)
             return new Verdict(true, "Accepted", "The spec is valid and nobody else has the endpoint ID.");
         // Another namespace's names are nobody's business here.

@@ -17,7 +17,7 @@ internal sealed class PolicyMerger(EndpointDefaults defaults, IEndpointClaims? c
     /// <summary>What the PicoEndpoint and the customer's entry of <paramref name="endpointId"/> ask for.</summary>
     public EndpointPolicy Declared(string endpointId) => WithEntry(claims?.PolicyOf(endpointId) ?? EndpointPolicy.None, endpointId);
 
-    /// <summary>Which of them gives the setting <paramref name="name"/> of <see cref="Declared"/>. A record's own PicoEndpoint only repeats its entry.</summary>
+    /// <summary>Which of them gives the setting <paramref name="name"/> of <see cref="Declared"/>. A record's PicoEndpoint only repeats its entry.</summary>
     public string SourceOf(string endpointId, string name)
     {
         var entered = ValueIn(ownership?.FindEntry(endpointId)?.Endpoint.Policy);

@@ -76,7 +76,8 @@ internal sealed partial class AgentTunnelHandler(
     /// <inheritdoc/>
     public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message)
     {
-        LogGoAway(tunnel.Remote.Name, tunnel.Remote.Id, reason, message);
+        var cause = reason == TunnelError.None ? "no fault" : $"{reason}";
+        LogGoAway(tunnel.Remote.Name, tunnel.Remote.Id, cause, message);
         WithdrawAll();
     }
 
@@ -200,8 +201,8 @@ internal sealed partial class AgentTunnelHandler(
     [LoggerMessage(2303, LogLevel.Information, "Agent {Agent} ({AgentId}) withdrew {Endpoint}.")]
     private partial void LogDeregistered(string agent, string agentId, string endpoint);
 
-    [LoggerMessage(2304, LogLevel.Information, "Agent {Agent} ({AgentId}) is leaving and gets no new requests: {Reason}. {Message}")]
-    private partial void LogGoAway(string agent, string agentId, TunnelError reason, string message);
+    [LoggerMessage(2304, LogLevel.Information, "Agent {Agent} ({AgentId}) is leaving and gets no new requests ({Reason}): {Message}")]
+    private partial void LogGoAway(string agent, string agentId, string reason, string message);
 
     [LoggerMessage(2305, LogLevel.Warning, "Agent {Agent} ({AgentId}): {Warning}")]
     private partial void LogWarned(string agent, string agentId, string warning);
