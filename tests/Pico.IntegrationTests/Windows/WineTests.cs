@@ -50,7 +50,8 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
         line.Cut();
         await EchoAsync(session);
         await RunAsync([Agent, "status", "acme"], part: "resumed 1 times");
-        await RunAsync([Agent, "status"], part: $"acme-echo → tcp://127.0.0.1:{echoPort}, registered");
+        // This also lists the agents of the other tests. One of them may not be connected, so the exit code can be 1.
+        Assert.Contains($"acme-echo → tcp://127.0.0.1:{echoPort}, registered", (await wine.RunAsync(Agent, "status")).Text, StringComparison.Ordinal);
         await session.DisposeAsync();
 
         await File.AppendAllTextAsync(file, "name: renamed\n");
