@@ -102,12 +102,12 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
         }
     }
 
-    /// <summary>True as soon as the open waits for a silent line while another agent is left. False if it ends first.</summary>
+    /// <summary>True as soon as the open waits for a silent line while another upstream is left. False if it ends first.</summary>
     private static async Task<bool> FallsSilentAsync(EndpointUpstreams endpoint, Upstream upstream, Task opening)
     {
         for (var changed = endpoint.Changed; !opening.IsCompleted; changed = endpoint.Changed)
         {
-            if (upstream.IsSilentBesideAnotherAgent(endpoint))
+            if (upstream.IsLineSilent(endpoint) && Array.Exists(endpoint.Upstreams.ToArray(), static other => other is { IsOpen: true, IsSilent: false }))
                 return true;
             await Task.WhenAny(opening, changed);
         }
