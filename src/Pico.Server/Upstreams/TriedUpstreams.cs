@@ -15,8 +15,8 @@ internal struct TriedUpstreams
     /// <summary>True if the stream has a destination, so that only upstreams that are <see cref="UpstreamTraits.Announced"/> may be tried.</summary>
     public bool HasDestination { get; init; }
 
-    /// <summary>An agent that is still connecting to the destination, so that another way to it would not help; 0 for none.</summary>
-    public ulong Connecting { readonly get; set; }
+    /// <summary>The opens that still connect to a destination, so that another way to their agents would not help; null for none.</summary>
+    public OpenRace? Connecting { readonly get; set; }
 
     /// <summary>How many were tried.</summary>
     public readonly int Count => (_first is null ? 0 : 1) + (_more?.Count ?? 0);
@@ -45,7 +45,7 @@ internal struct TriedUpstreams
 
     /// <summary>True if <paramref name="upstream"/> may be tried next.</summary>
     public readonly bool Allows(Upstream upstream) =>
-        !Contains(upstream) && (!HasDestination || upstream.IsAnnounced) && (Connecting == 0 || upstream.AgentKey != Connecting);
+        !Contains(upstream) && (!HasDestination || upstream.IsAnnounced) && Connecting?.HasHopeIn(upstream.AgentKey) != true;
 
     /// <summary>True if <paramref name="upstream"/> was tried.</summary>
     public readonly bool Contains(Upstream upstream) => ReferenceEquals(_first, upstream) || (_more?.Contains(upstream) ?? false);

@@ -174,7 +174,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         Upstream? upstream = first;
         var latest = first;
         Exception? failure = null;
-        Exception? withoutVerdict = null; // of an agent that could not judge the destination
+        Dictionary<ulong, Exception>? withoutVerdict = null; // by the agents that could not judge the destination
         var ofDestination = StreamError.None;
         var beside = 0;
         try
@@ -206,15 +206,20 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
                         ended.Upstream.OpenAbandoned();
                     if (error == StreamError.TooManyStreams)
                         tried.RecordFull(ended.Upstream);
-                    if (error is StreamError.TooManyStreams or StreamError.TunnelLost)
-                        withoutVerdict = failure;
 
                     if (StreamErrors.IsOfDestination(error))
                     {
                         // If the agents' lists differ, one that has tried to connect knows more than one that forbids it.
                         ofDestination = ofDestination is StreamError.None or StreamError.DestinationForbidden ? error : ofDestination;
                         if (ended.Upstream.AgentKey != 0)
+                        {
                             tried.AddAgent(endpoint.Upstreams, ended.Upstream.AgentKey);
+                            withoutVerdict?.Remove(ended.Upstream.AgentKey);
+                        }
+                    }
+                    else if (request.HasDestination)
+                    {
+                        (withoutVerdict ??= [])[ended.Upstream.AgentKey] = failure;
                     }
 
                     // The other ways to the session's agent lead to the same dead service, and would use up the time.
@@ -226,7 +231,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
                 }
 
                 var isBeside = opens.HasHope;
-                tried.Connecting = request.GoesToDestination(latest) && opens.HasHopeIn(latest.AgentKey) ? latest.AgentKey : 0;
+                tried.Connecting = request.GoesToDestination(latest) ? opens : null;
                 upstream = Next(endpoint, ref tried, onlyHere, isBeside, onlyWanted: opens.HasHopeIn(agent)); // 4, 5
                 beside += isBeside && upstream is not null ? 1 : 0;
             }
@@ -239,8 +244,8 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         }
 
         // One agent's list says nothing of another's, and a client does not retry what is forbidden.
-        if (ofDestination == StreamError.DestinationForbidden && (withoutVerdict is not null || timeout.IsCancellationRequested))
-            (ofDestination, failure) = (StreamError.None, withoutVerdict);
+        if (ofDestination == StreamError.DestinationForbidden && (withoutVerdict is { Count: > 0 } || timeout.IsCancellationRequested))
+            (ofDestination, failure) = (StreamError.None, withoutVerdict?.Values.FirstOrDefault());
 
         return cancellationToken.IsCancellationRequested ? ClientGone
             : ofDestination != StreamError.None ? ConnectResult.DestinationFailed(endpoint.EndpointId, ofDestination)

@@ -69,6 +69,16 @@ public sealed class DestinationFailoverTests
     }
 
     [Fact]
+    public async Task Destination_ThatTheOnlyAgentForbids_IsForbiddenAlthoughOneOfItsTunnelsIsFull()
+    {
+        Add(1, StreamError.DestinationForbidden);
+        Add(1, StreamError.TooManyStreams);
+
+        for (var i = 0; i < 20; i++)
+            Assert.Equal(ProxyError.DestinationForbidden, (await ConnectAsync()).Error);
+    }
+
+    [Fact]
     public async Task Destination_ThatIsSilentAtOneAgent_IsTriedAtAnotherAfterASecond()
     {
         await using var pair = await TunnelPair.CreateAsync();
@@ -86,17 +96,17 @@ public sealed class DestinationFailoverTests
     [Fact]
     public async Task Destination_ThatIsSilentToTheEnd_IsNotTriedByAnotherWayToTheSameAgent_AndEjectsNobody()
     {
-        TestUpstream[] ways = [Add(1, StreamError.None), Add(1, StreamError.None)];
+        TestUpstream[] ways = [Add(1, StreamError.None), Add(1, StreamError.None), Add(2, StreamError.None), Add(2, StreamError.None)];
         foreach (var way in ways)
             way.OnOpen = token => new(new TaskCompletionSource<TunnelStream>().Task.WaitAsync(token));
 
         var connecting = ConnectAsync();
-        await _time.ElapseAsync(TimeSpan.FromSeconds(1));
-        await _time.ElapseAsync(TimeSpan.FromSeconds(1));
+        for (var second = 0; second < ways.Length; second++)
+            await _time.ElapseAsync(TimeSpan.FromSeconds(1));
         _time.Advance(UpstreamConnector.DefaultTimeout);
 
         Assert.Equal(ProxyError.UpstreamTimeout, (await connecting).Error);
-        Assert.Equal(1, ways.Sum(way => way.Opens));
+        Assert.Equal((1, 1), (ways[0].Opens + ways[1].Opens, ways[2].Opens + ways[3].Opens));
         Assert.All(ways, way => Assert.False(way.IsEjected));
     }
 
