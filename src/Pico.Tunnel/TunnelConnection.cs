@@ -24,9 +24,6 @@ public sealed record TunnelEnd(TunnelError Error, string Message);
 /// </remarks>
 public sealed partial class TunnelConnection : IAsyncDisposable
 {
-    /// <summary>A node whose agent probes needs its keep-alive only to find a dead connection. So the timers of many tunnels can fire together.</summary>
-    private static readonly TimeSpan QuietStep = TimeSpan.FromSeconds(1);
-
     private readonly TunnelTransport _transport;
     private readonly FrameReceiver _receiver;
     private readonly ITunnelHandler _handler;
@@ -277,7 +274,8 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         var dead = timedOut ? $"the peer was silent for more than {_options.PingTimeout.TotalSeconds:0.#} s"
             : stall >= _options.PingInterval + _options.PingTimeout ? $"the peer has acknowledged nothing for {stall.Value.TotalSeconds:0} s"
             : null;
-        var step = isQuietNode && !_keepAlive.AwaitsPong ? QuietStep : SharedTicks.Step;
+        // A node whose agent probes needs its keep-alive only to find a dead connection.
+        var step = isQuietNode && !_keepAlive.AwaitsPong ? SharedTicks.QuietStep : SharedTicks.Step;
         if (dead is not null && new TunnelEnd(TunnelError.PingTimeout, dead) is var end && !TryDropSilentConnection(end))
             BeginEnd(end, sayWhy: false);
         else

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Pico.Tunnel;
+using Pico.Tunnel.Connections;
 
 namespace Pico.Server.Upstreams;
 
@@ -213,7 +214,8 @@ internal sealed class IdleStreams(TimeProvider time)
     private TimeSpan LifetimeOf(in Entry entry) => entry.Lifetime == TimeSpan.MaxValue ? _usualLifetime : entry.Lifetime;
 
     /// <summary>With the lock held.</summary>
-    private void StartTimer() => _timer ??= time.CreateTimer(static state => ((IdleStreams)state!).Look(), this, TrimInterval, TrimInterval);
+    private void StartTimer() => _timer ??= SharedTicks.For(time).CreateTimer(
+        static state => ((IdleStreams)state!).Look(), this, SharedTicks.After(TrimInterval, SharedTicks.QuietStep, time), TrimInterval);
 
     private void Look()
     {

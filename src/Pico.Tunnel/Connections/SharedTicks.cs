@@ -1,19 +1,145 @@
 namespace Pico.Tunnel.Connections;
 
-/// <summary>Lets the timers of all tunnels fire at the same moments. Each timer alone would wake two threads, which costs more than its work.</summary>
-internal static class SharedTicks
+/// <summary>
+/// Lets the timers of all tunnels fire at the same moments. Each timer alone would wake two threads, which costs more than its work.
+/// The runtime also goes through all of its timers whenever one of them fires. So it gets only one timer for each moment, and the thread of that
+/// timer runs the moment's callbacks, one after the other. They must not block.
+/// </summary>
+/// <param name="time">The clock, which makes the timers of the moments.</param>
+public sealed class SharedTicks(TimeProvider time) : TimeProvider
 {
-    /// <summary>The time between two such moments.</summary>
+    /// <summary>The time between two moments.</summary>
     public static readonly TimeSpan Step = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The time until the first of them that is at least <paramref name="delay"/> away.</summary>
+    /// <summary>The time between the moments of timers that are in no hurry.</summary>
+    public static readonly TimeSpan QuietStep = TimeSpan.FromSeconds(1);
+
+    private static readonly SharedTicks OfProcess = new(System);
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<long, Moment> _moments = []; // under _lock; by their number of steps since the clock's zero
+
+    /// <inheritdoc/>
+    public override long TimestampFrequency => time.TimestampFrequency;
+
+    /// <summary>Where a server makes a timer that it has for each tunnel or upstream.</summary>
+    public static TimeProvider For(TimeProvider time) => time == System ? OfProcess : time;
+
+    /// <summary>The time until the first moment that is at least <paramref name="delay"/> away.</summary>
     public static TimeSpan After(TimeSpan delay, TimeProvider time) => After(delay, Step, time);
 
     /// <summary>The same for moments that are <paramref name="step"/> apart. It must divide a second.</summary>
     public static TimeSpan After(TimeSpan delay, TimeSpan step, TimeProvider time)
     {
+        ArgumentNullException.ThrowIfNull(time);
         var withinSecond = time.GetElapsedTime(0, time.GetTimestamp() % time.TimestampFrequency);
         var past = (withinSecond + delay).Ticks % step.Ticks;
         return past == 0 ? delay : delay + step - TimeSpan.FromTicks(past);
+    }
+
+    /// <inheritdoc/>
+    public override long GetTimestamp() => time.GetTimestamp();
+
+    /// <summary>
+    /// Makes a timer that fires at the nearest moment, so up to half a <see cref="Step"/> early.
+    /// Disposing of it does not wait for a callback that is running.
+    /// </summary>
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+    {
+        var timer = new Entry(this, callback, state);
+        timer.Change(dueTime, period);
+        return timer;
+    }
+
+    private bool Change(Entry timer, TimeSpan dueTime, TimeSpan period, bool isLast)
+    {
+        lock (_lock)
+        {
+            if (timer.IsDisposed)
+                return false;
+            (timer.Period, timer.IsDisposed) = (period, isLast);
+            timer.Node.List?.Remove(timer.Node);
+            if (dueTime != Timeout.InfiniteTimeSpan)
+                Arm(timer, GetElapsedTime(0) + dueTime);
+            return true;
+        }
+    }
+
+    /// <summary>The caller holds the lock.</summary>
+    private void Arm(Entry timer, TimeSpan due)
+    {
+        // A moment that has passed would fire at once, and a periodic timer would then make up for all that it has missed.
+        var now = GetElapsedTime(0);
+        var number = Math.Max((due + (Step / 2)).Ticks / Step.Ticks, (now.Ticks / Step.Ticks) + 1);
+        if (!_moments.TryGetValue(number, out var moment))
+        {
+            moment = _moments[number] = new Moment(number);
+            // The timer serves many tunnels, and must not keep the context of the request that happened to start it.
+            using (ExecutionContext.SuppressFlow())
+                moment.Timer = time.CreateTimer(Fire, moment, moment.Due - now, Timeout.InfiniteTimeSpan);
+        }
+
+        moment.Entries.AddLast(timer.Node);
+    }
+
+    private void Fire(object? state)
+    {
+        var moment = (Moment)state!;
+        lock (_lock)
+        {
+            _moments.Remove(moment.Number);
+            moment.Timer?.Dispose();
+        }
+
+        while (TakeNext(moment) is { } timer)
+            timer.Fire();
+    }
+
+    private Entry? TakeNext(Moment moment)
+    {
+        lock (_lock)
+        {
+            if (moment.Entries.First?.Value is not { } timer)
+                return null;
+            moment.Entries.RemoveFirst();
+            if (timer.Period > TimeSpan.Zero)
+                Arm(timer, moment.Due + timer.Period);
+            return timer;
+        }
+    }
+
+    /// <summary>The timers that fire together. The lock guards them.</summary>
+    private sealed class Moment(long number)
+    {
+        public long Number => number;
+
+        public TimeSpan Due => TimeSpan.FromTicks(number * Step.Ticks);
+
+        public LinkedList<Entry> Entries { get; } = new();
+
+        public ITimer? Timer { get; set; }
+    }
+
+    /// <summary>A timer. The lock guards its properties.</summary>
+    private sealed class Entry(SharedTicks ticks, TimerCallback callback, object? state) : ITimer
+    {
+        /// <summary>Its place in a moment, while it is armed.</summary>
+        public LinkedListNode<Entry> Node => field ??= new(this);
+
+        public TimeSpan Period { get; set; }
+
+        public bool IsDisposed { get; set; }
+
+        public void Fire() => callback(state);
+
+        public bool Change(TimeSpan dueTime, TimeSpan period) => ticks.Change(this, dueTime, period, isLast: false);
+
+        public void Dispose() => ticks.Change(this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan, isLast: true);
+
+        public ValueTask DisposeAsync()
+        {
+            Dispose();
+            return ValueTask.CompletedTask;
+        }
     }
 }

@@ -24,6 +24,7 @@ internal sealed partial class AgentSockets(
     {
         MaxRegistrations = int.MaxValue, // that is the handler's to say
         SilentAfter = Upstream.SilentAfter,
+        Timers = SharedTicks.For(time),
         ResumeTable = table,
         ReplayBudget = new ReplayBudget(Math.Clamp(MemoryReserve.Limit / 8, 16 * MiB, 256 * MiB)),
     };
