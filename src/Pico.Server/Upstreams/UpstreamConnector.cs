@@ -174,8 +174,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         Upstream? upstream = first;
         var latest = first;
         Exception? failure = null;
-        Dictionary<ulong, Exception>? withoutVerdict = null; // by the agents that could not judge the destination
-        var ofDestination = StreamError.None;
+        var verdict = default(DestinationVerdict);
         var beside = 0;
         try
         {
@@ -209,17 +208,13 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
 
                     if (StreamErrors.IsOfDestination(error))
                     {
-                        // If the agents' lists differ, one that has tried to connect knows more than one that forbids it.
-                        ofDestination = ofDestination is StreamError.None or StreamError.DestinationForbidden ? error : ofDestination;
+                        verdict.RecordRefusal(ended.Upstream.AgentKey, error);
                         if (ended.Upstream.AgentKey != 0)
-                        {
                             tried.AddAgent(endpoint.Upstreams, ended.Upstream.AgentKey);
-                            withoutVerdict?.Remove(ended.Upstream.AgentKey);
-                        }
                     }
                     else if (request.HasDestination)
                     {
-                        (withoutVerdict ??= [])[ended.Upstream.AgentKey] = failure;
+                        verdict.RecordObstacle(ended.Upstream.AgentKey, failure);
                     }
 
                     // The other ways to the session's agent lead to the same dead service, and would use up the time.
@@ -243,13 +238,10 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
                 GiveUp(request, loser, share, cancellationToken);
         }
 
-        // One agent's list says nothing of another's, and a client does not retry what is forbidden.
-        if (ofDestination == StreamError.DestinationForbidden && (withoutVerdict is { Count: > 0 } || timeout.IsCancellationRequested))
-            (ofDestination, failure) = (StreamError.None, withoutVerdict?.Values.FirstOrDefault());
-
+        var ofDestination = verdict.Conclude(timeout.IsCancellationRequested);
         return cancellationToken.IsCancellationRequested ? ClientGone
             : ofDestination != StreamError.None ? ConnectResult.DestinationFailed(endpoint.EndpointId, ofDestination)
-            : !timeout.IsCancellationRequested ? Failure(endpoint, failure!)
+            : !timeout.IsCancellationRequested ? Failure(endpoint, verdict.Obstacle ?? failure!)
             : first.ExplainLine(endpoint) is { } trouble ? ConnectResult.LateLine(trouble)
             : ConnectResult.Failed(ProxyError.UpstreamTimeout, $"The service of '{endpoint.EndpointId}' accepted no connection in time.");
     }
