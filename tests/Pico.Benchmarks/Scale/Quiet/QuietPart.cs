@@ -53,9 +53,8 @@ internal static class QuietPart
 
         var pools = await Task.WhenAll(fleets.Select(fleet => fleet.OpenPoolAsync(cancellation)));
         await CaseAsync(Pool, context.Sizes.QuietSettling);
-        rows[^1] = rows[^1] with { Ended = await fleets[0].ClosePoolAsync(pools[0], cancellation) };
-        foreach (var (fleet, pool) in fleets.Zip(pools).Skip(1))
-            await fleet.ClosePoolAsync(pool, cancellation);
+        var ended = await Task.WhenAll(fleets.Zip(pools, (fleet, pool) => fleet.ClosePoolAsync(pool, cancellation)));
+        rows[^1] = rows[^1] with { Ended = ended[0] };
 
         await Task.WhenAll([CaseAsync(Requests, settling), .. fleets.Select(fleet => fleet.RequestAsync(settling + duration, cancellation))]);
         return rows;
