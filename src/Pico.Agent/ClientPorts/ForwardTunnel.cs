@@ -14,6 +14,7 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
 
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(4);
 
+    private readonly TunnelOptions _options = DialedTunnels.CreateOptions();
     private readonly string _id = Guid.NewGuid().ToString("N");
 
     // Held while connecting, so that many connections at once cause one tunnel.
@@ -121,7 +122,7 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     {
         var (transport, _) = await dialer.DialAsync(await dialer.ReadCredentialAsync(cancellationToken), DialMode.Brief, cancellationToken);
         var hello = new TunnelHello { Id = _id, Name = Environment.MachineName, Software = UserAgent.Value };
-        return await TunnelConnection.ConnectAsync(transport, hello, this, DialedTunnels.Options, time, logger, cancellationToken);
+        return await TunnelConnection.ConnectAsync(transport, hello, this, _options, time, logger, cancellationToken);
     }
 
     /// <summary>The server closes what takes it too long.</summary>

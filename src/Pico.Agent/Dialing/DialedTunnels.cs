@@ -3,12 +3,13 @@ using Pico.Tunnel.Streams;
 
 namespace Pico.Agent.Dialing;
 
-/// <summary>What holds for every tunnel that this process dials.</summary>
+/// <summary>What holds for the tunnels of one agent, or of one <c>pico forward</c>.</summary>
 internal static class DialedTunnels
 {
-    /// <summary>A process that dials has few tunnels, so each may wait with its buffer at hand.</summary>
-    public static TunnelOptions Options { get; } = TunnelOptions.Default with
+    /// <summary>Options with new budgets. Agents that share a process must not share these: each would pay for the streams of the others.</summary>
+    public static TunnelOptions CreateOptions() => new()
     {
+        // Whoever dials has few tunnels, so each may wait with its buffer at hand.
         KeepsReceiveBuffer = true,
         // Idle streams keep this much, and one that is busy soon has more.
         InitialWindow = 64 * 1024,

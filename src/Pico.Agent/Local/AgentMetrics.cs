@@ -34,7 +34,7 @@ internal sealed class AgentMetrics
         (new("pico_agent_tunnel_round_trip_seconds", Gauge, "Shortest recent round trip to a connected node.", "node"), static m => RoundTrips(m._tunnels.Sessions)),
         (new("pico_agent_window_waits_total", Counter, "Times flow control blocked a stream to the server."), static m => One(m._tunnels.WindowWaits)),
         (new("pico_agent_window_free_bytes", Gauge, "Free receive budget. Near 0, transfers to services slow down."),
-            static _ => One(Dialing.DialedTunnels.Options.SharedBudget!.Free)),
+            static m => One(m._tunnels.FreeWindow)),
         (new("pico_agent_token_remaining_seconds", Gauge, "Time until the first tunnel token expires. Absent if none expires."), static m => m.TokenRemaining()),
         (new("pico_agent_registrations", Gauge, "Registrations over all tunnels."), static m => One(m._tunnels.Connected.Sum(s => s.Registrar.Count))),
         (new("pico_agent_registrations_refused", Gauge, "Registrations that nodes refuse."), static m => One(m._tunnels.Sessions.Sum(s => s.Registrar.Refusals.Count))),

@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Forwarding;
-using Pico.Options;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -88,11 +87,11 @@ internal sealed class TunnelSession : ITunnelHandler
 
     /// <summary>Handshakes; throws <see cref="TunnelException"/> when the node does not admit this agent. Nothing is registered before <see cref="Start"/>.</summary>
     public static async Task<TunnelSession> ConnectAsync(
-        DialedTransport dialed, TunnelHello hello, EndpointTable table, StreamForwarder forwarder, TimeProvider time, ILogger logger, CancellationToken cancellationToken)
+        DialedTransport dialed, TunnelHello hello, TunnelOptions options, EndpointTable table, StreamForwarder forwarder, TimeProvider time, ILogger logger,
+        CancellationToken cancellationToken)
     {
         var session = new TunnelSession(forwarder, dialed.Credential, time);
-        session.Tunnel = await TunnelConnection
-            .ConnectAsync(dialed.Transport, hello, session, DialedTunnels.Options with { Timers = TimerThread.For(time) }, time, logger, cancellationToken);
+        session.Tunnel = await TunnelConnection.ConnectAsync(dialed.Transport, hello, session, options, time, logger, cancellationToken);
         session._registrar = new Registrar(session.Tunnel, table, time, logger);
         session.Since = time.GetUtcNow();
         return session;

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Forwarding;
+using Pico.Options;
 using Pico.Options.Net;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -15,6 +16,7 @@ internal sealed partial class TunnelSet(
     private static readonly TimeSpan LongestPatience = TimeSpan.FromDays(1);
 
     private readonly string _agentId = Guid.NewGuid().ToString("N");
+    private readonly TunnelOptions _tunnelOptions = DialedTunnels.CreateOptions() with { Timers = TimerThread.For(time) };
     private readonly HeldNodes _nodes = new();
     private readonly Lock _lock = new();
     private readonly List<TunnelSession> _sessions = [];
@@ -50,6 +52,9 @@ internal sealed partial class TunnelSet(
 
     /// <summary>How often streams waited for window, of all tunnels that there were.</summary>
     public long WindowWaits => Statistics.WindowWaits + Sessions.Sum(static s => s.Tunnel.WindowWaits);
+
+    /// <summary>The bytes of the receive budget that no stream holds.</summary>
+    public long FreeWindow => _tunnelOptions.SharedBudget!.Free;
 
     /// <summary>How often tunnels were resumed, of all that there were.</summary>
     public long Resumes => Statistics.Resumes + Sessions.Sum(static s => s.Tunnel.Line.Resumes);
@@ -108,7 +113,7 @@ internal sealed partial class TunnelSet(
             IsMoving = isMoving,
             CanResume = true,
         };
-        var session = await TunnelSession.ConnectAsync(dialed, hello, table, forwarder, time, logger, cancellationToken);
+        var session = await TunnelSession.ConnectAsync(dialed, hello, _tunnelOptions, table, forwarder, time, logger, cancellationToken);
         var node = session.Tunnel.Remote.Id;
         // Two slots may have reached the same node at the same time; it could not know.
         if (!_nodes.TryHold(node, acceptsDuplicate || session.Tunnel.Remote.IsAlone, out var isDuplicate))
