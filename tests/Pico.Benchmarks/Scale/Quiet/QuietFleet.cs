@@ -19,9 +19,9 @@ internal sealed record QuietCost(double NodeMicroseconds, double Packets, double
 /// One node and its agents, all of one build. Each agent is the shipped program, with two <c>wss://</c> tunnels, an HTTP endpoint and a TCP endpoint.
 /// Agents in a shared process would hide their wake-ups, and could not be those of another build.
 /// </summary>
-internal sealed partial class QuietFleet(ScaleContext context, int index, int tunnels) : IAsyncDisposable
+internal sealed partial class QuietFleet(ScaleContext context, int tunnels) : IAsyncDisposable
 {
-    /// <summary>The idle sessions of each tunnel, while there is a pool. With more, two large fleets would need over 20,000 open files here.</summary>
+    /// <summary>The idle sessions of each tunnel, while there is a pool.</summary>
     public const int SessionsPerTunnel = 3;
 
     /// <summary>Each tunnel gets one request in this time, while there are requests.</summary>
@@ -40,6 +40,9 @@ internal sealed partial class QuietFleet(ScaleContext context, int index, int tu
     private readonly List<ManagedProcess> _agents = [];
     private PicoNode? _node;
 
+    /// <summary>How many tunnels it has.</summary>
+    public int Tunnels => tunnels;
+
     private PicoNode Node => _node ?? throw new InvalidOperationException("The fleet is not started.");
 
     private int Agents => tunnels / TunnelsPerAgent;
@@ -55,7 +58,8 @@ internal sealed partial class QuietFleet(ScaleContext context, int index, int tu
             {
                 var endpoints = $"{AgentsVerb.EndpointId(agent)}/127.0.0.1:{webPort},{AgentsVerb.DatabaseId(agent)}/tcp://127.0.0.1:{databasePort}";
                 string[] arguments = ["agent", "--server", Node.TunnelUrl, "--endpoints", endpoints, .. context.Workspace.Credentials.AgentArguments];
-                _agents.Add(new($"agent {agent}", context.Pico.Agent, arguments, context.Time));
+                // Real agents have a machine each. Here a thousand of them would leave their node a thousandth of the cores.
+                _agents.Add(new($"agent {agent}", Tool.Find("nice"), ["-n", "19", context.Pico.Agent, .. arguments], context.Time));
             }
 
             // One group may lag: an agent of 0.2.0 waits before it takes a second tunnel to the same node.
@@ -80,8 +84,7 @@ internal sealed partial class QuietFleet(ScaleContext context, int index, int tu
     public async Task<int> ClosePoolAsync(FleetSession[] pool, CancellationToken cancellation)
     {
         var ended = await FleetSession.CountEndedAsync(pool, cancellation);
-        if (ended > 0)
-            context.Say($"{ended:N0} of {pool.Length:N0} idle sessions of {context.Pico.Server} have ended.\n{Node.LastLines()}");
+        context.Say($"{ended:N0} of {pool.Length:N0} idle sessions have ended.{(ended > 0 ? "\n" + Node.LastLines() : "")}");
         Array.ForEach(pool, session => session.Dispose());
         await Node.WaitForMetricAsync("pico_tunnels", tunnels, Patience, cancellation);
         return ended;
@@ -150,7 +153,7 @@ internal sealed partial class QuietFleet(ScaleContext context, int index, int tu
     private static partial Regex Segments();
 
     /// <summary>The address depends on this process, so runs do not collide.</summary>
-    private IPEndPoint AddressOf(int agent) => new(new IPAddress([127, (byte)(110 + index), (byte)(Environment.ProcessId % 256), 1]), FirstPort + agent);
+    private IPEndPoint AddressOf(int agent) => new(new IPAddress([127, 110, (byte)(Environment.ProcessId % 256), 1]), FirstPort + agent);
 
     private async Task<long> ReadSegmentsAsync(CancellationToken cancellation)
     {

@@ -7,7 +7,10 @@ using Pico.Benchmarks.Targets;
 
 namespace Pico.Benchmarks.Scale.Quiet;
 
-/// <summary>What tunnels cost that carry little or nothing. A baseline's fleet runs at the same time, so both meet the same machine.</summary>
+/// <summary>
+/// What tunnels cost that carry little or nothing. A baseline's fleet runs after each of the own ones.
+/// Beside each other, the two large fleets would overload a small machine.
+/// </summary>
 internal static class QuietPart
 {
     private const string Idle = "idle", Pool = "a pool of idle sessions", Requests = "a request in 10 s";
@@ -25,14 +28,9 @@ internal static class QuietPart
         var keyExchange = "";
         foreach (var tunnels in context.Sizes.QuietTunnels)
         {
-            await using var own = new QuietFleet(context, 0, tunnels);
-            await using var baseline = context.Baseline is null ? null : new QuietFleet(context with { Pico = context.Baseline }, 1, tunnels);
-            QuietFleet[] fleets = baseline is null ? [own] : [own, baseline];
-            context.Say($"{tunnels:N0} tunnels connect");
-            foreach (var fleet in fleets)
-                await fleet.StartAsync(ports[0], ports[1], cancellation);
-            keyExchange = await own.ReadKeyExchangeAsync(cancellation);
-            rows.AddRange(await MeasureAsync(context, fleets, tunnels, cancellation));
+            var own = await MeasureAsync(context.Pico, tunnels, QuietFleet.RequestInterval);
+            var baseline = context.Baseline is null ? null : await MeasureAsync(context.Baseline, tunnels, context.Sizes.QuietSettling);
+            rows.AddRange(own.Select((row, index) => row with { Baseline = baseline?[index].Cost }));
         }
 
         return new ScaleResult(
@@ -43,27 +41,35 @@ internal static class QuietPart
             Summary = MarkdownTable.Of(Columns, rows.Select(Cells))
                 + $"\n{(context.Baseline is null ? "" : "The baseline's figures stand in parentheses. ")}The key exchange was {keyExchange}.",
         };
+
+        async Task<Row[]> MeasureAsync(PicoExecutables pico, int tunnels, TimeSpan poolSettling)
+        {
+            await using var fleet = new QuietFleet(context with { Pico = pico }, tunnels);
+            context.Say($"{tunnels:N0} tunnels connect to {pico.Server}");
+            await fleet.StartAsync(ports[0], ports[1], cancellation);
+            keyExchange = await fleet.ReadKeyExchangeAsync(cancellation);
+            return await MeasureCasesAsync(context, fleet, poolSettling, cancellation);
+        }
     }
 
-    private static async Task<List<Row>> MeasureAsync(ScaleContext context, QuietFleet[] fleets, int tunnels, CancellationToken cancellation)
+    private static async Task<Row[]> MeasureCasesAsync(ScaleContext context, QuietFleet fleet, TimeSpan poolSettling, CancellationToken cancellation)
     {
         var (duration, settling) = (context.Sizes.Idle, QuietFleet.RequestInterval);
-        List<Row> rows = [];
-        await CaseAsync(Idle, settling);
+        var idle = await CaseAsync(Idle, settling);
 
-        var pools = await Task.WhenAll(fleets.Select(fleet => fleet.OpenPoolAsync(cancellation)));
-        await CaseAsync(Pool, context.Sizes.QuietSettling);
-        var ended = await Task.WhenAll(fleets.Zip(pools, (fleet, pool) => fleet.ClosePoolAsync(pool, cancellation)));
-        rows[^1] = rows[^1] with { Ended = ended[0] };
+        var sessions = await fleet.OpenPoolAsync(cancellation);
+        var pool = await CaseAsync(Pool, poolSettling);
+        var ended = await fleet.ClosePoolAsync(sessions, cancellation);
 
-        await Task.WhenAll([CaseAsync(Requests, settling), .. fleets.Select(fleet => fleet.RequestAsync(settling + duration, cancellation))]);
-        return rows;
+        var requests = CaseAsync(Requests, settling);
+        await Task.WhenAll(requests, fleet.RequestAsync(settling + duration, cancellation));
+        return [idle, pool with { Ended = ended }, await requests];
 
-        async Task CaseAsync(string name, TimeSpan wait)
+        async Task<Row> CaseAsync(string name, TimeSpan wait)
         {
-            var costs = await Task.WhenAll(fleets.Select(fleet => fleet.MeasureAsync(wait, duration, cancellation)));
-            rows.Add(new(tunnels, name, costs[0], costs.ElementAtOrDefault(1)));
-            context.Say(string.Join(" | ", Cells(rows[^1])));
+            var row = new Row(fleet.Tunnels, name, await fleet.MeasureAsync(wait, duration, cancellation));
+            context.Say(string.Join(" | ", Cells(row)));
+            return row;
         }
     }
 
@@ -96,5 +102,5 @@ internal static class QuietPart
             + (row.Baseline is null ? "" : $" ({value(row.Baseline).ToString(format, CultureInfo.InvariantCulture)})");
     }
 
-    private sealed record Row(int Tunnels, string Case, QuietCost Cost, QuietCost? Baseline, int Ended = 0);
+    private sealed record Row(int Tunnels, string Case, QuietCost Cost, QuietCost? Baseline = null, int Ended = 0);
 }
