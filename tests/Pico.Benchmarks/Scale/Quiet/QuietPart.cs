@@ -25,12 +25,12 @@ internal static class QuietPart
         await using var web = NginxProcess.StartService(context.Workspace, ports[0], context.Time);
         await using var database = DatabaseService.Start(ports[1], context.Time);
         List<Row> rows = [];
-        var keyExchange = "";
+        string? keyExchange = null;
         foreach (var tunnels in context.Sizes.QuietTunnels)
         {
-            var own = await MeasureAsync(context.Pico, tunnels, QuietFleet.RequestInterval);
-            var baseline = context.Baseline is null ? null : await MeasureAsync(context.Baseline, tunnels, context.Sizes.QuietSettling);
-            rows.AddRange(own.Select((row, index) => row with { Baseline = baseline?[index].Cost }));
+            var own = await MeasureAsync(context.Pico, tunnels);
+            var baseline = context.Baseline is null ? null : await MeasureAsync(context.Baseline, tunnels);
+            rows.AddRange(own.Select((row, index) => row with { Baseline = baseline?[index] }));
         }
 
         return new ScaleResult(
@@ -42,23 +42,23 @@ internal static class QuietPart
                 + $"\n{(context.Baseline is null ? "" : "The baseline's figures stand in parentheses. ")}The key exchange was {keyExchange}.",
         };
 
-        async Task<Row[]> MeasureAsync(PicoExecutables pico, int tunnels, TimeSpan poolSettling)
+        async Task<Row[]> MeasureAsync(PicoExecutables pico, int tunnels)
         {
             await using var fleet = new QuietFleet(context with { Pico = pico }, tunnels);
             context.Say($"{tunnels:N0} tunnels connect to {pico.Server}");
             await fleet.StartAsync(ports[0], ports[1], cancellation);
-            keyExchange = await fleet.ReadKeyExchangeAsync(cancellation);
-            return await MeasureCasesAsync(context, fleet, poolSettling, cancellation);
+            keyExchange ??= await fleet.ReadKeyExchangeAsync(cancellation);
+            return await MeasureCasesAsync(context, fleet, cancellation);
         }
     }
 
-    private static async Task<Row[]> MeasureCasesAsync(ScaleContext context, QuietFleet fleet, TimeSpan poolSettling, CancellationToken cancellation)
+    private static async Task<Row[]> MeasureCasesAsync(ScaleContext context, QuietFleet fleet, CancellationToken cancellation)
     {
         var (duration, settling) = (context.Sizes.Idle, QuietFleet.RequestInterval);
         var idle = await CaseAsync(Idle, settling);
 
         var sessions = await fleet.OpenPoolAsync(cancellation);
-        var pool = await CaseAsync(Pool, poolSettling);
+        var pool = await CaseAsync(Pool, context.Sizes.QuietSettling);
         var ended = await fleet.ClosePoolAsync(sessions, cancellation);
 
         var requests = CaseAsync(Requests, settling);
@@ -78,12 +78,15 @@ internal static class QuietPart
         var name = $"{row.Tunnels:N0} tunnels, {row.Case}";
         if (row.Baseline is { } baseline)
         {
-            var ratio = row.Cost.NodeMicroseconds / baseline.NodeMicroseconds;
+            var ratio = row.Cost.NodeMicroseconds / baseline.Cost.NodeMicroseconds;
             yield return ScaleFigure.AtMost($"{name}: the node's CPU against the baseline", ratio, row.Case == Idle ? 1.25 : 1 / 3.0, null, "0.00", " ×");
         }
 
         if (row.Case == Pool)
             yield return ScaleFigure.AtMost($"{name}: sessions that ended", row.Ended, 0, null, "0", "");
+        // A baseline that has lost sessions was not at rest, so the comparison with it says nothing.
+        if (row is { Case: Pool, Baseline.Ended: var ended })
+            yield return ScaleFigure.AtMost($"{name}: the baseline's sessions that ended", ended, 0, null, "0", "");
         yield return row.Case == Idle
             ? ScaleFigure.AtMost($"{name}: an agent's wake-ups", row.Cost.AgentWakeUps, MaxAgentWakeUps, null, "0.0", "/s")
             : ScaleFigure.AtMost($"{name}: packets for each tunnel", row.Cost.Packets, MaxPackets, null, "0.0", "/s");
@@ -99,8 +102,8 @@ internal static class QuietPart
         ];
 
         string Both(Func<QuietCost, double> value, string format) => value(row.Cost).ToString(format, CultureInfo.InvariantCulture)
-            + (row.Baseline is null ? "" : $" ({value(row.Baseline).ToString(format, CultureInfo.InvariantCulture)})");
+            + (row.Baseline is null ? "" : $" ({value(row.Baseline.Cost).ToString(format, CultureInfo.InvariantCulture)})");
     }
 
-    private sealed record Row(int Tunnels, string Case, QuietCost Cost, QuietCost? Baseline = null, int Ended = 0);
+    private sealed record Row(int Tunnels, string Case, QuietCost Cost, Row? Baseline = null, int Ended = 0);
 }
