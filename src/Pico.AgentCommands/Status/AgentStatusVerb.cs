@@ -42,7 +42,11 @@ internal static class AgentStatusVerb
 
         var agents = Array.FindAll(InstalledAgent.All(), agent => settings.Name is "" || agent.Name == settings.Name);
         if (agents.Length == 0)
-            return context.Fail(settings.Name is "" ? "no agent is installed; for another, give its --bind-addr" : InstalledAgent.Missing(settings.Name));
+        {
+            return context.Fail(
+                settings.Name is "" ? "no agent is installed; for another, give its --status-socket or --bind-addr" : InstalledAgent.Missing(settings.Name));
+        }
+
         if (!Environment.IsPrivilegedProcess)
         {
             return context.Fail(OperatingSystem.IsWindows()
