@@ -17,7 +17,8 @@ public sealed class SharedTicks(TimeProvider time) : TimeProvider
     private static readonly SharedTicks OfProcess = new(System);
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<long, Moment> _moments = []; // under _lock; by their number of steps since the clock's zero
+    private readonly long _origin = time.GetTimestamp() / time.TimestampFrequency * time.TimestampFrequency; // a full second, as After expects
+    private readonly Dictionary<long, Moment> _moments = []; // under _lock; by their number of steps since _origin
 
     /// <inheritdoc/>
     public override long TimestampFrequency => time.TimestampFrequency;
@@ -60,7 +61,7 @@ public sealed class SharedTicks(TimeProvider time) : TimeProvider
             (timer.Period, timer.IsDisposed) = (period, isLast);
             timer.Node.List?.Remove(timer.Node);
             if (dueTime != Timeout.InfiniteTimeSpan)
-                Arm(timer, GetElapsedTime(0) + dueTime);
+                Arm(timer, GetElapsedTime(_origin) + dueTime);
             return true;
         }
     }
@@ -69,7 +70,7 @@ public sealed class SharedTicks(TimeProvider time) : TimeProvider
     private void Arm(Entry timer, TimeSpan due)
     {
         // A moment that has passed would fire at once, and a periodic timer would then make up for all that it has missed.
-        var now = GetElapsedTime(0);
+        var now = GetElapsedTime(_origin);
         var number = Math.Max((due + (Step / 2)).Ticks / Step.Ticks, (now.Ticks / Step.Ticks) + 1);
         if (!_moments.TryGetValue(number, out var moment))
         {
