@@ -24,9 +24,11 @@ export DOTNET_CLI_TELEMETRY_OPTOUT := 1
 DEMO_BUILD := --artifacts-path artifacts/demo -p:RunAnalyzers=false -p:GenerateDocumentationFile=false -p:EnforceCodeStyleInBuild=false -p:NuGetAudit=false \
 	-p:PublishAot=false -p:IsAotCompatible=false -p:RuntimeIdentifiers= -p:UseAppHost=false \
 	-p:RestorePackagesWithLockFile=false -p:RestoreLockedMode=false -p:NuGetLockFilePath=none
+# One short build gains nothing from optimising the compiler's own methods a second time, or from its collector for servers.
+DEMO_RUNTIME := DOTNET_TC_CallCountThreshold=0x400 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=0x4000000
 run:
 	@echo "Building Pico …"
-	@$(DOTNET_BUILD) src/Pico.Cli --configuration Release $(DEMO_BUILD)
+	@$(DEMO_RUNTIME) $(DOTNET_BUILD) src/Pico.Cli --configuration Release $(DEMO_BUILD)
 	@exec dotnet artifacts/demo/bin/Pico.Cli/release/pico.dll demo $(ARGS)
 
 build:
