@@ -30,7 +30,7 @@ internal static class QuietPart
         {
             var own = await MeasureAsync(context.Pico, tunnels);
             var baseline = context.Baseline is null ? null : await MeasureAsync(context.Baseline, tunnels);
-            rows.AddRange(own.Select((row, index) => row with { Baseline = baseline?[index] }));
+            rows.AddRange(own.Select((row, index) => row with { Baseline = baseline?.ElementAtOrDefault(index) }));
         }
 
         return new ScaleResult(
@@ -60,10 +60,13 @@ internal static class QuietPart
         var sessions = await fleet.OpenPoolAsync(cancellation);
         var pool = await CaseAsync(Pool, context.Sizes.QuietSettling);
         var ended = await fleet.ClosePoolAsync(sessions, cancellation);
+        // The fleet is overloaded, as one of 0.2.0 with 2,000 tunnels is on two cores. Its requests would fail, and end the run without any figure.
+        if (ended > 0)
+            return [idle, pool with { Ended = ended }];
 
         var requests = CaseAsync(Requests, settling);
         await Task.WhenAll(requests, fleet.RequestAsync(settling + duration, cancellation));
-        return [idle, pool with { Ended = ended }, await requests];
+        return [idle, pool, await requests];
 
         async Task<Row> CaseAsync(string name, TimeSpan wait)
         {
