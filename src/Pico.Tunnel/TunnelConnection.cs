@@ -337,6 +337,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
             await _transport.CloseAsync(_options.CloseTimeout);
         _transport.Abort();
         await Task.WhenAll(_sending, _reading);
+        Sender.Release();
         await _transport.DisposeAsync();
         _completion.TrySetResult(end);
     }

@@ -48,6 +48,7 @@ public abstract class TunnelTransport : IAsyncDisposable
     /// <summary>
     /// Sends all of <paramref name="batch"/> from <see cref="Headroom"/> on. The transport may write to the headroom.
     /// It leaves the rest as it is, or under a mask of four bytes as WebSockets have it.
+    /// Once the call has ended, also by a failure, the transport must not use the batch any more.
     /// </summary>
     public abstract ValueTask SendAsync(Memory<byte> batch);
 
@@ -67,8 +68,7 @@ public abstract class TunnelTransport : IAsyncDisposable
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     internal virtual async ValueTask SendBatchAsync(Block batch, int end)
     {
-        await SendAsync(batch.Memory[(BatchStart - Headroom)..end]);
-        // Not in a finally: a transport that failed may still look at the block.
-        batch.Dispose();
+        using (batch)
+            await SendAsync(batch.Memory[(BatchStart - Headroom)..end]);
     }
 }

@@ -66,12 +66,10 @@ public sealed class Handshake(TunnelTransport transport, TunnelOptions options, 
 
     internal static async Task SendHelloAsync(TunnelTransport transport, TunnelHello hello)
     {
-        var block = BlockPool.Medium.Rent();
+        using var block = BlockPool.Medium.Rent();
         hello = hello with { ReturnsCredit = true, KnowsReclaim = true };
         var length = MessageCodec.WriteHello(block.Bytes.AsSpan(Payload, FrameHeader.MaxControlPayload), hello);
         await SendAsync(transport, FrameType.Hello, block.Memory, length);
-        // Not in a finally: a transport that failed may still look at the block.
-        block.Dispose();
     }
 
     private async Task<TunnelHello> RunAsync(Func<Task<TunnelHello>> step, CancellationToken cancellationToken)

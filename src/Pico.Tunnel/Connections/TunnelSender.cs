@@ -112,6 +112,13 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
         }
     }
 
+    /// <summary>After <see cref="Close"/> and the end of <see cref="RunAsync"/>: gives back the batch that a failed transport has left unsent.</summary>
+    public void Release()
+    {
+        lock (Gate)
+            DetachBatch()?.Dispose();
+    }
+
     /// <summary>With the gate held: appends a control frame; it is sent before any data that is appended later.</summary>
     public void AppendControl(FrameType type, uint id, ReadOnlySpan<byte> payload, byte flags = 0)
     {
@@ -233,11 +240,16 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
         _isToppingUp = !served.IsEmpty && !IsThin && _dataEnd - length >= MinTopUp;
         if (length == BatchStart || _isToppingUp)
             return null;
-        var batch = _batch;
-        (_batch, _length) = (null, BatchStart);
         _batches++;
-        _taken += length - BatchStart;
         EndDataAfter(BatchStart);
+        return DetachBatch();
+    }
+
+    private Block? DetachBatch()
+    {
+        var batch = _batch;
+        _taken += _length - BatchStart;
+        (_batch, _length) = (null, BatchStart);
         return batch;
     }
 

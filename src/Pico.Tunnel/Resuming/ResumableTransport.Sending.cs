@@ -99,14 +99,20 @@ internal sealed partial class ResumableTransport
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     internal override async ValueTask SendBatchAsync(Block batch, int end) // 1
     {
-        TunnelTransport? connection;
-        bool isKept;
-        while (TryLog(batch, end, out connection, out isKept) is { } change)
-            await change.WaitAsync();
-        if (connection is not null)
-            await WriteAsync(connection, batch, end, isKept);
-        if (!isKept)
-            batch.Dispose();
+        var isKept = false;
+        try
+        {
+            TunnelTransport? connection;
+            while (TryLog(batch, end, out connection, out isKept) is { } change)
+                await change.WaitAsync();
+            if (connection is not null)
+                await WriteAsync(connection, batch, end, isKept);
+        }
+        finally
+        {
+            if (!isKept)
+                batch.Dispose();
+        }
     }
 
     /// <summary>Null if the log has the batch; it is to be written now if there is a <paramref name="connection"/>. Else what to wait for.</summary>

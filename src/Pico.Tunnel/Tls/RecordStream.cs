@@ -27,12 +27,11 @@ public sealed class RecordStream(Stream connection) : AsyncStream
         _block is null ? ReceiveAsync(buffer, cancellationToken) : ValueTask.FromResult(Take(_block, buffer));
 
     /// <inheritdoc/>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
-    public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-        await _output.WriteAsync(buffer, cancellationToken);
+    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+        FinishWriteAsync(_output.WriteAsync(buffer, cancellationToken));
 
     /// <inheritdoc/>
-    public override async Task FlushAsync(CancellationToken cancellationToken) => await _output.FlushAsync(cancellationToken);
+    public override Task FlushAsync(CancellationToken cancellationToken) => FinishWriteAsync(_output.FlushAsync(cancellationToken)).AsTask();
 
     /// <summary>TLS writes the alert of a failed handshake like this.</summary>
     public override void Write(byte[] buffer, int offset, int count) => connection.Write(buffer, offset, count);
@@ -43,6 +42,20 @@ public sealed class RecordStream(Stream connection) : AsyncStream
         if (disposing)
             connection.Dispose();
         base.Dispose(disposing);
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    private async ValueTask FinishWriteAsync(ValueTask<FlushResult> writing)
+    {
+        try
+        {
+            await writing;
+        }
+        catch (Exception failure) when (_output.UnflushedBytes > 0)
+        {
+            await _output.CompleteAsync(failure); // gives back the blocks of the records that were not sent
+            throw;
+        }
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]

@@ -14,6 +14,12 @@ public sealed class RecordWriter(PipeWriter output) : PipeWriter
     public const int FullRecord = 16 * 1024;
 
     /// <inheritdoc/>
+    public override bool CanGetUnflushedBytes => output.CanGetUnflushedBytes;
+
+    /// <inheritdoc/>
+    public override long UnflushedBytes => output.UnflushedBytes;
+
+    /// <inheritdoc/>
     public override ValueTask<FlushResult> WriteAsync(ReadOnlyMemory<byte> source, CancellationToken cancellationToken = default)
     {
         var isFull = source.Length >= FullRecord;
