@@ -37,6 +37,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     private PipeReader? _input;
     private PipeWriter? _output;
     private volatile bool _hasReadFailed;
+    private bool _isTunnel;
 
     /// <summary>Takes ownership of an accepted socket.</summary>
     public DirectConnection(Socket socket)
@@ -79,6 +80,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     /// <param name="top">The connection as HTTP had it: above TLS, if there is any.</param>
     public (Stream Stream, LineStream Line) BypassPipes(ConnectionContext top)
     {
+        _isTunnel = true;
         _blocks.Pool = BlockPool.Large;
         var input = top.Transport.Input;
         if (input.TryRead(out var ahead))
@@ -124,8 +126,8 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
         }
 
         Socket.Dispose();
-        // The pipe still has the block of that read. Only a failure proves that no read uses it any more.
-        if (_hasReadFailed && _input is not null)
+        // The pipe may still have the block of its last read. A tunnel's TLS reads ahead, so there only a failure proves that no read uses it any more.
+        if ((!_isTunnel || _hasReadFailed) && _input is not null)
             await _input.CompleteAsync();
         await _closed.CancelAsync();
         await base.DisposeAsync();

@@ -46,5 +46,25 @@ public sealed class ResetMemoryTests
         Assert.InRange(BlockPool.Large.Made + BlockPool.Medium.Made - before, 0, Times / 4);
     }
 
+    /// <summary>Port scanners leave bytes that nobody reads.</summary>
+    [Fact]
+    public async Task Connections_ToAPortWithTls_ThatEndInAPlainRequest_LoseNoBlock()
+    {
+        using var folder = new TestFolder();
+        using var certificate = TestCertificate.Create("pico");
+        var files = TestCertificate.Write(certificate, folder.Path);
+        await using var server = await TestServer.StartAsync(o => (o.Upstream.Tls.CertificateFile, o.Upstream.Tls.KeyFile) = files);
+
+        await LostBlocks.AssertNoneAsync(async cancel =>
+        {
+            using var client = new Socket(SocketType.Stream, ProtocolType.Tcp);
+            await client.ConnectAsync(server.Server.UpstreamAddress, cancel);
+            await using var stream = new NetworkStream(client);
+            await stream.WriteAsync("GET / HT"u8.ToArray(), cancel);
+            client.Shutdown(SocketShutdown.Send);
+            await stream.CopyToAsync(Stream.Null, cancel);
+        });
+    }
+
     private static byte[] WebSocketPing => [0x89, 0x85, 0, 0, 0, 0, .. "ping\n"u8];
 }
