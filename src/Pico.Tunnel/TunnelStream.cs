@@ -61,6 +61,7 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     /// The peer's data. Completes at the peer's half-close. Throws <see cref="StreamException"/> after a reset or tunnel loss, but first delivers
     /// data that a service had sent. Consuming data grants window, so not reading applies back-pressure. An early <see cref="PipeReader.Complete"/>
     /// discards further data.
+    /// Only the reader may complete it, because that frees the result of its last read. Others use <see cref="DisposeAsync"/>.
     /// </summary>
     public PipeReader Input => _input;
 
@@ -228,6 +229,16 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
         return ValueTask.CompletedTask;
     }
 
+    /// <summary>
+    /// As <see cref="DisposeAsync"/>, for a caller who knows that nobody uses the result of the last read any more.
+    /// The received blocks then return to their pools even if the reader has stopped without advancing.
+    /// </summary>
+    public void CloseAfterReading()
+    {
+        Abort(StreamError.Cancelled);
+        _input.Complete();
+    }
+
     void IValueTaskSource.GetResult(short token) => _write.GetResult(token);
 
     ValueTaskSourceStatus IValueTaskSource.GetStatus(short token) => _write.GetStatus(token);
@@ -238,7 +249,7 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     internal void Close()
     {
         Abort(StreamError.Cancelled);
-        _input.Complete();
+        _input.Close();
     }
 
     /// <summary>With the gate held: nothing is pending any more. Only the caller can end the write from now on, and has to.</summary>

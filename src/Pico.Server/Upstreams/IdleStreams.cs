@@ -158,7 +158,10 @@ internal sealed class IdleStreams(TimeProvider time)
             return false;
         try
         {
-            return !stream.Input.TryRead(out _);
+            if (!stream.Input.TryRead(out var unasked))
+                return true;
+            stream.Input.AdvanceTo(unasked.Buffer.Start); // blocks that are still lent at a stream's end do not return to their pool
+            return false;
         }
         catch (StreamException)
         {

@@ -167,7 +167,16 @@ internal sealed class StreamInput(TunnelStream stream) : PipeReader, IValueTaskS
         _read.SetResult(result);
     }
 
+    /// <summary>The consumer has finished, also with the result of its last read. So that result's blocks can return to their pools.</summary>
     public override void Complete(Exception? exception = null)
+    {
+        lock (_lock)
+            _lent = false;
+        Close();
+    }
+
+    /// <summary>Completes the input from any thread. If the consumer has not advanced past its last read, the blocks are left to the collector.</summary>
+    public void Close()
     {
         var taken = 0;
         bool waited;

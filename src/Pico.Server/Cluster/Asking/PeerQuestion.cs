@@ -89,7 +89,11 @@ internal static class PeerQuestion
         {
             var read = await stream.Input.ReadAsync(cancellationToken);
             if (whole.WrittenCount + read.Buffer.Length > most)
+            {
+                stream.Input.Complete();
                 throw new InvalidDataException("More than is allowed.");
+            }
+
             foreach (var part in read.Buffer)
                 whole.Write(part.Span);
             stream.Input.AdvanceTo(read.Buffer.End);

@@ -363,8 +363,7 @@ internal sealed partial class Http1Connection
             }
         }
 
-        stream.Abort(StreamError.Cancelled);
-        stream.Input.Complete();
+        stream.CloseAfterReading();
         // Keep the login's last step off other connections, where the service would reject it like a wrong password.
         if (mayReuse && _relay.Offer == AuthenticationOffer.Step)
             _own.Return(_upstream, stream, _relay.Offer);

@@ -88,7 +88,7 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
             else if (keeps && !isLong)
                 connected.Upstream.Idle.Return(connected.Stream, exchange.IdleLifetime);
             else
-                await connected.Stream.DisposeAsync();
+                connected.Stream.CloseAfterReading();
             // So that the login's last step goes to no other connection, where it would be refused like a wrong password.
             if (!keeps && result.Error == ProxyError.None && exchange.Offer == AuthenticationOffer.Step)
                 own.Return(connected.Upstream, connected.Stream, exchange.Offer);

@@ -135,7 +135,8 @@ internal sealed class ProxyTestServer : IAsyncDisposable
     /// <summary>Answers the first request of each stream with <paramref name="response"/>, word for word, and half-closes if <paramref name="close"/>.</summary>
     public static Func<TunnelStream, Task> Script(string response, Action<string>? seen = null, bool close = false) => async stream =>
     {
-        seen?.Invoke(await ReadHeadAsync(stream));
+        var head = await ReadHeadAsync(stream);
+        seen?.Invoke(head);
         await stream.WriteAsync(Encoding.Latin1.GetBytes(response));
         if (close)
             stream.CompleteOutput();
