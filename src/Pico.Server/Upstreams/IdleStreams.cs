@@ -158,10 +158,7 @@ internal sealed class IdleStreams(TimeProvider time)
             return false;
         try
         {
-            if (!stream.Input.TryRead(out var unasked))
-                return true;
-            stream.Input.AdvanceTo(unasked.Buffer.Start); // blocks that are still lent at a stream's end do not return to their pool
-            return false;
+            return !stream.Input.TryRead(out _);
         }
         catch (StreamException)
         {
@@ -239,8 +236,8 @@ internal sealed class IdleStreams(TimeProvider time)
         timer?.Dispose();
     }
 
-    // Not awaited: a request should not wait for disposal and has no use for its result.
-    private static void Dispose(TunnelStream stream) => _ = stream.DisposeAsync().AsTask();
+    // Nobody reads an idle stream, so the blocks of what a service has sent unasked can return to their pool.
+    private static void Dispose(TunnelStream stream) => stream.CloseAfterReading();
 
     private readonly record struct Entry(TunnelStream Stream, long Since, TimeSpan Lifetime);
 }
