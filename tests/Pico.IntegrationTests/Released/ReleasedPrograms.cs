@@ -18,6 +18,9 @@ internal static class ReleasedPrograms
     /// <summary>The commit of the third release, 0.2.0.</summary>
     public const string Third = "072ad27";
 
+    /// <summary>The commit of the fourth release, 0.3.0.</summary>
+    public const string Fourth = "28da831";
+
     private const int NotAvailable = 3;
 
     /// <summary>The commits of all releases.</summary>
