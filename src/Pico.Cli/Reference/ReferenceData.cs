@@ -26,10 +26,13 @@ internal static class ReferenceData
     public static async Task<string> WriteAsync(IEnumerable<Verb> verbs, string repository)
     {
         var server = await PicoServer.DescribeNamesAsync();
+        var agentVerbs = AgentVerbs.Create("pico-agent");
+        var resources = ReadResources(Path.Combine(repository, "manifests", "crd.yaml"));
         var document = new JsonObject
         {
             ["verbs"] = OptionNames.Of(verbs),
-            ["agentVerbs"] = Names(AgentVerbs.Create("pico-agent").Select(v => v.Text.Name)),
+            ["agentVerbs"] = Names(agentVerbs.Select(v => v.Text.Name)),
+            ["agentOptions"] = OptionNames.Of(agentVerbs),
             ["exitCodes"] = new JsonObject { ["clean"] = ExitCode.Clean, ["failure"] = ExitCode.Failure, ["usage"] = ExitCode.Usage },
             ["endpointSettings"] = Names(AgentSettings.EndpointKeys),
             ["headers"] = Names(server.Headers),
@@ -48,7 +51,9 @@ internal static class ReferenceData
                 ["agent"] = Keyed(AgentMetrics.All, m => m.Name, m => Metric(m.Type, m.Labels)),
             },
             ["annotations"] = Names(PicoController.DescribeAnnotations(Verbs.ControllerVerb.AgentOptions)),
-            ["picoEndpoint"] = PicoEndpoint(Path.Combine(repository, "manifests", "crd.yaml")),
+            ["resources"] = Keyed(resources, r => r.Key, r => KubectlNames(r.Value)),
+            ["picoEndpoint"] = Fields(resources["PicoEndpoint"]),
+            ["picoCustomer"] = Fields(resources["PicoCustomer"]),
             ["chart"] = SchemaNames.Of(JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(repository, "charts", "pico", "values.schema.json")))!.AsObject()),
         };
         return document.ToJsonString(Format) + "\n";
@@ -59,11 +64,20 @@ internal static class ReferenceData
     private static JsonObject Metric(string type, IEnumerable<string> labels) => new() { ["type"] = type, ["labels"] = Names(labels) };
 
     // YAML without types becomes JSON, which is what the schema of a resource is.
-    private static JsonObject PicoEndpoint(string file)
+    private static Dictionary<string, JsonNode> ReadResources(string file) => YamlDocuments.Read(File.ReadAllText(file))
+        .Select(document => JsonObject.Create(document.Value)!["spec"]!)
+        .ToDictionary(definition => $"{definition["names"]!["kind"]}");
+
+    private static JsonObject Fields(JsonNode definition) =>
+        Keyed(definition["versions"]!.AsArray(), v => $"{v!["name"]}", v => SchemaNames.Of(v!["schema"]!["openAPIV3Schema"]!.AsObject()));
+
+    // What scripts give to kubectl: the resource's names, and the fields for --field-selector.
+    private static JsonNode KubectlNames(JsonNode definition)
     {
-        var definition = JsonObject.Create(YamlDocuments.Read(File.ReadAllText(file))[0].Value)!;
-        return Keyed(
-            definition["spec"]!["versions"]!.AsArray(), v => v!["name"]!.GetValue<string>(), v => SchemaNames.Of(v!["schema"]!["openAPIV3Schema"]!.AsObject()));
+        var names = definition["names"]!.DeepClone();
+        var selectable = definition["versions"]!.AsArray().SelectMany(version => version!["selectableFields"]?.AsArray() ?? []);
+        names["selectableFields"] = Names(selectable.Select(field => $"{field!["jsonPath"]}"));
+        return names;
     }
 
     private static JsonArray Names(IEnumerable<string> names) => new([.. names.Order(StringComparer.Ordinal).Select(n => JsonValue.Create(n))]);

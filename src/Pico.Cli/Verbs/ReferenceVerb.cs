@@ -1,3 +1,4 @@
+using Pico.AgentCommands;
 using Pico.Configuration.Commands;
 using Pico.Configuration.Reference;
 using Pico.Options.Definitions;
@@ -19,7 +20,7 @@ internal static class ReferenceVerb
         () => new OptionSet<NoOptions>(),
         (_, context) =>
         {
-            context.Out.Write(ReferencePage.Write("pico", verbs()));
+            context.Out.Write(ReferencePage.Write(("pico", verbs()), ("pico-agent", AgentVerbs.Create("pico-agent"))));
             return Task.FromResult(ExitCode.Clean);
         },
         hidden: true);

@@ -49,20 +49,34 @@ public static class ReferencePage
 
         """;
 
-    /// <summary>The page, in Markdown, for <paramref name="verbs"/> of <paramref name="program"/>.</summary>
-    public static string Write(string program, IEnumerable<Verb> verbs)
+    /// <summary>The page, in Markdown, for the verbs of <paramref name="programs"/>. A verb that several programs have is described at the first.</summary>
+    public static string Write(params (string Name, IEnumerable<Verb> Verbs)[] programs)
     {
-        ArgumentNullException.ThrowIfNull(verbs);
-        var shown = verbs.SelectMany(v => v.Runnable).Where(v => !v.IsHidden).ToList();
+        ArgumentNullException.ThrowIfNull(programs);
         var page = new StringBuilder(Head.ReplaceLineEndings("\n"));
-        page.Append("\nCommands: ").AppendJoin(", ", shown.Select(v => Link(program, v))).Append(".\n");
-        var describedAt = new Dictionary<string, Verb>(StringComparer.Ordinal);
-        foreach (var verb in shown)
+        var sections = new List<Section>();
+        foreach (var (program, verbs) in programs)
         {
-            page.Append($"\n## {program} {verb.Path}\n\n{verb.Text.Details}\n");
-            var own = verb.Options.Where(o => describedAt.TryAdd(Identity(o), verb)).ToList();
+            var links = new List<string>();
+            foreach (var verb in verbs.SelectMany(v => v.Runnable).Where(v => !v.IsHidden))
+            {
+                var section = sections.Find(earlier => AreSame(earlier.Verb, verb));
+                if (section is null)
+                    sections.Add(section = new(program, verb));
+                links.Add($"[{verb.Path}](#{section.Anchor})");
+            }
+
+            page.Append($"\nCommands of `{program}`: ").AppendJoin(", ", links).Append(".\n");
+        }
+
+        var describedAt = new Dictionary<string, Section>(StringComparer.Ordinal);
+        foreach (var section in sections)
+        {
+            var verb = section.Verb;
+            page.Append($"\n## {section.Title}\n\n{verb.Text.Details}\n");
+            var own = verb.Options.Where(o => describedAt.TryAdd(Identity(o), section)).ToList();
             foreach (var shared in verb.Options.Except(own).GroupBy(o => describedAt[Identity(o)]))
-                page.Append($"\nAs for {Link(program, shared.Key)}: ").AppendJoin(", ", shared.Select(o => $"`{o.Flag}`")).Append(".\n");
+                page.Append($"\nAs for [{shared.Key.Title}](#{shared.Key.Anchor}): ").AppendJoin(", ", shared.Select(o => $"`{o.Flag}`")).Append(".\n");
             foreach (var group in own.GroupBy(o => own.Count > MostInOneTable ? $"\n### {verb.Path}: {GroupOf(o)}\n" : ""))
                 OptionTable.Write(page.Append(group.Key), group);
         }
@@ -74,5 +88,14 @@ public static class ReferencePage
 
     private static string GroupOf(OptionDefinition option) => option.Name.Split('.') is [.., var group, _] ? group : "general";
 
-    private static string Link(string program, Verb verb) => $"[{verb.Path}](#{program}-{verb.Path.Replace(' ', '-')})";
+    // Two programs can give one name to different verbs, as with check and status.
+    private static bool AreSame(Verb first, Verb second) =>
+        first.Path == second.Path && first.Options.Select(Identity).SequenceEqual(second.Options.Select(Identity));
+
+    private sealed record Section(string Program, Verb Verb)
+    {
+        public string Title => $"{Program} {Verb.Path}";
+
+        public string Anchor => Title.Replace(' ', '-');
+    }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Pico.Cli.Metrics;
 using Pico.Server.Upstreams.Metrics;
 
@@ -20,12 +21,16 @@ public sealed class ReferenceTests
     public async Task ConfigurationPage_NamesEveryOptionAtItsVerb_AndRepeatsNoRow()
     {
         var (_, page, _) = await CommandLine.RunAsync("reference");
-        var names = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "reference.json"), TestContext.Current.CancellationToken);
+        var (_, names, _) = await CommandLine.RunAsync("reference-data", "--repository", Repository.Root);
+        var sections = page.Split("\n## ").ToDictionary(section => section.Split('\n')[0].Replace(' ', '-'));
 
-        foreach (var (verb, definition) in JsonNode.Parse(names)!["verbs"]!.AsObject())
+        foreach (var (program, key) in new[] { ("pico", "verbs"), ("pico-agent", "agentOptions") })
         {
-            var section = Assert.Single(page.Split("\n## "), s => s.StartsWith($"pico {verb}\n", StringComparison.Ordinal));
-            Assert.All(definition!["options"]!.AsObject(), option => Assert.Contains($"`--{option.Key}`", section, StringComparison.Ordinal));
+            foreach (var (verb, definition) in JsonNode.Parse(names)![key]!.AsObject())
+            {
+                var section = sections[Regex.Match(page, $@"Commands of `{program}`: .*\[{verb}\]\(#([a-z-]+)\)").Groups[1].Value];
+                Assert.All(definition!["options"]!.AsObject(), option => Assert.Contains($"`--{option.Key}`", section, StringComparison.Ordinal));
+            }
         }
 
         Assert.Distinct(page.Split('\n').Where(line => line.StartsWith("| `--", StringComparison.Ordinal)));

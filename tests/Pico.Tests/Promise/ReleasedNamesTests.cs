@@ -32,6 +32,26 @@ public sealed class ReleasedNamesTests
         Assert.True(broken.Count == 0, $"Users of {release} rely on these names; give a new one beside the old one instead:\n{string.Join('\n', broken)}");
     }
 
+    [Theory]
+    [InlineData("072ad27", "agentOptions/install/options/replace")]
+    [InlineData("072ad27", "agentOptions/status/options/json")]
+    [InlineData("072ad27", "picoCustomer/v1alpha1/spec.suspended")]
+    [InlineData("28da831", "agentOptions/install/options/if-wider")]
+    [InlineData("28da831", "picoCustomer/v1alpha1/status.heldIds")]
+    [InlineData("28da831", "resources/PicoCustomer/shortNames")]
+    public async Task Name_ThatIsRemoved_IsMissed(string release, string path)
+    {
+        var then = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(Folder, release + ".json"), TestContext.Current.CancellationToken));
+        var now = JsonNode.Parse((await CommandLine.RunAsync("reference-data", "--repository", Repository.Root)).Out)!;
+        var keys = path.Split('/');
+        keys[..^1].Aggregate(now, (parent, key) => parent[key]!).AsObject().Remove(keys[^1]);
+
+        var broken = new List<string>();
+        Compare("", then, now, broken);
+
+        Assert.Contains($"/{path} is gone", broken);
+    }
+
     [Fact]
     public async Task File_InTheRepository_IsWhatTheProgramsGive()
     {
