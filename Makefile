@@ -124,7 +124,7 @@ images:
 test-images: test-tools build
 	@$(if $(PICO_TEST_ARTIFACTS),:,release/build "$(VERSION)" $(RID:linux-%=%))
 	@tests/images current "$(or $(PICO_TEST_ARTIFACTS),artifacts/release/$(VERSION))" $(CONFIGURATION)
-	@tests/images released 072ad27 # the last release, which UpgradeTests upgrades in CI
+	@tests/images released 28da831 # the last release, which UpgradeTests upgrades in CI
 
 ## released-images: pico-server:COMMIT and pico-agent:COMMIT of each release, into the same folder, for UpgradeTests
 released-images:

@@ -12,20 +12,23 @@ namespace Pico.ClusterTests.Load;
 public sealed class UpgradeTests(PicoRelease pico)
 {
     private const string First = "55c4bf5";
+    private const string Second = "76efb38";
     private const string Third = "072ad27";
+    private const string Fourth = "28da831";
     private const string Remote = "customer";
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
     private static readonly string[] KeyValues = ["auth.agents.keysSecret=customer-keys", "auth.agents.publicKeyEntries={pico.pub}"];
 
     /// <summary>At a rate that a whole cluster on two cores can bear. <c>make test-images</c> makes this release's images too.</summary>
     [Fact]
-    public Task LastRelease_UpgradedAndRolledBackAtALowRate_KeepsEveryResourceAndRequest() => UpgradeAndRollBackAsync(Third, requestsPerSecond: 3);
+    public Task LastRelease_UpgradedAndRolledBackAtALowRate_KeepsEveryResourceAndRequest() => UpgradeAndRollBackAsync(Fourth, requestsPerSecond: 3);
 
     [Theory]
     [Trait(UnderLoad.Trait, UnderLoad.Runs)]
     [InlineData(First)]
-    [InlineData("76efb38")]
+    [InlineData(Second)]
     [InlineData(Third)]
+    [InlineData(Fourth)]
     public Task Release_UpgradedAndRolledBackUnderLoad_KeepsEveryResourceAndRequest(string released) =>
         UpgradeAndRollBackAsync(released, requestsPerSecond: 30);
 
@@ -45,8 +48,9 @@ public sealed class UpgradeTests(PicoRelease pico)
             List<(string Endpoint, string Through)> ways = [.. endpoints.Select(endpoint => (endpoint, ""))];
             if (released != First)
                 ways.Add((Remote, await ConnectCustomerAsync(scene, released, token)));
-            if (released == Third)
+            if (released is not (First or Second))
                 ways.Add(("acme-web", await ConnectByRecordAsync(scene, released)));
+            await UntilIdIsHeldAsync(scene, released);
             await using var client = await LoadClient.StartAsync(scene, PicoRelease.Namespace);
             var stored = await StoredAsync(scene);
 
@@ -73,6 +77,7 @@ public sealed class UpgradeTests(PicoRelease pico)
 
                 await scene.Kubectl.RunAsync("wait", "picoendpoints", "--all", "--for=condition=Ready", "--timeout=60s", "--namespace", scene.Name);
                 Assert.Equal(stored, await StoredAsync(scene));
+                await UntilIdIsHeldAsync(scene, released);
             }
         }
         finally
@@ -151,9 +156,18 @@ public sealed class UpgradeTests(PicoRelease pico)
             metadata: {name: acme}
             spec:
               credentials: [{sha256: "{{CustomerSecret.Hash(secret)}}", expires: "2099-01-31T18:00:00Z"}]
-              endpoints: [{name: web, port: 80, public: true, hostHeader: web, maxStreams: 500}]
+              endpoints: [{name: web, port: 80, public: true, hostHeader: web, maxStreams: 500}, {name: net, protocol: TCP}]
             """);
         return await StartAgentAsync(scene, released, "acme-web", secret);
+    }
+
+    // From 0.3.0 on, the record's status holds the ID of an entry that has no Service.
+    private static async Task UntilIdIsHeldAsync(TestNamespace scene, string released)
+    {
+        if (released is First or Second or Third)
+            return;
+        await scene.Kubectl.UntilAsync("the record holds acme-net", PicoRelease.Namespace, "pcu/acme", Patience, (JsonNode record) =>
+            record["status"]?["heldIds"] is JsonArray held && held.Any(id => (string?)id == "acme-net"));
     }
 
     private static async Task<string> StartAgentAsync(TestNamespace scene, string released, string id, string token)

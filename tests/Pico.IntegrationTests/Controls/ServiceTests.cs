@@ -123,11 +123,13 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         await RunAsync("cp acme.yaml other.yaml; ./pico-agent install other.yaml; pico-agent uninstall other; pico-agent status");
     }
 
-    [Fact]
-    public async Task Agent_OfTheThirdRelease_IsAskedStoppedAndUpgraded_AndItsLimitsStay()
+    [Theory]
+    [InlineData(ReleasedPrograms.Third)]
+    [InlineData(ReleasedPrograms.Fourth)]
+    public async Task Agent_OfARelease_IsAskedStoppedAndUpgraded_AndItsLimitsStay(string release)
     {
         const string Installed = "/etc/pico-agent/acme.yaml";
-        var released = (await ReleasedPrograms.GetAsync(ReleasedPrograms.Third)).Programs!;
+        var released = (await ReleasedPrograms.GetAsync(release)).Programs!;
         File.Copy(released.Agent!, _root.File("/root/released"));
         (await PicoProgram.RunAsync(
             Surroundings.Here with { Programs = released }, "invite",

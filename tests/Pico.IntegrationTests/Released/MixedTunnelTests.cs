@@ -37,7 +37,7 @@ public sealed class MixedTunnelTests
 
         var (killed, todays) = isServerOld ? (server.Process, agent.Process) : (agent.Process, server.Process);
         killed.Signal(Kill);
-        if (release == ReleasedPrograms.Third)
+        if (release is not (ReleasedPrograms.First or ReleasedPrograms.Second))
         {
             await todays.WaitForLogAsync("lost its connection");
             return;

@@ -24,7 +24,7 @@ internal static class ReleasedPrograms
     private const int NotAvailable = 3;
 
     /// <summary>The commits of all releases.</summary>
-    public static IReadOnlyList<string> All { get; } = [First, Second, Third];
+    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth];
 
     /// <summary>The same, as the rows of a theory.</summary>
     public static TheoryData<string> Releases => [.. All];

@@ -1,17 +1,20 @@
+using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Pico.IntegrationTests.Customers;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Released;
 
-/// <summary>The customers file, the revoked list and the invitations that 0.2.0 has written serve today's servers as they are.</summary>
+/// <summary>The customers file, the revoked list, the invitations and the tokens that a release has written serve today's servers as they are.</summary>
 [Slow(OnlyWaits = true)]
 public sealed class StoredCustomersTests
 {
-    [Fact(Timeout = 900_000)]
-    public async Task Files_OfTheThirdRelease_AdmitItsAgentAndTodays_AndRevokeAsBefore()
+    [Theory(Timeout = 900_000)]
+    [InlineData(ReleasedPrograms.Third)]
+    [InlineData(ReleasedPrograms.Fourth)]
+    public async Task Files_OfARelease_AdmitItsAgentAndTodays_AndRevokeAsBefore(string release)
     {
-        var old = await ReleasedPrograms.GetAsync(ReleasedPrograms.Third);
+        var old = await ReleasedPrograms.GetAsync(release);
         await using var web = await WebService.StartAsync(app => app.MapGet("/", () => "ok"));
         await using var vendor = new Vendor();
         await vendor.StartAsync(1, ["acme-web", "globex-web"]);
@@ -33,5 +36,41 @@ public sealed class StoredCustomersTests
 
         await agent.WaitForLogAsync("was revoked");
         Assert.Equal("ok", await vendor.GetAsync(0, "globex-web"));
+    }
+
+    [Fact(Timeout = 900_000)]
+    public async Task DoorKeyAndTokens_OfTheFourthRelease_OpenOnlyTheirEndpoint_AndKeepTheirCutOff()
+    {
+        var old = await ReleasedPrograms.GetAsync(ReleasedPrograms.Fourth);
+        await using var web = await WebService.StartAsync(app => app.MapGet("/", () => "ok"));
+        await using var vendor = new Vendor();
+        (await PicoProgram.RunAsync(old, "token", ["key", "--out", vendor.Folder.Path, "--name", "clients"])).Succeeded();
+        await vendor.StartAsync(
+            1, [], release: null, "--proxy.auth.public-key-files", vendor.Folder.File("clients.pub"), "--proxy.allow-unauthenticated-tls-passthrough");
+        var node = vendor.Nodes[0];
+        string[] invitation =
+        [
+            "acme", $"net/proxy://?allow=127.0.0.1:{web.Port}", $"db/tcp://127.0.0.1:{web.Port}", "--no-services",
+            "--server", $"wss://localhost:{node.Upstream.Port}", "--out", vendor.FileOf("acme"),
+        ];
+        vendor.Records["acme"] = (await PicoProgram.RunAsync(old, "invite", invitation)).Succeeded().Text;
+        vendor.Apply();
+        vendor.StartAgent("--config", vendor.FileOf("acme"));
+        string[] mint = ["mint", "--key", vendor.Folder.File("clients.key"), "--endpoints", "acme-net", "--expires", "1h", "--short", "--cut-off"];
+        var token = (await PicoProgram.RunAsync(old, "token", mint)).Succeeded().Text.Trim();
+
+        await vendor.UntilAsync("the token opens acme-net", async _ => await ConnectAsync("acme-net") == "200");
+
+        Assert.Equal("407", await ConnectAsync("acme-db"));
+        var report = (await PicoProgram.RunAsync("token", "inspect", token)).Succeeded();
+        Assert.Contains("open connections end when it expires", report.Text, StringComparison.Ordinal);
+
+        async Task<string> ConnectAsync(string endpoint)
+        {
+            var login = Convert.ToBase64String(Encoding.ASCII.GetBytes($"{endpoint}:{token}"));
+            await using var connection = await RawConnection.ConnectAsync(node.Proxy);
+            await connection.SendAsync($"CONNECT 127.0.0.1:{web.Port} HTTP/1.1\r\nHost: 127.0.0.1:{web.Port}\r\nProxy-Authorization: Basic {login}\r\n\r\n");
+            return (await connection.ReadHeadAsync()).Split(' ')[1];
+        }
     }
 }
