@@ -1,9 +1,8 @@
+using Pico.Cli.Settings;
 using Pico.Configuration.Commands;
 using Pico.Configuration.Loading;
 using Pico.Options.Customers;
 using Pico.Options.Definitions;
-using Pico.Options.Files;
-using Pico.Options.Types;
 
 namespace Pico.Cli.Verbs;
 
@@ -18,20 +17,25 @@ internal static class CheckCustomersVerb
             Summary = "Find the mistakes in a customers file before a server reads it.",
             Details =
                 "Reads the file as upstream.auth.customers-file, and prints every mistake with its line, and what each wrong record would lose. "
+                + "It warns of a file without records, and of a record whose secrets have all expired. "
                 + "Exit code: 0 if the file is right, 1 if a record has a mistake, 2 if a server would not start with the file.",
-            Examples = [("Check an edit, and put it in force only if it is right", "pico check-customers customers.new && mv customers.new customers.yaml")],
+            Examples =
+            [
+                ("Check an edit, and put it in force only if it is right", "pico check-customers customers.new && mv customers.new customers.yaml"),
+                ("Check the file of a commit", "git show main:customers.yaml | pico check-customers -"),
+            ],
             Docs = "docs/records.md",
         },
         () => new OptionSet<Settings>(),
         (settings, context) => Task.FromResult(Run(settings.File, context)))
-        .Argument("file", OptionTypes.ExistingFile, s => s.File, (s, v) => s.File = v, "The customers file.");
+        .Argument("file", TokenTypes.NewFile, s => s.File, (s, v) => s.File = v, "The customers file, or - for standard input.");
 
     private static int Run(string path, VerbContext context)
     {
         CustomersFile file;
         try
         {
-            file = CustomerDocuments.Read(YamlDocuments.Read(InputFile.Decode(InputFile.ReadBytes(path))), CustomerList.Empty);
+            file = CustomerDocuments.Read(YamlDocuments.Read(InputText.Read(path)), CustomerList.Empty);
         }
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
         {
@@ -40,16 +44,25 @@ internal static class CheckCustomersVerb
 
         foreach (var line in file.Mistakes.Concat(file.List.All.OrderBy(record => record.Name, StringComparer.Ordinal).SelectMany(Consequences)))
             context.Out.WriteLine(ConsoleText.Printable(line));
+        var name = path == "-" ? "the input" : path;
         if (!file.NamesAll)
-            return context.Fail($"a server does not start with {path}, and a running one deletes no record", ExitCode.Usage);
+            return context.Fail($"a server does not start with {name}, and a running one deletes no record", ExitCode.Usage);
+        var warnings = Warnings(file.List, TimeProvider.System.GetUtcNow());
+        foreach (var warning in warnings)
+            context.Warn(ConsoleText.Printable(warning));
         if (file.Mistakes.Count > 0)
-            return context.Fail($"{path} has mistakes; a server would put the rest in force");
+            return context.Fail($"{name} has mistakes; a server would put the rest in force");
 
         var customers = file.List.All;
         var (suspended, endpoints) = (customers.Count(record => record.IsSuspended), customers.Sum(record => record.Endpoints.Count));
-        context.Out.WriteLine($"{path} is right. Customers: {customers.Count}, suspended: {suspended}, endpoints: {endpoints}.");
+        var verdict = warnings.Length == 0 ? "is right" : "has no mistake, but see the warnings";
+        context.Out.WriteLine($"{name} {verdict}. Customers: {customers.Count}, suspended: {suspended}, endpoints: {endpoints}.");
         return ExitCode.Clean;
     }
+
+    private static string[] Warnings(CustomerList list, DateTimeOffset now) => list.All.Count == 0
+        ? [CustomerWarnings.NoRecord]
+        : [.. list.All.Select(record => CustomerWarnings.OfExpiry(record, now)).OfType<string>().Order(StringComparer.Ordinal)];
 
     private static IEnumerable<string> Consequences(CustomerRecord record)
     {

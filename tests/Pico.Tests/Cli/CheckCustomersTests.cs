@@ -21,4 +21,34 @@ public sealed class CheckCustomersTests
         Assert.All(words, expected => Assert.Contains(expected, output + error, StringComparison.Ordinal));
         Assert.Equal(exitCode, code);
     }
+
+    [Theory]
+    [InlineData("", "has no record")]
+    [InlineData("# nobody yet\n", "has no record")]
+    [InlineData(Acme, "The last secret of acme expired at 2001-01-31T18:00:00Z")]
+    public async Task File_ThatAdmitsNobody_GetsAWarning_AndStillPasses(string text, string warning)
+    {
+        using var folder = new TestFolder();
+        var expired = text.Replace("}]", ", expires: 2001-01-31T18:00Z}]", StringComparison.Ordinal);
+
+        var (code, output, error) = await CommandLine.RunAsync("check-customers", folder.Write("customers.yaml", expired));
+
+        Assert.Equal(0, code);
+        Assert.Contains(warning, error, StringComparison.Ordinal);
+        Assert.DoesNotContain("is right", output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("}, {sha256: HASH, expires: 2001-01-31T18:00Z}]")]
+    [InlineData(", expires: 2099-01-31T18:00Z}, {sha256: HASH, expires: 2001-01-31T18:00Z}]")]
+    [InlineData(", expires: 2001-01-31T18:00Z}]\n  suspended: true")]
+    public async Task ExpiredSecret_BesideAValidOneOrOfASuspendedCustomer_GetsNoWarning(string end)
+    {
+        using var folder = new TestFolder();
+        var text = Acme.Replace("}]", end.Replace("HASH", new string('a', 64), StringComparison.Ordinal), StringComparison.Ordinal);
+
+        var (code, _, error) = await CommandLine.RunAsync("check-customers", folder.Write("customers.yaml", text));
+
+        Assert.Equal((0, ""), (code, error));
+    }
 }

@@ -204,13 +204,17 @@ internal sealed partial class CustomerBook : IDisposable
         // In Kubernetes the controller reports on each record.
         if (isFirst || _file is not null)
             LogLoaded(_logger, after.All.Count);
+        if (_file is not null && after.All.Count == 0)
+            LogAdmitsNobody(_logger, CustomerWarnings.NoRecord);
+        var now = _time.GetUtcNow();
         foreach (var record in _file is null ? [] : changed.Where(record => ReferenceEquals(record, after.Find(record.Name))))
         {
             foreach (var endpoint in record.Endpoints.Where(endpoint => endpoint.HasFrom))
                 LogFromIgnored(_logger, endpoint.Id);
+            WarnIfExpired(record, now);
         }
 
-        AwaitExpiries(after);
+        AwaitExpiries(after, now);
         Changed?.Invoke();
         foreach (var id in changed.SelectMany(record => record.Endpoints.Select(endpoint => endpoint.Id).Concat(record.WrongIds)).Distinct())
         {
@@ -231,9 +235,14 @@ internal sealed partial class CustomerBook : IDisposable
         .Take(MaxFormerSecrets)
         .ToDictionary(StringComparer.Ordinal);
 
-    private void AwaitExpiries(CustomerList list)
+    private void WarnIfExpired(CustomerRecord record, DateTimeOffset now)
     {
-        var now = _time.GetUtcNow();
+        if (CustomerWarnings.OfExpiry(record, now) is { } warning)
+            LogAdmitsNobody(_logger, warning);
+    }
+
+    private void AwaitExpiries(CustomerList list, DateTimeOffset now)
+    {
         var ends = list.All.SelectMany(record => record.Credentials).Select(credential => credential.Expires).OfType<DateTimeOffset>();
         DateTimeOffset[] coming = [.. ends.Where(end => end > now).Distinct().Order()];
         lock (_lock)
@@ -243,16 +252,18 @@ internal sealed partial class CustomerBook : IDisposable
             _expiries?.Cancel();
             _expiries?.Dispose();
             _expiries = new();
-            _ = AnnounceExpiriesAsync(coming, _expiries.Token);
+            _ = AnnounceExpiriesAsync(list, coming, _expiries.Token);
         }
     }
 
-    private async Task AnnounceExpiriesAsync(DateTimeOffset[] ends, CancellationToken cancellationToken)
+    private async Task AnnounceExpiriesAsync(CustomerList list, DateTimeOffset[] ends, CancellationToken cancellationToken)
     {
         foreach (var end in ends)
         {
             await WallClock.WaitUntilAsync(end, _time, cancellationToken);
             Changed?.Invoke();
+            foreach (var record in _file is null ? [] : list.All.Where(record => CustomerWarnings.EndOf(record) == end))
+                WarnIfExpired(record, end);
         }
     }
 
@@ -261,6 +272,9 @@ internal sealed partial class CustomerBook : IDisposable
 
     [LoggerMessage(2768, LogLevel.Warning, "The entry of {Endpoint} has from, which only Kubernetes enforces. Use access.networks or a firewall here.")]
     private static partial void LogFromIgnored(ILogger logger, string endpoint);
+
+    [LoggerMessage(2798, LogLevel.Warning, "{Warning}")]
+    private static partial void LogAdmitsNobody(ILogger logger, string warning);
 
     [LoggerMessage(2764, LogLevel.Error, "Watching the customers' records failed and has stopped; the last records stay in force.")]
     private static partial void LogFailed(ILogger logger, Exception exception);

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using Pico.Configuration.Loading;
 using Pico.Options.Customers;
 using Pico.Server.Auth;
@@ -69,6 +70,30 @@ public sealed class CustomersFileTests : IDisposable
 
         await changed.Task;
         Assert.Equal(TokenFailure.Expired, book.FindWithdrawal(token)?.Failure);
+    }
+
+    [Theory]
+    [InlineData(true, "has no record")]
+    [InlineData(false, "The last secret of acme expired at 1999-01-31T18:00:00Z")]
+    public void File_ThatAdmitsNobody_AtTheStart_GetsAWarning(bool isEmpty, string warning)
+    {
+        using var book = Open(isEmpty ? "" : Acme.Replace("}]}", ", expires: 1999-01-31T18:00Z}]}", StringComparison.Ordinal), new TestClock());
+
+        Assert.Contains(warning, Assert.Single(_log.Messages, line => line.Level == LogLevel.Warning).Message, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task LastSecret_ThatExpiresWhileTheServerRuns_GetsAWarningThen()
+    {
+        var clock = new TestClock();
+        var end = clock.GetUtcNow().AddDays(30);
+        using var book = Open(Acme.Replace("}]}", $", expires: {end:yyyy-MM-dd'T'HH:mm}Z}}]}}", StringComparison.Ordinal), clock);
+        Assert.DoesNotContain(_log.Messages, line => line.Level == LogLevel.Warning);
+
+        clock.AdjustTime(end);
+        clock.Advance(TimeSpan.FromSeconds(1));
+
+        await _log.WaitForAsync("The last secret of acme expired", TimeSpan.FromSeconds(60));
     }
 
     [Fact(Timeout = 120_000)]

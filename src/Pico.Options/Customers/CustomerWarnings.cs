@@ -1,0 +1,25 @@
+namespace Pico.Options.Customers;
+
+/// <summary>What has no mistake in a customers file, and yet admits nobody. A server and <c>pico check-customers</c> say it in the same words.</summary>
+public static class CustomerWarnings
+{
+    /// <summary>For a file without records.</summary>
+    public const string NoRecord = "The customers file has no record, so it admits no customer. Append one with pico invite.";
+
+    /// <summary>The warning for a record whose secrets have all expired at <paramref name="now"/>; null for any other, and for a suspended one.</summary>
+    public static string? OfExpiry(CustomerRecord record, DateTimeOffset now)
+    {
+        ArgumentNullException.ThrowIfNull(record);
+        if (record.IsSuspended || EndOf(record) is not { } end || end > now)
+            return null;
+        return $"The last secret of {record.Name} expired at {Timestamp.Format(end)}, so its record admits no agent. "
+            + "Make a new one with pico invite --new-secret.";
+    }
+
+    /// <summary>When the last secret of <paramref name="record"/> expires; null if one never does, or if it has none.</summary>
+    public static DateTimeOffset? EndOf(CustomerRecord record)
+    {
+        ArgumentNullException.ThrowIfNull(record);
+        return record.Credentials.Any(credential => credential.Expires is null) ? null : record.Credentials.Max(credential => credential.Expires);
+    }
+}
