@@ -48,6 +48,6 @@ internal static class ComposeInvitation
         return invitation.Introduce(steps) + Invitation.Yaml(document);
     }
 
-    // Compose would take $ for the start of a variable.
-    private static string Literal(string text) => text.Replace("$", "$$", StringComparison.Ordinal);
+    /// <summary>The text as Compose needs it, which would take $ for the start of a variable.</summary>
+    public static string Literal(string text) => text.Replace("$", "$$", StringComparison.Ordinal);
 }

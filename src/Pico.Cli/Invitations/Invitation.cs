@@ -72,7 +72,7 @@ internal sealed record Invitation(
         if (Secret is not null)
             configuration["token"] = Secret;
         configuration["connection-log"] = "stdout";
-        configuration["endpoints"] = new JsonArray([.. Endpoints.Select(MappingOf)]);
+        configuration["endpoints"] = ListOf(Endpoints);
         // As one key, so that the customer can still add a group server-tls.
         if (Authorities is not null)
             configuration[AgentSettings.ServerCa] = Authorities;
@@ -106,6 +106,9 @@ internal sealed record Invitation(
     /// <summary>A shell command that writes a new secret to <paramref name="file"/> after <paramref name="before"/>, and prints its hash.</summary>
     public static string MakeSecretCommand(string file, string before = "") =>
         $"s={CustomerSecret.Prefix}$(openssl rand -hex 32); (umask 077; echo \"{before}$s\" > {file}); printf %s \"$s\" | sha256sum";
+
+    /// <summary>The value of the key <c>endpoints</c>.</summary>
+    public static JsonArray ListOf(IEnumerable<EndpointSpec> endpoints) => new([.. endpoints.Select(MappingOf)]);
 
     /// <summary>One YAML document.</summary>
     public static string Yaml(JsonNode document)

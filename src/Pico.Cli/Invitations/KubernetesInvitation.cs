@@ -90,5 +90,6 @@ internal static class KubernetesInvitation
             """;
     }
 
-    private static string Indent(string yaml) => yaml.TrimEnd().Replace("\n", "\n    ", StringComparison.Ordinal);
+    /// <summary>Indents all lines but the first, as those of a file in the Secret.</summary>
+    public static string Indent(string yaml) => yaml.TrimEnd().Replace("\n", "\n    ", StringComparison.Ordinal);
 }

@@ -36,6 +36,16 @@ internal static partial class PeerSpec
         return peer;
     }
 
+    /// <summary>The short form of a record's <paramref name="peer"/>, or its JSON if it has none.</summary>
+    public static string Format(JsonNode? peer)
+    {
+        var pods = Find(peer, "podSelector", "matchLabels") is JsonObject labels ? "/" + string.Join('+', labels.Select(l => $"{l.Key}={l.Value}")) : "";
+        var text = $"{Find(peer, "ipBlock", "cidr") ?? Find(peer, "namespaceSelector", "matchLabels", "kubernetes.io/metadata.name")}{pods}";
+        return Parse(text) is { } same && JsonNode.DeepEquals(same, peer) ? text : peer?.ToJsonString() ?? "null";
+    }
+
+    private static JsonNode? Find(JsonNode? node, params string[] path) => path.Aggregate(node, (parent, key) => (parent as JsonObject)?[key]);
+
     private static JsonObject Selector(JsonObject labels) => new() { ["matchLabels"] = labels };
 
     [GeneratedRegex(@"^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?\z")]

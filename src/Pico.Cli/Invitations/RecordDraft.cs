@@ -71,6 +71,16 @@ internal sealed class RecordDraft
     /// <summary>True if an entry has a port, and so a Service in Kubernetes.</summary>
     public bool HasServices => _spec["endpoints"] is JsonArray entries && entries.Any(entry => entry!["port"] is not null);
 
+    /// <summary>The namespace of the record and its Services; null if it names none.</summary>
+    public string? Namespace => _metadata["namespace"]?.ToString();
+
+    /// <summary>Who is in the <c>from</c> of <paramref name="entry"/>, each as <see cref="PeerSpec"/> writes it.</summary>
+    public IEnumerable<string> PeersOf(CustomerEndpoint entry)
+    {
+        var from = _spec["endpoints"]![entry.Index]!["from"];
+        return from is JsonArray { Count: > 0 } peers ? peers.Select(PeerSpec.Format) : [PeerSpec.Format(from)];
+    }
+
     /// <summary>Adds the entry for <paramref name="endpoint"/>, whose ID is the entry's name. An existing entry keeps its port.</summary>
     /// <param name="endpoint">The service.</param>
     /// <param name="isPublic">True makes the entry public.</param>

@@ -43,6 +43,10 @@ internal sealed class InviteSettings
             "record", TokenTypes.NewFile, s => s.Record, (s, v) => s.Record = v,
             "Add to the customer's existing record, read from this file or from - for standard input.")
         .Add(
+            "keep-secret", OptionTypes.Switch, s => s.KeepsSecret, (s, v) => s.KeepsSecret = v,
+            "Change only the entries of --record. Make no secret and no file, and print the lines that the customer adds to its file, "
+            + "so that its limits and its CA stay.")
+        .Add(
             "new-secret", OptionTypes.Switch, s => s.ReplacesSecret, (s, v) => s.ReplacesSecret = v,
             "Replace the secrets of --record: the earlier ones expire after --overlap. Without endpoints, the file holds only the secret, "
             + "so the customer's limits stay.")
@@ -100,6 +104,9 @@ internal sealed class InviteSettings
     /// <summary><c>record</c>.</summary>
     public string Record { get; set; } = "";
 
+    /// <summary><c>keep-secret</c>.</summary>
+    public bool KeepsSecret { get; set; }
+
     /// <summary><c>new-secret</c>.</summary>
     public bool ReplacesSecret { get; set; }
 
@@ -134,13 +141,19 @@ internal sealed class InviteSettings
     public static string DefaultImage => $"pico-agent:{UserAgent.Value.Split('/', '+')[1]}";
 
     /// <summary>True if the file is a whole invitation, and not only a secret.</summary>
-    public bool WritesInvitation => Hash.Length == 0 && Endpoints.Count > 0;
+    public bool WritesInvitation => MakesFile && Endpoints.Count > 0;
+
+    /// <summary>True if the customer gets a file: an invitation, or a secret.</summary>
+    public bool MakesFile => Hash.Length == 0 && !KeepsSecret;
+
+    /// <summary>The services under their full IDs, as the customer's file has them.</summary>
+    public IReadOnlyList<EndpointSpec> AgentEndpoints => [.. Endpoints.Select(endpoint => endpoint with { Id = $"{Customer}-{endpoint.Id}" })];
 
     private static bool IsImage(string text) => text.Length > 0 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' or '/' or ':' or '@');
 
     private IEnumerable<(string Name, string Problem)> Problems()
     {
-        if (Endpoints.Count == 0 && (Record.Length == 0 || HasOwnSecret || Form != InvitationForm.Agent))
+        if (Endpoints.Count == 0 && (Record.Length == 0 || HasOwnSecret || KeepsSecret || Form != InvitationForm.Agent))
             yield return ("endpoints", "none; name the customer's services, such as db/tcp://10.0.0.5:5432");
         if (WritesInvitation && Servers.Count == 0)
             yield return ("server", "is missing; give the upstream port as the customer reaches it, such as wss://agents.example.com");
@@ -148,13 +161,19 @@ internal sealed class InviteSettings
             yield return ("sha256", "only changes the record; leave out --own-secret and --out");
         if (HasOwnSecret && Lifetime > TimeSpan.Zero)
             yield return ("expires", "belongs to a secret; give it later, together with --sha256");
+        if (KeepsSecret && Record.Length == 0)
+            yield return ("keep-secret", "changes an existing record; give --record");
+        if (KeepsSecret && (ReplacesSecret || HasOwnSecret || Hash.Length > 0 || Lifetime > TimeSpan.Zero))
+            yield return ("keep-secret", "leaves the record's secrets as they are; leave out --new-secret, --own-secret, --sha256 and --expires");
+        if (KeepsSecret && (Out.Length > 0 || CaFile.Length > 0))
+            yield return ("keep-secret", "writes no file, since the customer keeps the one that it has; leave out --out and --ca-file");
         if (ReplacesSecret && Record.Length == 0)
             yield return ("new-secret", "replaces the secrets of an existing record; give --record");
         if (ReplacesSecret && HasOwnSecret)
             yield return ("new-secret", "needs the secret that takes over; give it later, together with --sha256");
         if (!ReplacesSecret && Overlap != DefaultOverlap)
             yield return ("overlap", "belongs to --new-secret");
-        if (CaFile.Length > 0 && !(WritesInvitation && Servers.Any(server => server.Scheme == "wss")))
+        if (CaFile.Length > 0 && !KeepsSecret && !(WritesInvitation && Servers.Any(server => server.Scheme == "wss")))
             yield return ("ca-file", "would not be used; give it with endpoints and a server that begins with wss://");
         if (From.Count > 0 && (HasNoServices || Endpoints.Count == 0))
             yield return ("from", "guards the Services of the endpoints that you name; name some, and leave out --no-services");

@@ -3,7 +3,6 @@ using Pico.Cli.Invitations;
 using Pico.Cli.Settings;
 using Pico.Cli.Tokens;
 using Pico.Configuration.Commands;
-using Pico.Options;
 using Pico.Options.Customers;
 using Pico.Options.Files;
 
@@ -23,13 +22,15 @@ internal static class InviteVerb
             Details =
                 "Makes a secret and writes it into a file for the customer, which says what becomes reachable and how to install the agent. "
                 + "Prints the customer's record, which holds only the secret's hash: apply it in Kubernetes, or append it to the servers' "
-                + "upstream.auth.customers-file. Deleting the record disconnects the customer. The command itself contacts no server.",
+                + "upstream.auth.customers-file. Deleting the record disconnects the customer. The command itself contacts no server. "
+                + "On standard error it says what the record opens: each Service, who can use it without a token, and each earlier secret that stays valid.",
             Examples =
             [
                 ("In Kubernetes", $"{Acme} web/localhost:4000 --server wss://agents.example.com --out acme.yaml | kubectl apply -f -"),
                 ("Without Kubernetes", $"{Acme} --server wss://agents.example.com >> customers.yaml"),
                 ("Only the pods of one namespace may connect", $"{Acme} --server wss://agents.example.com --from shop"),
                 ("For an application: no Service, no file, all as JSON", $"{Acme} --server wss://agents.example.com --no-services --output json"),
+                ("One more service, with the same secret", "pico invite acme web/localhost:4000 --record acme-record.yaml --keep-secret"),
                 ("A new secret, in acme.token", "kubectl -n pico get pcu acme -o yaml | pico invite acme --record - --new-secret | kubectl apply -f -"),
                 ("The server has a private certificate", $"{Acme} --server wss://agents.example.com --ca-file ca.pem"),
                 ("The customer makes the secret, and runs Docker Compose", $"{Acme} --server wss://agents.example.com --own-secret --for compose"),
@@ -48,20 +49,23 @@ internal static class InviteVerb
         try
         {
             var isJson = WantsJson(settings, context);
-            var secret = settings.HasOwnSecret || settings.Hash.Length > 0 ? null : CustomerSecret.Create();
-            var draft = Draft(settings, secret is null ? settings.Hash : CustomerSecret.Hash(secret), context);
+            var secret = settings.MakesFile && !settings.HasOwnSecret ? CustomerSecret.Create() : null;
+            var hash = secret is null ? settings.Hash : CustomerSecret.Hash(secret);
+            var draft = settings.Record.Length == 0
+                ? RecordDraft.Create(settings.Customer, settings.Namespace)
+                : RecordDraft.Find(settings.Customer, InputText.Read(settings.Record));
+            var known = settings.KeepsSecret ? draft.Read().Endpoints : [];
+            Change(draft, settings, hash, context);
             var record = draft.Read();
-            var file = settings.Hash.Length == 0 ? ComposeFile(settings, secret, context) : null;
+            var file = settings.MakesFile ? ComposeFile(settings, secret, context) : null;
+            var addition = settings.KeepsSecret ? FileAddition.Of(settings.AgentEndpoints, settings.Form) : null;
             if (file is not null && (!isJson || settings.Out.Length > 0))
                 await WriteFileAsync(file, settings, secret, context);
-            context.Out.Write(isJson ? Json(draft, record, secret, file) : draft.ToYaml());
-            if (settings.ReplacesSecret)
-                TellOfEarlierSecrets(record, context);
-            var lacking = record.Endpoints.Select(entry => entry.Name).Except(settings.Endpoints.Select(endpoint => endpoint.Id)).ToArray();
-            if (settings.WritesInvitation && lacking.Length > 0)
-                context.Warn($"the new file lacks {string.Join(", ", lacking)} of the record; name all endpoints if it is to replace the customer's file");
-            if (record.IsSuspended)
-                context.Warn($"{record.Name} is suspended, so no secret admits it for now");
+            context.Out.Write(isJson ? Json(draft, record, secret, file, addition) : draft.ToYaml());
+            TellWhatOpens(draft, record, hash, settings, context);
+            WarnOfEntries(record, settings, context);
+            if (addition is not null && !isJson)
+                TellWhatToAdd(addition, known, settings, context);
             return ExitCode.Clean;
         }
         catch (FormatException e)
@@ -74,11 +78,8 @@ internal static class InviteVerb
         }
     }
 
-    private static RecordDraft Draft(InviteSettings settings, string hash, VerbContext context)
+    private static void Change(RecordDraft draft, InviteSettings settings, string hash, VerbContext context)
     {
-        var draft = settings.Record.Length == 0
-            ? RecordDraft.Create(settings.Customer, settings.Namespace)
-            : RecordDraft.Find(settings.Customer, Read(settings.Record));
         if (settings.ReplacesSecret)
             draft.RetireCredentials(TimeProvider.System.GetUtcNow(), settings.Overlap);
         if (hash.Length > 0)
@@ -86,12 +87,9 @@ internal static class InviteVerb
         var hadServices = draft.HasServices;
         foreach (var endpoint in settings.Endpoints)
             draft.AddEndpoint(endpoint, settings.Public.Contains(endpoint.Id), !settings.HasNoServices, settings.From);
-        if (hadServices && settings.HasNoServices)
-            context.Warn("the record's earlier entries keep their Services, which need no token; to remove one, delete its port from the record");
         // A record with such a name that had a port already is in a customers file.
         if (!hadServices && draft.HasServices && !char.IsAsciiLetter(settings.Customer[0]))
             RefuseServiceName($"{settings.Customer}-{settings.Endpoints[0].Id}", context);
-        return draft;
     }
 
     // A customers file takes such a name, and scripts for 0.2.0 append these records to one. So a record that goes into a file gets only a warning.
@@ -104,10 +102,47 @@ internal static class InviteVerb
         context.Warn(problem);
     }
 
-    private static void TellOfEarlierSecrets(CustomerRecord record, VerbContext context) => context.Error.WriteLine(
-        record.Credentials.SkipLast(1).Max(credential => credential.Expires) is { } end
-            ? $"Once the record is applied, the earlier secrets work until {Timestamp.Format(end)}."
-            : "Once the record is applied, only the new secret works.");
+    private static void TellWhatOpens(RecordDraft draft, CustomerRecord record, string newHash, InviteSettings settings, VerbContext context)
+    {
+        var secrets = RecordSummary.OfEarlierSecrets(record, newHash, TimeProvider.System.GetUtcNow()).ToList();
+        if (secrets.Count == 0 && settings.ReplacesSecret)
+            secrets.Add("Only the new secret works.");
+        context.Error.WriteLine("Once the record is applied:");
+        foreach (var line in RecordSummary.OfEntries(draft, record).Concat(secrets))
+            context.Error.WriteLine($"  {ConsoleText.Printable(line)}");
+        if (secrets.Count > 0 && settings.MakesFile && !settings.ReplacesSecret)
+            context.Warn("to end the earlier secrets, give --new-secret; to change only the entries, give --keep-secret");
+        if (secrets.Count == 0 && settings.KeepsSecret)
+            context.Warn($"{record.Name} has no valid secret, so no agent can connect; make one with --new-secret");
+        if (record.IsSuspended)
+            context.Warn($"{record.Name} is suspended, so no secret admits it for now");
+    }
+
+    private static void WarnOfEntries(CustomerRecord record, InviteSettings settings, VerbContext context)
+    {
+        var named = settings.AgentEndpoints;
+        var withService = named.Where(endpoint => record.Endpoints.Any(entry => entry.Id == endpoint.Id && entry.Port is not null));
+        foreach (var endpoint in withService)
+        {
+            if (settings.HasNoServices)
+                context.Warn($"earlier entries keep their Services; to remove that of {endpoint.Id}, delete its port from the record");
+            else if (endpoint.Allow is not null)
+                context.Warn($"the Service of {endpoint.Id} leads to its whole allow list; with --no-services, a new entry needs a token (docs/door.md)");
+        }
+
+        var lacking = record.Endpoints.Select(entry => entry.Name).Except(settings.Endpoints.Select(endpoint => endpoint.Id)).ToArray();
+        if (settings.WritesInvitation && lacking.Length > 0)
+            context.Warn($"the new file lacks {string.Join(", ", lacking)} of the record; name all endpoints if it is to replace the customer's file");
+    }
+
+    // The lines come last, so that they are easy to copy.
+    private static void TellWhatToAdd(FileAddition addition, IReadOnlyList<CustomerEndpoint> known, InviteSettings settings, VerbContext context)
+    {
+        foreach (var entry in known.Where(entry => settings.Endpoints.Any(endpoint => endpoint.Id == entry.Name)))
+            context.Error.WriteLine($"If its file has {entry.Id} already, {settings.Customer} changes only what differs there, and keeps its own limits.");
+        context.Error.WriteLine($"Ask {settings.Customer} to add this to its file, {addition.Place}, and to install the file again:");
+        context.Error.Write(addition.Text);
+    }
 
     // The certificates are written anew, so that a key that stands beside them never reaches the customer.
     private static string ReadAuthorities(string path)
@@ -122,8 +157,6 @@ internal static class InviteVerb
         }
     }
 
-    private static string Read(string path) => InputFile.Decode(path == "-" ? InputFile.ReadStandardInput() : InputFile.ReadBytes(path));
-
     private static bool WantsJson(InviteSettings settings, VerbContext context)
     {
         if (!context.Effective.Any(option => option is { Name: "output", Source: ['-', '-', ..] }))
@@ -135,8 +168,7 @@ internal static class InviteVerb
     {
         var path = settings.Out.Length > 0 ? settings.Out : $"{settings.Customer}.{(settings.WritesInvitation ? "yaml" : "token")}";
         var invitation = new Invitation(
-            settings.Customer, settings.Servers, [.. settings.Endpoints.Select(endpoint => endpoint with { Id = $"{settings.Customer}-{endpoint.Id}" })],
-            secret, path, settings.Image.Length > 0 ? settings.Image : InviteSettings.DefaultImage)
+            settings.Customer, settings.Servers, settings.AgentEndpoints, secret, path, settings.Image.Length > 0 ? settings.Image : InviteSettings.DefaultImage)
         {
             Authorities = settings.CaFile.Length > 0 ? ReadAuthorities(settings.CaFile) : null,
         };
@@ -161,13 +193,14 @@ internal static class InviteVerb
 
     private static string FingerprintOf(string secret) => CustomerSecret.Fingerprint(CustomerSecret.Hash(secret));
 
-    private static string Json(RecordDraft draft, CustomerRecord record, string? secret, CustomerFile? file) => new JsonObject
+    private static string Json(RecordDraft draft, CustomerRecord record, string? secret, CustomerFile? file, FileAddition? addition) => new JsonObject
     {
         ["customer"] = record.Name,
         ["endpoints"] = new JsonArray([.. record.Endpoints.Select(entry => (JsonNode)entry.Id)]),
         ["secret"] = secret,
         ["fingerprint"] = secret is null ? null : FingerprintOf(secret),
         ["file"] = file is null ? null : new JsonObject { ["name"] = Path.GetFileName(file.Path), ["content"] = file.Content },
+        ["addition"] = addition?.Text,
         ["record"] = draft.ToJson(),
     }.ToJsonString(new() { WriteIndented = true, NewLine = "\n" }) + "\n";
 

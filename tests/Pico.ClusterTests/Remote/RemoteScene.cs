@@ -59,7 +59,7 @@ public sealed class RemoteScene(PicoRelease pico) : IAsyncDisposable
 
     /// <summary>Invites a customer with the page's command, and with more endpoints than its database. Its file is then CUSTOMER.yaml.</summary>
     internal Task InviteAsync(string customer, params IEnumerable<string> endpoints) => ShellAsync(
-        Page.Command("pico invite acme", customer)
+        Page.Command("pico invite acme db/", customer)
             .Replace(" --server", $" {string.Join(' ', endpoints.Select(e => $"'{e}'"))} --server", StringComparison.Ordinal));
 
     /// <summary>Starts an agent with the file of an invitation. After <paramref name="edit"/>, it gets this scene's addresses.</summary>

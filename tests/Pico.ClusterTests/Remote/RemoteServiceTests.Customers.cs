@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Charts;
 using Pico.ClusterTests.Fixtures;
+using Pico.IntegrationTests.Docs;
 using Pico.IntegrationTests.Fixtures;
 using static Pico.ClusterTests.Remote.RemoteScene;
 
@@ -28,6 +29,23 @@ public sealed partial class RemoteServiceTests
         Assert.Equal("502", await scene.Client.RunAsync("curl -so /dev/null -w '%{http_code}' -H 'x-pico-endpoint: initech-web' http://pico-proxy.pico:8000/"));
         await scene.UntilReachedAsync("initech-net", 1080, "http", "SOCKS5");
         Assert.Equal($"{web} /", await scene.Client.RunAsync($"curl -sS -x socks5h://initech-net.pico:1080 http://{web}/"));
+    }
+
+    [Fact]
+    public async Task Customer_ChangedAsTheDoorsGuideSays_GetsNoServiceForItsProxy_AndKeepsItsOneSecret()
+    {
+        await scene.StartAsync();
+        await scene.InviteAsync("umbrella");
+        var secrets = $"{(await scene.Kubectl.FindAsync(Home, "pcu/umbrella"))!["spec"]!["credentials"]}";
+
+        await scene.ShellAsync(DocumentedCommand.Of("docs/door.md")[0].Text.Replace("acme", "umbrella", StringComparison.Ordinal));
+
+        var record = await scene.Kubectl.UntilAsync("the controller has seen the entry", Home, "pcu/umbrella", Patience, (JsonNode customer) =>
+            customer["status"]?["heldIds"] is JsonArray held && held.Any(id => (string?)id == "umbrella-net"));
+        Assert.Equal(secrets, $"{record["spec"]!["credentials"]}");
+        Assert.Null(await scene.Kubectl.FindAsync(Home, "pep/umbrella-net"));
+        Assert.Null(await scene.Kubectl.FindAsync(Home, "service/umbrella-net"));
+        await scene.Kubectl.RunAsync("delete", "pcu/umbrella", "--cascade=foreground", "--namespace", Home);
     }
 
     [Fact]

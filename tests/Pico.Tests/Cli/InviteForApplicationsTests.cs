@@ -23,7 +23,8 @@ public sealed class InviteForApplicationsTests : IDisposable
 
         var (exitCode, text, error) = await CommandLine.RunAsync("invite", name, "db/tcp://10.0.0.5:5432", "web/80", Server, "--no-services", "--output=json");
 
-        Assert.Equal((0, "", false), (exitCode, error, File.Exists($"{name}.yaml")));
+        Assert.Equal((0, false), (exitCode, File.Exists($"{name}.yaml")));
+        Assert.DoesNotContain(CustomerSecret.Prefix, error, StringComparison.Ordinal);
         var json = JsonNode.Parse(text)!;
         var (secret, spec) = ((string)json["secret"]!, json["record"]!["spec"]!);
         Assert.Equal($"""{name} ["{name}-db","{name}-web"] {name}.yaml""", $"{json["customer"]} {json["endpoints"]!.ToJsonString()} {json["file"]!["name"]}");

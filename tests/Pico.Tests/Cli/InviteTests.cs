@@ -110,7 +110,8 @@ public sealed class InviteTests : IDisposable
         var (_, yaml, error) = await CommandLine.RunAsync("invite", "acme", "--record", _folder.Write("record.yaml", invited), "--sha256", hash);
 
         var record = CustomerDocuments.Read(YamlDocuments.Read(yaml)).Single();
-        Assert.Equal((hash, "acme-web", ""), (record.Credentials.Single().Sha256, record.Endpoints.Single().Id, error));
+        Assert.Equal((hash, "acme-web"), (record.Credentials.Single().Sha256, record.Endpoints.Single().Id));
+        Assert.DoesNotContain("secret", error, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -1,0 +1,21 @@
+using System.Text.Json.Nodes;
+using Pico.Agent.Endpoints;
+
+namespace Pico.Cli.Invitations;
+
+/// <summary>What a customer adds to the file that it has, which then keeps its secret, its limits and its certificate authority.</summary>
+/// <param name="Place">Where it goes in that file.</param>
+/// <param name="Text">Whole lines, indented as in an invitation of the same form.</param>
+internal sealed record FileAddition(string Place, string Text)
+{
+    /// <summary>The addition for <paramref name="endpoints"/>, which have their full IDs.</summary>
+    public static FileAddition Of(IReadOnlyList<EndpointSpec> endpoints, InvitationForm form)
+    {
+        if (form == InvitationForm.Compose)
+            return new("at the end of the value of PICO_ENDPOINTS", $",{ComposeInvitation.Literal(string.Join(',', endpoints))}\n");
+        var items = Invitation.Yaml(new JsonObject { ["endpoints"] = Invitation.ListOf(endpoints) }).Split('\n', 2)[1];
+        return form == InvitationForm.Kubernetes
+            ? new("under 'endpoints:' in the Secret", $"    {KubernetesInvitation.Indent(items)}\n")
+            : new("under 'endpoints:'", items);
+    }
+}

@@ -1,0 +1,47 @@
+using Pico.Options;
+using Pico.Options.Customers;
+
+namespace Pico.Cli.Invitations;
+
+/// <summary>Says what a record opens, for the person who is about to apply it.</summary>
+internal static class RecordSummary
+{
+    /// <summary>One line for each entry: its Service, and who reaches it without a token.</summary>
+    public static IEnumerable<string> OfEntries(RecordDraft draft, CustomerRecord record) =>
+        record.Endpoints.Select(entry => $"{entry.Id} {DescribeService(draft, entry)}{DescribeProxyPort(entry)}");
+
+    /// <summary>One line for each secret that still admits the customer at <paramref name="now"/>, apart from that of <paramref name="newHash"/>.</summary>
+    public static IEnumerable<string> OfEarlierSecrets(CustomerRecord record, string newHash, DateTimeOffset now) =>
+        from credential in record.Credentials
+        where !credential.Sha256.Equals(newHash, StringComparison.OrdinalIgnoreCase) && (credential.Expires is null || credential.Expires > now)
+        let end = credential.Expires is { } time ? $" until {Timestamp.Format(time)}" : ", and never expires"
+        select $"The earlier secret {credential.Fingerprint} stays valid{end}.";
+
+    private static string DescribeService(RecordDraft draft, CustomerEndpoint entry)
+    {
+        if (entry.Port is not { } port)
+            return "has no Service.";
+        var address = draft.Namespace is { } @namespace ? $"{entry.Id}.{@namespace}:{port}" : $"{entry.Id}:{port}";
+        return $"has the Service {address} in Kubernetes. {DescribeClients(draft, entry)}";
+    }
+
+    private static string DescribeClients(RecordDraft draft, CustomerEndpoint entry)
+    {
+        var access = entry.Policy.Access;
+        if (access.Networks is [])
+            return "Its access admits nobody.";
+        if (access.NeedsToken)
+            return "Its access asks for a token.";
+        var networks = access.Networks is { } admitted ? $" with an address in {string.Join(" or ", admitted)}" : "";
+        return entry.HasFrom
+            ? $"Clients in {string.Join(" or ", draft.PeersOf(entry))}{networks} can use it WITHOUT A TOKEN."
+            : $"Every pod{networks} can use it WITHOUT A TOKEN, unless the chart's networkPolicy.remoteFrom limits that.";
+    }
+
+    private static string DescribeProxyPort(CustomerEndpoint entry) => entry switch
+    {
+        { IsPublic: true } => " It is public, so the proxy port and the passthrough port lead to it too, for every client that they and its access admit.",
+        { Port: null } => " At the proxy port, a client needs a token that names it.",
+        _ => "",
+    };
+}

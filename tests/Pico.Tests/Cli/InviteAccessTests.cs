@@ -1,0 +1,149 @@
+using System.Text.Json.Nodes;
+using Pico.AgentCommands;
+using Pico.Configuration.Loading;
+using Pico.Options.Customers;
+using Pico.Tests.Server;
+
+namespace Pico.Tests.Cli;
+
+/// <summary>What <c>pico invite</c> says that a record opens, and <c>--keep-secret</c>.</summary>
+public sealed class InviteAccessTests : IDisposable
+{
+    private const string Server = "--server=wss://agents.example.com";
+    private const string Proxy = "net/proxy://?allow=db.corp:5432+*.mongo.corp:27017";
+
+    private readonly TestFolder _folder = new();
+
+    private string Out => _folder.File("acme.yaml");
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData("db/tcp://10.0.0.5:5432 --namespace edge", "acme-db has the Service acme-db.edge:5432 in Kubernetes. Every pod can use it WITHOUT A TOKEN")]
+    [InlineData("web/4000 --from shop,etl/app=sync+tier=1,10.0.0.0/8", "Clients in shop or etl/app=sync+tier=1 or 10.0.0.0/8 can use it WITHOUT A TOKEN.")]
+    [InlineData("web/4000 --no-services", "acme-web has no Service. At the proxy port, a client needs a token that names it.")]
+    [InlineData("web/4000 --no-services --public web", "acme-web has no Service. It is public")]
+    [InlineData(Proxy, "the Service of acme-net leads to its whole allow list")]
+    public async Task NewRecord_IsDescribed(string arguments, string expected)
+    {
+        var (_, error) = await InviteAsync([.. arguments.Split(' '), Server, "--out", Out]);
+
+        Assert.Contains(expected, error, StringComparison.Ordinal);
+        Assert.DoesNotContain("earlier secret", error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("access: {token: true}", "Its access asks for a token.")]
+    [InlineData("access: {networks: [10.1.0.0/16]}", "Every pod with an address in 10.1.0.0/16 can use it WITHOUT A TOKEN")]
+    [InlineData("from: [{podSelector: {}}]", """Clients in {"podSelector":{}} can use it""")]
+    [InlineData("from: [{ipBlock: {cidr: 10.0.0.0/8, except: [10.1.0.0/16]}}]", "\"except\":[\"10.1.0.0/16\"]")]
+    public async Task EarlierEntry_IsDescribedWithItsLimits(string field, string expected)
+    {
+        var record = WriteRecord($"endpoints: [{{name: wiki, port: 80, {field}}}]");
+
+        var (_, error) = await InviteAsync("web/4000", "--record", record, "--keep-secret", "--no-services");
+
+        Assert.Contains(expected, Assert.Single(error.Split('\n'), line => line.Contains("acme-wiki", StringComparison.Ordinal)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task EarlierSecrets_ThatStayValid_AreNamedWithTheirEnds()
+    {
+        var (lasting, ending, ended) = (new string('a', 64), new string('b', 64), new string('c', 64));
+        var record = WriteRecord(
+            $"credentials: [{{sha256: {lasting}}}, {{sha256: {ending}, expires: 2099-01-31T18:00Z}}, {{sha256: {ended}, expires: 2001-01-31T18:00Z}}]");
+
+        var (_, error) = await InviteAsync("web/4000", "--record", record, Server, "--out", Out);
+
+        string[] expected =
+        [
+            $"  The earlier secret {CustomerSecret.Fingerprint(lasting)} stays valid, and never expires.",
+            $"  The earlier secret {CustomerSecret.Fingerprint(ending)} stays valid until 2099-01-31T18:00:00Z.",
+        ];
+        Assert.Equal(expected, error.Split('\n').Where(line => line.Contains("stays valid", StringComparison.Ordinal)));
+        Assert.Contains("--keep-secret", error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("agent")]
+    [InlineData("compose")]
+    [InlineData("kubernetes")]
+    public async Task KeepSecret_GivesTheLinesByWhichTheFirstFileServesBothEndpoints(string form)
+    {
+        var (first, _) = await InviteAsync("db/tcp://db.corp:5432?until=2099-01-01T00:00Z", Server, "--for", form, "--out", Out);
+        var file = await File.ReadAllTextAsync(Out, TestContext.Current.CancellationToken);
+        string[] change = [Proxy, "--record", _folder.Write("record.yaml", first), "--keep-secret", "--no-services", "--for", form];
+
+        var (second, error) = await InviteAsync(change);
+
+        var (before, after) = (Read(first), Read(second));
+        Assert.Equal(before.Credentials, after.Credentials);
+        Assert.Equal([5432, null], after.Endpoints.Select(entry => entry.Port));
+        var lines = error.Split("install the file again:\n")[1];
+        var json = JsonNode.Parse((await InviteAsync([.. change, "--output=json"])).Output)!;
+        Assert.Equal((lines, null, null), ((string?)json["addition"], json["secret"], json["file"]));
+        var endpoints = LoadEndpoints(form, Add(form, file, lines));
+        Assert.Contains("acme-db/tcp://db.corp:5432?until=2099-01-01T00:00:00Z", endpoints);
+        Assert.Contains($"acme-{Proxy}", endpoints);
+    }
+
+    [Fact]
+    public async Task KeepSecret_ForAnEntryThatIsThere_ChangesIt_AndSaysWhatIsLeftToDo()
+    {
+        var record = WriteRecord("endpoints: [{name: web, port: 80}]");
+
+        var (yaml, error) = await InviteAsync("web/4000", "--record", record, "--keep-secret", "--from", "shop");
+
+        Assert.True(Read(yaml) is { Credentials: [], Endpoints: [{ HasFrom: true }] });
+        Assert.Contains("If its file has acme-web already", error, StringComparison.Ordinal);
+        Assert.Contains("acme has no valid secret", error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("web/80", "give --record")]
+    [InlineData("--record r.yaml", "name the customer's services")]
+    [InlineData("web/80 --record r.yaml --new-secret", "leaves the record's secrets as they are")]
+    [InlineData("web/80 --record r.yaml --expires 1d", "leaves the record's secrets as they are")]
+    [InlineData("web/80 --record r.yaml --out acme.yaml --force", "writes no file")]
+    public async Task KeepSecret_WithWhatContradictsIt_IsRefused(string arguments, string problem)
+    {
+        var (exitCode, output, error) = await CommandLine.RunAsync(["invite", "acme", "--keep-secret", .. arguments.Split(' ')]);
+
+        Assert.Equal((2, ""), (exitCode, output));
+        Assert.Contains(problem, error, StringComparison.Ordinal);
+    }
+
+    private static async Task<(string Output, string Error)> InviteAsync(params string[] arguments)
+    {
+        var (exitCode, output, error) = await CommandLine.RunAsync(["invite", "acme", .. arguments]);
+        Assert.True(exitCode == 0, error);
+        return (output, error);
+    }
+
+    private static CustomerRecord Read(string yaml) => CustomerDocuments.Read(YamlDocuments.Read(yaml)).Single();
+
+    // As the customer's administrator would.
+    private static string Add(string form, string file, string lines)
+    {
+        var key = file.IndexOf(form == "compose" ? "PICO_ENDPOINTS:" : "endpoints:", StringComparison.Ordinal);
+        var end = file.IndexOf('\n', key);
+        return file.Insert(end, form == "compose" ? lines.TrimEnd() : $"\n{lines.TrimEnd()}");
+    }
+
+    private string[] LoadEndpoints(string form, string file)
+    {
+        var document = JsonObject.Create(YamlDocuments.Read(file)[0].Value)!;
+        Dictionary<string, string> variables = form switch
+        {
+            "compose" => new() { ["PICO_ENDPOINTS"] = $"{document["services"]!["pico-agent"]!["environment"]!["PICO_ENDPOINTS"]}" },
+            "kubernetes" => new() { ["PICO_CONFIG"] = _folder.Write("endpoints.yaml", $"{document["stringData"]!["endpoints.yaml"]}") },
+            _ => new() { ["PICO_CONFIG"] = _folder.Write("edited.yaml", file) },
+        };
+        var loaded = ConfigurationLoader.Load(AgentSettings.Definitions, new Dictionary<string, RawValue>(), variables, []);
+        Assert.Empty(loaded.Problems);
+        return [.. loaded.Value.Agent.Endpoints.Select(endpoint => $"{endpoint}")];
+    }
+
+    private string WriteRecord(string spec) =>
+        _folder.Write("record.yaml", $"{{apiVersion: pico.dev/v1alpha1, kind: PicoCustomer, metadata: {{name: acme}}, spec: {{{spec}}}}}");
+}
