@@ -29,6 +29,7 @@ internal sealed class CoreShell : IGossipOutput, IDisposable
     private readonly long[] _lastDropLog;
     private UdpPort? _port;
     private int _revision = -1;
+    private bool _hasJoined; // owned by whoever has the turn
 
     public CoreShell(GossipOptions options, MemberRecord self, KeyRing ring, IGossipObserver observer, TimeProvider time, ILogger logger)
     {
@@ -88,6 +89,9 @@ internal sealed class CoreShell : IGossipOutput, IDisposable
             }
 
             _events.Dispatch();
+            // Only now: whoever hears that the node has joined takes a member that it does not find for gone.
+            if (_hasJoined && _joined.TrySetResult())
+                GossipLog.Joined(_logger, Members.Count(static member => member.IsUp));
         }
         finally
         {
@@ -237,8 +241,9 @@ internal sealed class CoreShell : IGossipOutput, IDisposable
 
     void IGossipOutput.Joined()
     {
-        if (_joined.TrySetResult() && Core is { } core)
-            GossipLog.Joined(_logger, core.Table.Up.Count - 1);
+        _hasJoined = true;
+        if (Core is null) // it is being made, and has nobody to join
+            _joined.TrySetResult();
     }
 
     void IGossipOutput.Expelled(MemberDownReason reason)
