@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.Logging;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Resuming;
@@ -31,31 +32,56 @@ public sealed partial class TunnelConnection
     /// <summary>True if both sides can resume the tunnel.</summary>
     public bool CanResume => _resumable is not null;
 
+    /// <summary>True if its end would cost somebody something: it has a stream, or the peer may still lack the last bytes of one.</summary>
+    public bool HasSomethingToSave => StreamCount > 0 || _resumable?.Acknowledged < Streams.LastFinEnd;
+
     /// <summary>On a node: the identity of the credential that the tunnel was opened with. It tells one customer's fault from an outage.</summary>
     public string Credential { get; set; } = "";
 
     internal bool DialsToResume => _isClient && _resumable is not null;
 
     /// <summary>
-    /// The client's side of a resume: the tunnel goes on over <paramref name="transport"/>, and owns it. True if that leads through another node.
+    /// The client's side of the new tunnel that a node has answered a resume with. Takes ownership of <paramref name="transport"/>.
+    /// Frames are read from the moment that <see cref="Start"/> is called.
+    /// </summary>
+    public static TunnelConnection FromAnswer(
+        TunnelTransport transport, TunnelHello answer, ITunnelHandler handler, TunnelOptions options, TimeProvider time, ILogger logger)
+    {
+        ArgumentNullException.ThrowIfNull(answer);
+        return new TunnelConnection(new Handshake(transport, options, time), isClient: true, answer, answer.Resumption, handler, logger);
+    }
+
+    /// <summary>
+    /// The client's side of a resume: the tunnel goes on over <paramref name="transport"/>, and owns it. Gives the node's HELLO.
+    /// If that has <see cref="TunnelHello.NotResumed"/>, the transport belongs to a new tunnel instead: see <see cref="FromAnswer"/>.
     /// Throws <see cref="TunnelException"/>; only after <see cref="TunnelError.UnknownTunnel"/> is no further try worth it.
     /// </summary>
     /// <param name="transport">A new connection.</param>
-    /// <param name="hello">Who the client is.</param>
+    /// <param name="hello">Who the client is. With <see cref="TunnelHello.AcceptsNewTunnel"/>, it is also the HELLO of a new tunnel.</param>
     /// <param name="cancellationToken">Ends the handshake.</param>
-    public async Task<bool> ResumeAsync(TunnelTransport transport, TunnelHello hello, CancellationToken cancellationToken) // 2
+    public async Task<TunnelHello> ResumeAsync(TunnelTransport transport, TunnelHello hello, CancellationToken cancellationToken) // 2
     {
         ArgumentNullException.ThrowIfNull(hello);
         if (_resumable is null || _resumption is null)
             throw new InvalidOperationException("The tunnel cannot be resumed.");
         var handshake = new Handshake(transport, _options, _time);
         var asked = _resumption with { Node = Remote.Id, Received = _resumable.Received };
-        var answer = await handshake.ExchangeAsync(hello with { CanResume = false, Resumption = asked }, cancellationToken);
+        var probeInterval = hello.AcceptsNewTunnel ? SilenceWatch.IdleProbeInterval : TimeSpan.Zero;
+        hello = hello with { CanResume = hello.AcceptsNewTunnel, ProbeInterval = probeInterval, Resumption = asked };
+        var answer = await handshake.ExchangeAsync(hello, cancellationToken);
+        // The number says nothing here: a node that has restarted gives out the same numbers again.
+        if (answer.NotResumed is not null)
+        {
+            if (!hello.AcceptsNewTunnel)
+                await handshake.RefuseAsync(TunnelError.ProtocolError, $"the node {answer.Id} opens a tunnel that was not asked for", cancellationToken);
+            return answer;
+        }
+
         // An older node has skipped the field, and takes this for a new tunnel.
         if (answer.Resumption?.Tunnel != asked.Tunnel)
             await handshake.RefuseAsync(TunnelError.NodeUnreachable, $"the node {answer.Id} is too old to resume a tunnel", cancellationToken);
         await AttachAsync(transport, answer.Resumption!.Received);
-        return answer.Resumption.IsRelayed;
+        return answer;
     }
 
     /// <summary>Compares in constant time.</summary>

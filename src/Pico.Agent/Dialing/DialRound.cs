@@ -15,6 +15,9 @@ internal enum DialMode
 
     /// <summary>As <see cref="Patient"/>, but the other starts after a second, since the tunnel's node may wait for only five.</summary>
     Resume,
+
+    /// <summary>As <see cref="Resume"/>, for a tunnel with nothing to save: a refusal does not bring the next attempt sooner.</summary>
+    ResumeIdle,
 }
 
 /// <summary>
@@ -43,12 +46,14 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
     private static readonly TimeSpan PatientTimeout = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<Task, Attempt> _running = [];
-    private TimeSpan _repeatDelay = mode == DialMode.Resume ? FirstDelay : connectTimeout;
+    private TimeSpan _repeatDelay = mode is DialMode.Resume or DialMode.ResumeIdle ? FirstDelay : connectTimeout;
     private long _progressAt;
     private int _tried; // how many addresses have had their turn; it goes on counting when they are repeated
 
     /// <summary>How long a connected attempt may wait for each answer.</summary>
     public TimeSpan AnswerTimeout => mode == DialMode.Brief || connectTimeout > PatientTimeout ? connectTimeout : PatientTimeout;
+
+    private bool IsResume => mode is DialMode.Resume or DialMode.ResumeIdle;
 
     private bool HasUntried => _tried < ways;
 
@@ -100,7 +105,7 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
 
         void StartBeside()
         {
-            var repeats = mode == DialMode.Resume || !HasUntried;
+            var repeats = IsResume || !HasUntried;
             if (repeats && _repeatDelay < LongestDelay)
                 _repeatDelay = _repeatDelay * DelayGrowth < LongestDelay ? _repeatDelay * DelayGrowth : LongestDelay;
             Start(repeats ? ways : ways - _tried);
@@ -124,7 +129,7 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
     private TimeSpan? Delay()
     {
         // A new source port may get past a balancer's dead backend, which a repeated SYN does not.
-        if (mode == DialMode.Resume)
+        if (IsResume)
             return _repeatDelay;
         if (!_running.Values.All(static attempt => attempt.IsConnected))
             return null;

@@ -16,7 +16,7 @@ internal interface ITunnelDialer
     Task<DialedTransport> DialAsync(Credential credential, DialMode mode, CancellationToken cancellationToken);
 
     /// <summary>Dials for a resume, with the credential as it is now. It begins <paramref name="skipped"/> addresses after <paramref name="home"/>.</summary>
-    Task<DialedTransport> RedialAsync(DialWay home, int skipped, CancellationToken cancellationToken);
+    Task<DialedTransport> RedialAsync(DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken);
 }
 
 /// <summary>Where a connection was made.</summary>

@@ -45,12 +45,12 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
     }
 
     /// <inheritdoc/>
-    public async Task<DialedTransport> RedialAsync(DialWay home, int skipped, CancellationToken cancellationToken)
+    public async Task<DialedTransport> RedialAsync(DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken)
     {
         var credential = await ReadCredentialAsync(cancellationToken);
         var targets = await ListAsync(home.Server, _ => home.Address, HastyLookUp, cancellationToken);
         var first = skipped % targets.Length;
-        return await DialAsync([.. targets[first..], .. targets[..first]], credential, DialMode.Resume, cancellationToken);
+        return await DialAsync([.. targets[first..], .. targets[..first]], credential, mode, cancellationToken);
     }
 
     /// <summary>The addresses of all servers, beginning with <paramref name="firstServer"/>. A name that is slow to resolve holds up no other.</summary>

@@ -1,39 +1,44 @@
 namespace Pico.Agent.Tunnels;
 
-/// <summary>The nodes that this agent holds tunnels to. From any thread.</summary>
+/// <summary>
+/// The nodes that this agent holds tunnels to. From any thread.
+/// A tunnel that is silent keeps no other from its node: that node may have restarted, and a refusal there would cost a handshake.
+/// </summary>
 internal sealed class HeldNodes
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, int> _tunnels = new(StringComparer.Ordinal);
+    private readonly List<TunnelSession> _sessions = [];
 
-    /// <summary>Notes one more tunnel to the node; false if there is one already and that is not accepted.</summary>
-    public bool TryHold(string nodeId, bool acceptsDuplicate, out bool isDuplicate)
+    /// <summary>Notes the session's node; false if a tunnel to it answers already, and that is not accepted.</summary>
+    public bool TryHold(TunnelSession session, bool acceptsDuplicate)
     {
         lock (_lock)
         {
-            var held = _tunnels.GetValueOrDefault(nodeId);
-            isDuplicate = held > 0;
-            if (isDuplicate && !acceptsDuplicate)
+            if (!acceptsDuplicate && Snapshot().Contains(session.Tunnel.Remote.Id, StringComparer.Ordinal))
                 return false;
-            _tunnels[nodeId] = held + 1;
+            _sessions.Add(session);
             return true;
         }
     }
 
-    public void Release(string nodeId)
+    /// <summary>True if an older tunnel holds the session's node too.</summary>
+    public bool IsDuplicate(TunnelSession session)
     {
         lock (_lock)
-        {
-            if (_tunnels[nodeId] == 1)
-                _tunnels.Remove(nodeId);
-            else
-                _tunnels[nodeId]--;
-        }
+            return _sessions.TakeWhile(older => older != session).Any(older => older.Tunnel.Remote.Id == session.Tunnel.Remote.Id);
     }
 
+    /// <summary>Idempotent.</summary>
+    public void Release(TunnelSession session)
+    {
+        lock (_lock)
+            _sessions.Remove(session);
+    }
+
+    /// <summary>The nodes that a new tunnel should avoid.</summary>
     public string[] Snapshot()
     {
         lock (_lock)
-            return [.. _tunnels.Keys];
+            return [.. _sessions.Where(static session => !session.Tunnel.IsSilent).Select(static session => session.Tunnel.Remote.Id).Distinct()];
     }
 }

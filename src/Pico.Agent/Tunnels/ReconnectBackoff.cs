@@ -23,10 +23,13 @@ internal sealed class ReconnectBackoff(TimeSpan min, TimeSpan max, Func<double> 
 
     private int _failures;
 
+    /// <summary>The next bound is the least one again.</summary>
+    public void Reset() => _failures = 0;
+
     public TimeSpan Next(Exception failure, bool hasSecret = false)
     {
         if (failure is TunnelLostException { WasLasting: true })
-            _failures = 0;
+            Reset();
         else if (failure is TunnelException { Error: TunnelError.Unauthorized or TunnelError.TokenExpired })
             return hasSecret ? Between(SecretMin, SecretMax) : Between(RejectedMin, RejectedMax);
         var bound = Math.Min(max.TotalMilliseconds, min.TotalMilliseconds * Math.Pow(2, Math.Min(_failures, 30)));

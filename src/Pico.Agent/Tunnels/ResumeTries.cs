@@ -27,7 +27,7 @@ internal sealed class ResumeTries(TimeSpan maxDelay, Func<double> random)
     public static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>After a close, a node may wait for only a few seconds. For so long, the pauses stay short.</summary>
-    private static readonly TimeSpan HastyFor = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan HastyFor = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan HastyPause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
@@ -38,6 +38,9 @@ internal sealed class ResumeTries(TimeSpan maxDelay, Func<double> random)
     /// <summary>A node that passes the HELLO on says within 2 s if it cannot.</summary>
     private static readonly TimeSpan FirstHelloTimeout = TimeSpan.FromSeconds(2.5);
 
+    /// <summary>A longer break does not put off the replacement of a relayed tunnel any further.</summary>
+    private static readonly TimeSpan LongBreak = TimeSpan.FromSeconds(5);
+
     private int _failures;
     private int _unanswered;
     private bool _isUnknown;
@@ -45,6 +48,15 @@ internal sealed class ResumeTries(TimeSpan maxDelay, Func<double> random)
 
     /// <summary>How many addresses the next dial skips. Every second one begins at the tunnel's own, which most likely leads to its node.</summary>
     public int Skipped => _failures % 2 == 0 ? 0 : (_failures / 2) + 1;
+
+    /// <summary>The bound on the pauses of a tunnel with something to save, <paramref name="elapsed"/> after its break.</summary>
+    public static TimeSpan LongestHurriedPause(TimeSpan elapsed) => elapsed < HastyFor ? HastyPause : LongestPause;
+
+    /// <summary>
+    /// How long a tunnel that was resumed through another node takes new streams before it is replaced: two to six times as long as its break.
+    /// After an outage, the handshakes for replacements would otherwise delay the tunnels that still wait.
+    /// </summary>
+    public TimeSpan ReplaceAfter(TimeSpan elapsed) => (elapsed < LongBreak ? elapsed : LongBreak) * (2 + (4 * random()));
 
     /// <summary>How long to wait for the answer to HELLO. A node that was slow to answer the dial, or the last HELLO, gets longer.</summary>
     public TimeSpan HelloTimeout(TimeSpan dialTime) => (FirstHelloTimeout * (1 << Math.Min(_unanswered, 2))) + dialTime;
@@ -75,14 +87,14 @@ internal sealed class ResumeTries(TimeSpan maxDelay, Func<double> random)
         }
     }
 
-    /// <summary>The pause before the next try. It is random, so that a fleet's tries spread.</summary>
+    /// <summary>The pause after a try that has reached a node. It is random, so that a fleet's tries spread.</summary>
     /// <param name="elapsed">The time since the break.</param>
-    /// <param name="isSpare">The tunnel is replaced and has no streams, so only its last bytes may be left to save.</param>
+    /// <param name="isSpare">The tunnel is replaced, and has nothing to save.</param>
     public TimeSpan Pause(TimeSpan elapsed, bool isSpare)
     {
         // Each try that reaches a node costs it a handshake.
-        var longest = isSpare || _isUnknown ? maxDelay : elapsed < HastyFor ? HastyPause : LongestPause;
-        var bound = Math.Min(FirstPause.Ticks << Math.Clamp(_failures - 1, 0, 8), longest.Ticks);
+        var longest = _isUnknown ? maxDelay : LongestHurriedPause(elapsed);
+        var bound = isSpare ? maxDelay.Ticks : Math.Min(FirstPause.Ticks << Math.Clamp(_failures - 1, 0, 8), longest.Ticks);
         return TimeSpan.FromTicks(Math.Min(bound, maxDelay.Ticks)) * ((1 + random()) / 2);
     }
 }

@@ -10,20 +10,21 @@ namespace Pico.Agent.Tunnels;
 /// Finds a new connection for one tunnel whose connection is lost or silent, by the rules of <see cref="ResumeTries"/>:
 /// <code>
 ///   dial ─1▶ resume at the same node ───────────────▶ done
-///    ▲   ├─2▶ resume through another node ──────────▶ done, and the tunnel is replaced
+///    ▲   ├─2▶ resume through another node ──────────▶ done, and the tunnel is soon replaced
 ///    │   ├─3▶ the tunnel or the credential is gone ─▶ the tunnel ends
 ///    └───┴─4─ no answer, or from a node that cannot help: the latter also has the tunnel replaced meanwhile
 /// </code>
+/// In cases 3 and 4 the node can open the replacement on the same connection (<see cref="Succession"/>).
 /// The tunnel ends by itself when the time that its node has announced is over. A silent connection stays until a new one has won, since it may come back.
 /// Several dials can run at once, but only one connection at a time carries a HELLO. Otherwise the two sides could choose different winners.
 /// </summary>
 /// <param name="tunnel">A tunnel that can be resumed.</param>
 /// <param name="dialer">Makes connections.</param>
 /// <param name="way">Where its first connection was made.</param>
-/// <param name="hello">Who the agent is.</param>
+/// <param name="succession">Says who the agent is, and takes a new tunnel.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Where breaks are logged.</param>
-internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDialer dialer, DialWay way, TunnelHello hello, TimeProvider time, ILogger logger)
+internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDialer dialer, DialWay way, Succession succession, TimeProvider time, ILogger logger)
 {
     /// <summary>A shorter break is no outage to report. An agent that stops waits no longer than this for a try.</summary>
     private static readonly TimeSpan BriefBreak = TimeSpan.FromSeconds(5);
@@ -39,6 +40,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
     private int _requests;
     private volatile Moment? _resumed;
     private volatile Moment? _lost;
+    private volatile bool _isRelayed;
     private volatile string _problem = "";
 
     /// <summary>Raised when the tunnel has lost its connection, and when it was resumed.</summary>
@@ -50,11 +52,14 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
     /// <summary>The configured bound on delays between tries.</summary>
     public required TimeSpan MaxDelay { get; init; }
 
+    /// <summary>Has the tunnel that a node has opened in place of this one.</summary>
+    public Succession Succession => succession;
+
     /// <summary>Completes when another tunnel shall take the new streams. This one goes on for those that it has.</summary>
     public Task<TunnelEnd> Displaced => _displaced.Task;
 
     /// <summary>Why the tunnel has had no connection for more than a few seconds; null otherwise.</summary>
-    public string? Outage => tunnel.IsResuming && _lost is { } lost && time.GetElapsedTime(lost.At) >= BriefBreak ? _problem : null;
+    public string? Outage => tunnel.IsResuming && _lost is { } lost && time.GetElapsedTime(lost.At) >= BriefBreak ? dialer.Problem ?? _problem : null;
 
     /// <summary>The agent stops: the next try that fails or hangs ends the tunnel.</summary>
     public void Stop() => _stopping.TrySetResult();
@@ -92,6 +97,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
 
     private void Request()
     {
+        dialer.Restart();
         if (Interlocked.Increment(ref _requests) == 1)
             _ = RunAsync();
     }
@@ -115,7 +121,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
         var tries = new ResumeTries(MaxDelay, Random.Shared.NextDouble);
         while (tunnel.IsSilent && !tunnel.Completion.IsCompleted)
         {
-            if (await TryAsync(tries, over) is not (var failure, var isAtOwnServer))
+            if (await TryAsync(tries, began, over) is not (var failure, var isAtOwnServer))
             {
                 // Something that cuts every connection at once must not make this spin.
                 await Task.Delay(ResumeTries.FirstPause, time, over);
@@ -137,9 +143,14 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
                 _displaced.TrySetResult(new TunnelEnd(TunnelError.NodeUnreachable, failure.Message));
             if (verdict == ResumeVerdict.GiveUp)
                 await WhileOnlySilentAsync(over);
-            var pause = tries.Pause(time.GetElapsedTime(began), isSpare: Displaced.IsCompleted && tunnel.StreamCount == 0);
+            var untilTurn = isAtOwnServer is null ? dialer.FindPause(tunnel.HasSomethingToSave) : null;
+            var pause = untilTurn ?? tries.Pause(time.GetElapsedTime(began), isSpare: Displaced.IsCompleted && !tunnel.HasSomethingToSave);
             Report(error, failure.Message.TrimEnd('.'), pause);
-            await Task.Delay(pause, time, over);
+            using var paused = CancellationTokenSource.CreateLinkedTokenSource(over);
+            var pausing = untilTurn is null ? Task.Delay(pause, time, paused.Token) : dialer.WaitForTurnAsync(() => tunnel.HasSomethingToSave, paused.Token);
+            await Task.WhenAny(pausing, _stopping.Task);
+            await paused.CancelAsync();
+            over.ThrowIfCancellationRequested();
         }
     }
 
@@ -163,7 +174,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
     }
 
     /// <summary>Null if the tunnel has a connection that answers. Else why not, and for <see cref="ResumeTries.Judge"/> who was asked.</summary>
-    private async Task<(Exception Failure, bool? IsAtOwnServer)?> TryAsync(ResumeTries tries, CancellationToken over)
+    private async Task<(Exception Failure, bool? IsAtOwnServer)?> TryAsync(ResumeTries tries, long brokeAt, CancellationToken over)
     {
         bool? isAtOwnServer = null;
         try
@@ -172,8 +183,16 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
             if (await DialAsync(tries.Skipped, over) is not { } dialed)
                 return null;
             isAtOwnServer = dialed.Way.Server == _home.Server;
-            if (await SendHelloAsync(dialed.Transport, tries.HelloTimeout(time.GetElapsedTime(began)), over))
-                _displaced.TrySetResult(new TunnelEnd(TunnelError.None, "it was resumed through another node")); // 2
+            var answer = await SendHelloAsync(dialed.Transport, tries.HelloTimeout(time.GetElapsedTime(began)), over);
+            if (answer.NotResumed is { } why)
+            {
+                await succession.OfferAsync(dialed, answer);
+                return (new TunnelException(why.Error, why.Message), isAtOwnServer);
+            }
+
+            _isRelayed = answer.Resumption!.IsRelayed;
+            if (_isRelayed)
+                _ = DisplaceAsync(tries.ReplaceAfter(time.GetElapsedTime(brokeAt))); // 2
             else
                 _home = dialed.Way; // 1
             return null;
@@ -184,11 +203,19 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
         }
     }
 
+    private async Task DisplaceAsync(TimeSpan delay)
+    {
+        await ((Task)tunnel.Completion).WaitAsync(delay, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_isRelayed && !tunnel.Completion.IsCompleted)
+            _displaced.TrySetResult(new TunnelEnd(TunnelError.None, "it was resumed through another node"));
+    }
+
     /// <summary>Null if the old connection has come back meanwhile.</summary>
     private async Task<DialedTransport?> DialAsync(int skipped, CancellationToken over)
     {
         using var abandon = CancellationTokenSource.CreateLinkedTokenSource(over);
-        var dialing = dialer.RedialAsync(_home, skipped, abandon.Token);
+        var mode = tunnel.HasSomethingToSave ? DialMode.Resume : dialer.Problem is null ? DialMode.ResumeIdle : DialMode.Patient;
+        var dialing = dialer.RedialAsync(_home, skipped, mode, abandon.Token);
         // The signal is taken before the state is read, so that none is missed.
         for (var changed = _lineChanged.Next; !dialing.IsCompleted && tunnel.IsSilent; changed = _lineChanged.Next)
         {
@@ -208,14 +235,14 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, ITunnelDial
         return isNeeded && _stopping.Task.IsCompleted ? throw new TunnelException(TunnelError.TransportLost, "no server has answered") : null;
     }
 
-    /// <summary>True if the connection leads through another node.</summary>
-    private async Task<bool> SendHelloAsync(TunnelTransport transport, TimeSpan answerTimeout, CancellationToken over)
+    /// <summary>Gives the node's answer.</summary>
+    private async Task<TunnelHello> SendHelloAsync(TunnelTransport transport, TimeSpan answerTimeout, CancellationToken over)
     {
         using var timeout = new CancellationTokenSource(answerTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, over);
         try
         {
-            return await tunnel.ResumeAsync(transport, hello, either.Token);
+            return await tunnel.ResumeAsync(transport, succession.CreateHello(), either.Token);
         }
         catch (OperationCanceledException e) when (!over.IsCancellationRequested)
         {

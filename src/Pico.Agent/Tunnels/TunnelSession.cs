@@ -25,17 +25,20 @@ internal sealed class TunnelSession : ITunnelHandler
     private Registrar _registrar = null!;
     private Task _registration = Task.CompletedTask;
     private int _finishing;
-    private int _nodeGivenUp;
 
-    private TunnelSession(StreamForwarder forwarder, Credential credential, TimeProvider time)
+    private TunnelSession(StreamForwarder forwarder, DialedTransport dialed, TimeProvider time)
     {
         _forwarder = forwarder;
-        _credential = credential;
+        _credential = dialed.Credential;
+        Way = dialed.Way;
         _time = time;
     }
 
     /// <summary>The tunnel itself.</summary>
     public TunnelConnection Tunnel { get; private set; } = null!;
+
+    /// <summary>Where its first connection was made.</summary>
+    public DialWay Way { get; }
 
     /// <summary>Finds new connections for it; null if it cannot be resumed. To be set before <see cref="Start"/>.</summary>
     public TunnelResumer? Resumer { get; set; }
@@ -90,11 +93,24 @@ internal sealed class TunnelSession : ITunnelHandler
         DialedTransport dialed, TunnelHello hello, TunnelOptions options, EndpointTable table, StreamForwarder forwarder, TimeProvider time, ILogger logger,
         CancellationToken cancellationToken)
     {
-        var session = new TunnelSession(forwarder, dialed.Credential, time);
-        session.Tunnel = await TunnelConnection.ConnectAsync(dialed.Transport, hello, session, options, time, logger, cancellationToken);
-        session._registrar = new Registrar(session.Tunnel, table, time, logger);
-        session.Since = time.GetUtcNow();
-        return session;
+        var session = new TunnelSession(forwarder, dialed, time);
+        return session.With(await TunnelConnection.ConnectAsync(dialed.Transport, hello, session, options, time, logger, cancellationToken), table, logger);
+    }
+
+    /// <summary>As <see cref="ConnectAsync"/>, for the tunnel that a node has opened with <paramref name="answer"/> in place of a resume.</summary>
+    public static TunnelSession FromAnswer(
+        DialedTransport dialed, TunnelHello answer, TunnelOptions options, EndpointTable table, StreamForwarder forwarder, TimeProvider time, ILogger logger)
+    {
+        var session = new TunnelSession(forwarder, dialed, time);
+        return session.With(TunnelConnection.FromAnswer(dialed.Transport, answer, session, options, time, logger), table, logger);
+    }
+
+    /// <summary>Closes a session that is not needed, in place of <see cref="Start"/>.</summary>
+    public Task DismissAsync()
+    {
+        // Only a tunnel that runs can say that it ends. After a mere close its node would wait for a resume.
+        Tunnel.Start();
+        return Tunnel.CloseAsync(TunnelError.None, GoAwayText.Replaced).AsTask();
     }
 
     /// <summary>Begins to serve and to register.</summary>
@@ -150,9 +166,6 @@ internal sealed class TunnelSession : ITunnelHandler
         await _running.WhenNoneAsync(static kind => !kind.IsTcp, cancellationToken);
     }
 
-    /// <summary>Returns true only once. That caller must release the node.</summary>
-    public bool TryGiveUpNode() => Interlocked.Exchange(ref _nodeGivenUp, 1) == 0;
-
     /// <inheritdoc/>
     public void OnOpen(TunnelStream stream, StreamOpen open)
     {
@@ -202,6 +215,12 @@ internal sealed class TunnelSession : ITunnelHandler
 
     /// <inheritdoc/>
     public void OnResumed(TunnelConnection tunnel) => Resumer?.OnResumed();
+
+    private TunnelSession With(TunnelConnection tunnel, EndpointTable table, ILogger logger)
+    {
+        (Tunnel, _registrar, Since) = (tunnel, new Registrar(tunnel, table, _time, logger), _time.GetUtcNow());
+        return this;
+    }
 
     private async Task<TunnelEnd> WhenNeedsReplacementAsync()
     {

@@ -59,8 +59,8 @@ internal sealed partial class TunnelSet(
     /// <summary>How often tunnels were resumed, of all that there were.</summary>
     public long Resumes => Statistics.Resumes + Sessions.Sum(static s => s.Tunnel.Line.Resumes);
 
-    /// <inheritdoc cref="ITunnelDialer.ReadCredentialAsync"/>
-    public Task<Credential> ReadCredentialAsync(CancellationToken cancellationToken) => dialer.ReadCredentialAsync(cancellationToken);
+    /// <summary>Makes the connections of all tunnels.</summary>
+    public SharedDialer Dialer { get; } = new(dialer, new DialPace(options.ReconnectMinDelay, options.ReconnectMaxDelay, Random.Shared.NextDouble), time);
 
     /// <summary>Holds the tunnels until <paramref name="stop"/>, then leaves them all in order, within the grace period.</summary>
     public async Task RunAsync(CancellationToken stop)
@@ -97,35 +97,31 @@ internal sealed partial class TunnelSet(
     public DialMode TakeDialMode() => Interlocked.Exchange(ref _hasDialed, true) ? DialMode.Patient : DialMode.Brief;
 
     /// <summary>Dials and handshakes; the session registers from then on. Throws <see cref="TunnelException"/>.</summary>
-    public async Task<(TunnelSession Session, bool IsDuplicate)> ConnectAsync(
-        Credential credential, DialMode mode, bool acceptsDuplicate, bool isMoving, CancellationToken cancellationToken)
+    public async Task<TunnelSession> ConnectAsync(Credential credential, DialMode mode, bool acceptsDuplicate, bool isMoving, CancellationToken cancellationToken)
     {
-        var dialed = await dialer.DialAsync(credential, mode, cancellationToken);
-        var hello = new TunnelHello
-        {
-            Id = _agentId,
-            Name = options.Name,
-            Software = UserAgent.Value,
-            HeldNodes = _nodes.Snapshot(),
-            AcceptsDuplicate = acceptsDuplicate,
-            // Another of the configured servers may be a node that this one does not know.
-            AcceptsLoneNode = options.Servers.Count == 1,
-            IsMoving = isMoving,
-            CanResume = true,
-        };
+        var dialed = await Dialer.DialAsync(credential, mode, cancellationToken);
+        var hello = Introduce() with { AcceptsDuplicate = acceptsDuplicate, IsMoving = isMoving };
         var session = await TunnelSession.ConnectAsync(dialed, hello, _tunnelOptions, table, forwarder, time, logger, cancellationToken);
+        await StartAsync(session, acceptsDuplicate);
+        return session;
+    }
+
+    /// <summary>Lets a session that its node has admitted serve and register. Throws <see cref="TunnelException"/> if it is a duplicate after all.</summary>
+    public async Task StartAsync(TunnelSession session, bool acceptsDuplicate)
+    {
         var node = session.Tunnel.Remote.Id;
         // Two slots may have reached the same node at the same time; it could not know.
-        if (!_nodes.TryHold(node, acceptsDuplicate || session.Tunnel.Remote.IsAlone, out var isDuplicate))
+        if (!_nodes.TryHold(session, acceptsDuplicate || session.Tunnel.Remote.IsAlone))
         {
-            await session.Tunnel.CloseAsync(TunnelError.Duplicate, "this agent just opened another tunnel to this node");
+            await session.DismissAsync();
             throw new TunnelException(TunnelError.Duplicate, $"a tunnel to node {node} was just opened");
         }
 
         if (session.Tunnel.CanResume)
         {
-            var identity = new TunnelHello { Id = hello.Id, Name = hello.Name, Software = hello.Software };
-            session.Resumer = new TunnelResumer(session.Tunnel, dialer, dialed.Way, identity, time, logger) { MaxDelay = options.ReconnectMaxDelay };
+            var succession = new Succession(
+                Introduce, (dialed, answer) => TunnelSession.FromAnswer(dialed, answer, _tunnelOptions, table, forwarder, time, logger));
+            session.Resumer = new TunnelResumer(session.Tunnel, Dialer, session.Way, succession, time, logger) { MaxDelay = options.ReconnectMaxDelay };
             session.Resumer.Changed += RaiseChanged;
             session.Resumer.Failed += Statistics.CountFailed;
         }
@@ -137,8 +133,10 @@ internal sealed partial class TunnelSet(
         Statistics.CountOpened();
         LogConnected(node, session.Tunnel.RemoteAddress);
         _ = FollowAsync(session);
-        return (session, isDuplicate);
     }
+
+    /// <inheritdoc cref="HeldNodes.IsDuplicate"/>
+    public bool IsDuplicate(TunnelSession session) => _nodes.IsDuplicate(session);
 
     /// <summary>
     /// The node asked to be left. What drains or failed may come back under the same name, and is welcome then; only a node that wants
@@ -147,14 +145,14 @@ internal sealed partial class TunnelSet(
     public void Leave(TunnelSession session, TunnelEnd reason)
     {
         if (reason.Error != TunnelError.Rebalance)
-            ReleaseNode(session);
+            _nodes.Release(session);
     }
 
     /// <summary>Leaves the tunnel in order; <see cref="RunAsync"/> waits for it.</summary>
     public void Finish(TunnelSession session, string reason)
     {
         // Its last streams may run for hours, and another slot may need the node meanwhile.
-        ReleaseNode(session);
+        _nodes.Release(session);
         lock (_lock)
         {
             _finishing.RemoveAll(t => t.IsCompleted);
@@ -162,11 +160,16 @@ internal sealed partial class TunnelSet(
         }
     }
 
-    private void ReleaseNode(TunnelSession session)
+    private TunnelHello Introduce() => new()
     {
-        if (session.TryGiveUpNode())
-            _nodes.Release(session.Tunnel.Remote.Id);
-    }
+        Id = _agentId,
+        Name = options.Name,
+        Software = UserAgent.Value,
+        HeldNodes = _nodes.Snapshot(),
+        // Another of the configured servers may be a node that this one does not know.
+        AcceptsLoneNode = options.Servers.Count == 1,
+        CanResume = true,
+    };
 
     private async Task FinishAsync(TunnelSession session, string reason)
     {
@@ -198,7 +201,7 @@ internal sealed partial class TunnelSet(
         lock (_lock)
             _sessions.Remove(session);
         Statistics.CountEnded(session.Tunnel, end.Error);
-        ReleaseNode(session);
+        _nodes.Release(session);
         LogEnded(session.Tunnel.Remote.Id, end.Error, end.Message);
         RaiseChanged();
     }

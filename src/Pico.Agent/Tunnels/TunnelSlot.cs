@@ -10,7 +10,8 @@ namespace Pico.Agent.Tunnels;
 /// Keeps one of the agent's tunnels connected. (1) Connect. A node that already has a tunnel from this agent refuses, unless it is alone. After a few
 /// refusals a second tunnel to it is accepted, unless that node requested the move. (2) Once the endpoints are registered, leave the replaced tunnel
 /// (make before break). (3) Hold the tunnel until it closes, the node sends GO_AWAY or the token changes. Every minute, try to move a duplicate tunnel to
-/// another node, if there is one. (4) After any failure, wait (<see cref="ReconnectBackoff"/>) and start again.
+/// another node, if there is one. (4) If a node has opened a new tunnel in place of a resume, go on with that one.
+/// (5) After any failure, wait and start again: by <see cref="DialPace"/> while no node is reached, and else by <see cref="ReconnectBackoff"/>.
 /// </summary>
 internal sealed partial class TunnelSlot
 {
@@ -19,6 +20,9 @@ internal sealed partial class TunnelSlot
 
     /// <summary>A tunnel that moves is refused by nodes that have many themselves; so often in a row, and any other node will do.</summary>
     private const int FullBeforeAcceptance = 5;
+
+    /// <summary>Step 4 has no pause. After so many tunnels in a row that did not last, the slot does without it.</summary>
+    private const int MaxBriefTunnels = 3;
 
     private static readonly TimeSpan DistinctProbeInterval = TimeSpan.FromMinutes(1);
 
@@ -36,6 +40,7 @@ internal sealed partial class TunnelSlot
     private readonly TaskCompletionSource _firstTry = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _duplicates;
     private int _full;
+    private int _briefTunnels;
     private TimeSpan _pause;
     private TunnelSession? _leaving;
     private Credential? _tried;
@@ -63,7 +68,11 @@ internal sealed partial class TunnelSlot
             }
             catch (Exception failure) when (!stop.IsCancellationRequested)
             {
-                await WaitAsync(Report(failure, _backoff.Next(failure, CustomerSecret.HasPrefix(_tried?.Token))), stop);
+                if (failure is TunnelLostException { WasLasting: true })
+                    _set.Dialer.Restart();
+                var untilTurn = failure is TunnelLostException || IsRejected(failure) ? null : _set.Dialer.FindPause(isHurried: false);
+                var delay = Report(failure, untilTurn ?? _backoff.Next(failure, CustomerSecret.HasPrefix(_tried?.Token)));
+                await WaitAsync(untilTurn is null ? delay : null, stop); // (5)
             }
             catch (Exception) when (stop.IsCancellationRequested)
             {
@@ -72,49 +81,72 @@ internal sealed partial class TunnelSlot
         }
     }
 
-    private async Task WaitAsync(TimeSpan delay, CancellationToken stop)
+    /// <summary>Waits for <paramref name="delay"/>, or without one for this slot's turn to dial.</summary>
+    private async Task WaitAsync(TimeSpan? delay, CancellationToken stop)
     {
-        try
-        {
-            // A node that drains refuses every try. It may be back right after its end, so those tries must not delay the next.
-            var haste = _leaving is { IsMoving: true } ? _leaving.WhenHasteIsNeeded : _leaving?.Tunnel.Completion;
-            if (haste is not { IsCompleted: false })
-            {
-                await Task.Delay(delay, _time, stop);
-                return;
-            }
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        var pause = delay is null ? _set.Dialer.WaitForTurnAsync(static () => false, over.Token) : Task.Delay(delay.Value, _time, over.Token);
+        // A node that drains refuses every try. It may be back right after its end, so those tries must not delay the next.
+        var haste = _leaving is { IsMoving: true } ? _leaving.WhenHasteIsNeeded : _leaving?.Tunnel.Completion;
+        if (await Task.WhenAny(pause, haste is { IsCompleted: false } ? haste : pause) == pause)
+            return;
 
-            // Its node goes on for now; when it does not, a tunnel is needed as soon as after any other loss.
-            await haste.WaitAsync(delay, _time, stop);
-            await Task.Delay(_backoff.Next(new TunnelLostException(new TunnelEnd(TunnelError.None, ""), wasLasting: true)), _time, stop);
-        }
-        catch (Exception e) when (e is OperationCanceledException or TimeoutException)
-        {
-            // Asked for, or over.
-        }
+        // Its node has gone on so far. Now a tunnel is needed as soon as after any other loss.
+        await over.CancelAsync();
+        _set.Dialer.Restart();
+        var first = _backoff.Next(new TunnelLostException(new TunnelEnd(TunnelError.None, ""), wasLasting: true));
+        await Task.Delay(first, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async Task HoldAsync(CancellationToken stop)
     {
         await PauseAsync(stop);
-        var (session, isDuplicate) = await ConnectAsync(stop); // (1)
+        var session = await ConnectAsync(stop); // (1)
         _failure.Clear();
         while (true)
         {
-            if (_leaving is { } left)
+            var succession = session.Resumer?.Succession;
+            try
             {
-                await LeaveAsync(left, session, stop); // (2)
-                _leaving = null;
+                if (_briefTunnels >= MaxBriefTunnels && succession is not null)
+                    await succession.DeclineAsync();
+                session = await HoldUntilNextAsync(session, stop);
             }
+            finally
+            {
+                if (succession is not null)
+                    await succession.DeclineAsync();
+            }
+        }
+    }
 
-            var end = await WaitAsync(session, isDuplicate ? await PlanNextSearchAsync(session, stop) : Timeout.InfiniteTimeSpan, stop); // (3)
-            if (end is not null)
-                throw new TunnelLostException(end, _time.GetUtcNow() - session.Since >= LastingAfter); // (4)
-            if (await TryConnectDistinctAsync(stop) is not { } distinct)
+    /// <summary>Gives the tunnel that takes over from <paramref name="session"/>. Throws if there is none yet.</summary>
+    private async Task<TunnelSession> HoldUntilNextAsync(TunnelSession session, CancellationToken stop)
+    {
+        if (_leaving is { } left)
+        {
+            await LeaveAsync(left, session, stop); // (2)
+            _leaving = null;
+        }
+
+        TunnelEnd? end;
+        while ((end = await WaitAsync(session, _set.IsDuplicate(session) ? await PlanNextSearchAsync(session, stop) : Timeout.InfiniteTimeSpan, stop)) is null)
+        {
+            if (!_set.IsDuplicate(session) || await TryConnectDistinctAsync(stop) is not { } distinct) // (3)
                 continue;
             _leaving = session;
-            (session, isDuplicate) = distinct;
+            return distinct;
         }
+
+        var lost = new TunnelLostException(end, _time.GetUtcNow() - session.Since >= LastingAfter);
+        _briefTunnels = lost.WasLasting ? 0 : _briefTunnels + 1;
+        var successor = session.Resumer?.Succession.Take() ?? throw lost; // (4)
+        _set.Leave(session, end);
+        _set.RecordFailure(lost);
+        if (lost.WasLasting)
+            _backoff.Reset();
+        await _set.StartAsync(successor, acceptsDuplicate: false);
+        return successor;
     }
 
     /// <summary>Waits while the session's node is alone. Gives the time from then until the next try to find another node.</summary>
@@ -127,13 +159,13 @@ internal sealed partial class TunnelSlot
         return DistinctProbeInterval * Random.Shared.NextDouble();
     }
 
-    private async Task<(TunnelSession Session, bool IsDuplicate)> ConnectAsync(CancellationToken stop)
+    private async Task<TunnelSession> ConnectAsync(CancellationToken stop)
     {
         try
         {
             // One that found no other node keeps serving, but not with a token that is replaced: then the same node will do.
             var isMoving = _leaving is { IsMoving: true, IsOutdated: false };
-            _tried = await _set.ReadCredentialAsync(stop);
+            _tried = await _set.Dialer.ReadCredentialAsync(stop);
             var connected = await _set.ConnectAsync(
                 _tried, _set.TakeDialMode(),
                 acceptsDuplicate: !isMoving && _duplicates >= DuplicatesBeforeAcceptance, isMoving: isMoving && _full < FullBeforeAcceptance, stop);
@@ -156,11 +188,11 @@ internal sealed partial class TunnelSlot
         }
     }
 
-    private async Task<(TunnelSession Session, bool IsDuplicate)?> TryConnectDistinctAsync(CancellationToken stop)
+    private async Task<TunnelSession?> TryConnectDistinctAsync(CancellationToken stop)
     {
         try
         {
-            var credential = await _set.ReadCredentialAsync(stop);
+            var credential = await _set.Dialer.ReadCredentialAsync(stop);
             // Meanwhile nobody watches the tunnel that this slot has.
             return await _set.ConnectAsync(credential, DialMode.Brief, acceptsDuplicate: false, isMoving: false, stop);
         }
@@ -206,7 +238,7 @@ internal sealed partial class TunnelSlot
             // It has had its time.
         }
 
-        _set.Finish(left, "replaced by another tunnel");
+        _set.Finish(left, GoAwayText.Replaced);
     }
 
     private TimeSpan Report(Exception failure, TimeSpan delay)

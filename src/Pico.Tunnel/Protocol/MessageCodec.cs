@@ -24,7 +24,7 @@ internal static class MessageCodec
     private const int MaxName = 255;
     private const int MaxDestination = 2 * ProxyRequest.MaxTargetLength; // a character of Latin-1 has up to two bytes in UTF-8
     private const int MaxHeldNodes = 32;
-    private const int MaxResumption = 1024;
+    private const int MaxNested = 1024; // the value of a field that has fields
 
     // Trace ID, span ID, flags.
     private const int TraceIdLength = 16;
@@ -37,7 +37,7 @@ internal static class MessageCodec
     {
         public const byte Id = 1, Name = 2, Software = 3, Zone = 4, HeldNode = 5, AcceptsDuplicate = 6, IsMoving = 7, KnowsPolicies = 8;
         public const byte KnowsPrivacy = 9, IsDry = 10, KnowsDry = 11, ReturnsCredit = 12, CanResume = 13, Resumption = 14;
-        public const byte ProbeInterval = 15, KnowsReclaim = 16, AcceptsLoneNode = 17, IsAlone = 18;
+        public const byte ProbeInterval = 15, KnowsReclaim = 16, AcceptsLoneNode = 17, IsAlone = 18, AcceptsNewTunnel = 19, NotResumed = 20;
     }
 
     private static class ResumptionField
@@ -91,12 +91,12 @@ internal static class MessageCodec
         fields.Flag(HelloField.KnowsReclaim, hello.KnowsReclaim);
         fields.Flag(HelloField.AcceptsLoneNode, hello.AcceptsLoneNode);
         fields.Flag(HelloField.IsAlone, hello.IsAlone);
+        fields.Flag(HelloField.AcceptsNewTunnel, hello.AcceptsNewTunnel);
+        Span<byte> inner = stackalloc byte[MaxNested];
         if (hello.Resumption is { } resumption)
-        {
-            Span<byte> inner = stackalloc byte[MaxResumption];
             fields.Bytes(HelloField.Resumption, inner[..WriteResumption(inner, resumption)]);
-        }
-
+        if (hello.NotResumed is { } why)
+            fields.Bytes(HelloField.NotResumed, inner[..WriteReason(inner, (ushort)why.Error, why.Message)]);
         return 6 + fields.Length;
     }
 
@@ -131,7 +131,9 @@ internal static class MessageCodec
                 HelloField.KnowsReclaim => hello with { KnowsReclaim = fields.Flag() },
                 HelloField.AcceptsLoneNode => hello with { AcceptsLoneNode = fields.Flag() },
                 HelloField.IsAlone => hello with { IsAlone = fields.Flag() },
-                HelloField.Resumption => hello with { Resumption = ReadResumption(fields.Bytes(MaxResumption)) },
+                HelloField.Resumption => hello with { Resumption = ReadResumption(fields.Bytes(MaxNested)) },
+                HelloField.AcceptsNewTunnel => hello with { AcceptsNewTunnel = fields.Flag() },
+                HelloField.NotResumed => hello with { NotResumed = ReadEnd(fields.Bytes(MaxNested)) },
                 _ => hello,
             };
         }
@@ -370,6 +372,12 @@ internal static class MessageCodec
     {
         var (code, message) = ReadReason(payload);
         return (code <= (ushort)TunnelError.NodeUnreachable ? (TunnelError)code : TunnelError.Internal, message);
+    }
+
+    private static TunnelEnd ReadEnd(ReadOnlySpan<byte> value)
+    {
+        var (reason, message) = ReadGoAway(value);
+        return new TunnelEnd(reason, message);
     }
 
     private static IPEndPoint ReadAddress(ReadOnlySpan<byte> value)

@@ -62,6 +62,12 @@ public sealed record TunnelHello
 
     /// <summary>From a node: how the tunnel can be resumed. From an agent: which tunnel this connection resumes. Else null.</summary>
     public Resumption? Resumption { get; init; }
+
+    /// <summary>From an agent that resumes: if the node cannot lead it to that tunnel, this HELLO asks for a new one.</summary>
+    public bool AcceptsNewTunnel { get; init; }
+
+    /// <summary>From a node that answers <see cref="AcceptsNewTunnel"/> with a new tunnel: why it has not resumed the old one. Else null.</summary>
+    public TunnelEnd? NotResumed { get; init; }
 }
 
 /// <summary>One endpoint that an agent offers on a tunnel (REGISTER).</summary>

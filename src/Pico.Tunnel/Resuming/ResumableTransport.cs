@@ -71,6 +71,9 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
         }
     }
 
+    /// <summary>How many of this side's bytes the peer has confirmed.</summary>
+    public long Acknowledged => Volatile.Read(ref _acknowledged);
+
     /// <summary>True if another connection is welcome from a peer that has received <paramref name="peerReceived"/> bytes.</summary>
     public bool CanAttach(long peerReceived)
     {

@@ -14,6 +14,9 @@ public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
     /// <summary>The default of <see cref="MinTimeout"/>.</summary>
     public static readonly TimeSpan DefaultMinTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>What a client is told whose tunnel the table does not have.</summary>
+    public static readonly TunnelEnd Unknown = new(TunnelError.UnknownTunnel, "The node has no such tunnel any more.");
+
     // Guarded by _lock.
     private readonly Lock _lock = new();
     private readonly LossHistory _history = new();
@@ -40,6 +43,13 @@ public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
     /// <summary>How often a tunnel was resumed.</summary>
     public long Resumes => Interlocked.Read(ref _resumes);
 
+    /// <summary>True if there is a tunnel with the number and the secret of <paramref name="asked"/>.</summary>
+    public bool Has(Resumption asked)
+    {
+        ArgumentNullException.ThrowIfNull(asked);
+        return Find(asked) is not null;
+    }
+
     /// <summary>
     /// Answers a HELLO that asks to resume, and hands the connection to its tunnel. A wrong secret gets the same answer as a wrong number.
     /// Throws <see cref="TunnelException"/> after a refusal.
@@ -52,9 +62,9 @@ public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
     {
         ArgumentNullException.ThrowIfNull(handshake);
         ArgumentNullException.ThrowIfNull(asked);
-        return _tunnels.TryGetValue(asked.Tunnel, out var tunnel) && tunnel.HasSecret(asked.Secret)
+        return Find(asked) is { } tunnel
             ? tunnel.AcceptResumeAsync(handshake, asked, isRelayed, cancellationToken)
-            : handshake.RefuseAsync(TunnelError.UnknownTunnel, "The node has no such tunnel any more.", cancellationToken);
+            : handshake.RefuseAsync(Unknown.Error, Unknown.Message, cancellationToken);
     }
 
     /// <summary>The number and the secret for a new tunnel; null if resuming is off.</summary>
@@ -121,4 +131,6 @@ public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
     internal void CountBreak() => Interlocked.Increment(ref _breaks);
 
     internal void CountResume() => Interlocked.Increment(ref _resumes);
+
+    private TunnelConnection? Find(Resumption asked) => _tunnels.TryGetValue(asked.Tunnel, out var tunnel) && tunnel.HasSecret(asked.Secret) ? tunnel : null;
 }

@@ -159,7 +159,7 @@ public sealed class ResumeWaitTests
         var atNode = new Handshake(new StreamCarrier(far, "agent"), pair.Options, pair.Clock);
         var relaying = ResumeRelay.RunAsync(atRelay, await atRelay.ReceiveAsync(Cancel), near, drain.Token);
         await pair.Table.ResumeAsync(atNode, (await atNode.ReceiveAsync(Cancel)).Resumption!, isRelayed: true, Cancel);
-        Assert.True(await resuming);
+        Assert.True((await resuming).Resumption!.IsRelayed);
         await pair.OpenAsync(Cancel);
         pair.Client.GoAway(TunnelError.None, "replaced by another tunnel");
         await Eventually.TrueAsync(() => !pair.Server.IsOpen);

@@ -38,10 +38,10 @@ internal sealed class TroubledNetwork(ResumablePair pair, Wire first, Random ran
     /// <summary>Keeps the tunnel connected until <paramref name="work"/> has ended.</summary>
     public async Task RunAsync(Task work)
     {
-        var resumer = new TunnelResumer(pair.Client, this, default, new TunnelHello { Id = "agent-1" }, _clock, NullLogger.Instance)
-        {
-            MaxDelay = TimeSpan.FromSeconds(5),
-        };
+        var maxDelay = TimeSpan.FromSeconds(5);
+        var dialer = new SharedDialer(this, new DialPace(Step, maxDelay, Random.Shared.NextDouble), _clock);
+        var succession = new Succession(static () => new TunnelHello { Id = "agent-1" }, static (_, _) => throw new InvalidOperationException("not resumed"));
+        var resumer = new TunnelResumer(pair.Client, dialer, default, succession, _clock, NullLogger.Instance) { MaxDelay = maxDelay };
         while (!work.IsCompleted)
         {
             await Task.WhenAny(work, Task.Delay(TimeSpan.FromMilliseconds(1), TimeProvider.System));
@@ -67,8 +67,8 @@ internal sealed class TroubledNetwork(ResumablePair pair, Wire first, Random ran
     public Task<DialedTransport> DialAsync(Credential credential, DialMode mode, CancellationToken cancellationToken) =>
         new DialRound(ways: 2, mode, TimeSpan.FromSeconds(5), _clock).RunAsync(AttemptAsync, cancellationToken);
 
-    public Task<DialedTransport> RedialAsync(DialWay home, int skipped, CancellationToken cancellationToken) =>
-        DialAsync(new Credential(""), DialMode.Resume, cancellationToken);
+    public Task<DialedTransport> RedialAsync(DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken) =>
+        DialAsync(new Credential(""), mode, cancellationToken);
 
     private void CutAll()
     {

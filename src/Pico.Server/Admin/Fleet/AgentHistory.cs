@@ -117,10 +117,9 @@ internal sealed class AgentHistory(
         };
     }
 
-    // Agents of every release end a tunnel with these words when another has taken over.
     private static bool WasReplaced(TunnelRecord tunnel) =>
         tunnel.Connection.Completion is { IsCompletedSuccessfully: true, Result: { Error: TunnelError.None } end }
-        && end.Message.Contains("replaced by another tunnel", StringComparison.Ordinal);
+        && end.Message.Contains(GoAwayText.Replaced, StringComparison.Ordinal);
 
     private Departure Current(string endpointId, Departure departure) =>
         Suspension.IsNamedIn(departure.Reason) && customers.List.FindEndpoint(endpointId) is { Customer.IsSuspended: false }

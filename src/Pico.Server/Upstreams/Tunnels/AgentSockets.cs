@@ -13,6 +13,7 @@ namespace Pico.Server.Upstreams.Tunnels;
 
 /// <summary>
 /// Serves the connections that agents have upgraded. HELLO says what each is for: (1) a new tunnel, or (2) one that goes on.
+/// (3) If that cannot go on here, the agent may have asked for a new tunnel in its place.
 /// A tunnel can outlive its connection, so the connection is held only until its tunnel lets go of it.
 /// </summary>
 internal sealed partial class AgentSockets(
@@ -48,8 +49,10 @@ internal sealed partial class AgentSockets(
             var agent = await handshake.ReceiveAsync(CancellationToken.None);
             if (agent.Resumption is null)
                 await acceptor.AdmitAsync(transport, _options, agent, offer.Token); // 1
-            else
-                await resumes.ResumeAsync(handshake, agent, offer.RemoteAddress); // 2
+            else if (await resumes.ResumeAsync(handshake, agent, offer.RemoteAddress, pending) is { } notResumed) // 2
+                await (agent.AcceptsNewTunnel
+                    ? acceptor.AdmitAsync(transport, _options, agent with { Resumption = null }, offer.Token, notResumed) // 3
+                    : handshake.RefuseAsync(notResumed.Error, notResumed.Message, CancellationToken.None));
             pending?.Complete();
         }
         catch (Exception exception)

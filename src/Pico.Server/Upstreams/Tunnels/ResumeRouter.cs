@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using Microsoft.Extensions.Logging;
+using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Tunnel;
 using Pico.Tunnel.Connections;
@@ -12,6 +13,8 @@ namespace Pico.Server.Upstreams.Tunnels;
 /// <summary>
 /// Leads a connection that resumes to its tunnel: (1) at this node, or (2) over the peer link to the node that has it.
 /// The agent has shown a valid credential. The tunnel keeps the rights of its first one, and no limit counts it a second time.
+/// (3) An agent that would take a new tunnel instead waits a moment at a node that is still joining. That node knows neither which nodes are gone,
+/// nor whether it is alone, so each answer would cost the agent another handshake.
 /// </summary>
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "It has no timer and is linked to nothing.")]
 internal sealed partial class ResumeRouter
@@ -44,33 +47,52 @@ internal sealed partial class ResumeRouter
         });
     }
 
-    /// <summary>Completes when the connection is handed over. Throws <see cref="TunnelException"/> after a refusal.</summary>
-    public async Task ResumeAsync(Handshake handshake, TunnelHello agent, string address)
+    /// <summary>Null if the connection has found its tunnel. Else why not, and the connection is still unanswered. Throws <see cref="TunnelException"/>.</summary>
+    /// <param name="handshake">The agent's connection.</param>
+    /// <param name="agent">Its HELLO.</param>
+    /// <param name="address">Where it comes from.</param>
+    /// <param name="pending">Its time-out, which must not cut a connection that is relayed.</param>
+    public async Task<TunnelEnd?> ResumeAsync(Handshake handshake, TunnelHello agent, string address, AgentHandshake? pending)
     {
         var asked = agent.Resumption!;
-        if (asked.Node == _node.Id)
+        if (asked.Node == _node.Id && _table.Has(asked))
         {
             await _table.ResumeAsync(handshake, asked, isRelayed: false, CancellationToken.None); // 1
-            return;
+            return null;
         }
 
-        var (stream, refusal) = await OpenAsync(asked.Node, IPEndPoint.TryParse(address, out var endPoint) ? endPoint : null); // 2
+        var (stream, refusal) = await FindAsync(agent, IPEndPoint.TryParse(address, out var endPoint) ? endPoint : null);
         if (stream is null)
-            await handshake.RefuseAsync(refusal!.Error, refusal.Message, CancellationToken.None);
-        else
-            _ = ResumeRelay.RunAsync(handshake, agent, stream, _draining.Token);
+            return refusal;
+        pending?.Complete();
+        return await ResumeRelay.RunAsync(handshake, agent, stream, _draining.Token); // 2
     }
 
-    private async Task<(TunnelStream? Stream, TunnelEnd? Refusal)> OpenAsync(string nodeId, IPEndPoint? agent)
+    private async Task<(TunnelStream? Stream, TunnelEnd? Refusal)> FindAsync(TunnelHello agent, IPEndPoint? address)
     {
+        var nodeId = agent.Resumption!.Node;
+        using var timeout = new CancellationTokenSource(LinkTimeout, _time);
+        var mayWait = agent.AcceptsNewTunnel && !_lifecycle.TakesClients.IsCompleted;
+        var found = await OpenAsync(nodeId, address, timeout.Token);
+        if (found.Stream is not null || !mayWait)
+            return found;
+        await _lifecycle.TakesClients.WaitAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // 3
+        return timeout.IsCancellationRequested ? found : await OpenAsync(nodeId, address, timeout.Token);
+    }
+
+    private async Task<(TunnelStream? Stream, TunnelEnd? Refusal)> OpenAsync(string nodeId, IPEndPoint? agent, CancellationToken timeout)
+    {
+        if (nodeId == _node.Id)
+            return (null, ResumeTable.Unknown);
         if (_draining.IsCancellationRequested)
             return Unreachable("it is draining");
-        using var timeout = new CancellationTokenSource(LinkTimeout, _time);
         try
         {
-            if (await _others.OpenResumeAsync(nodeId, agent, timeout.Token) is { } stream)
+            // Read first: a node that becomes ready during the search has not searched all of its cluster.
+            var isReady = _lifecycle.IsReady;
+            if (await _others.OpenResumeAsync(nodeId, agent, timeout) is { } stream)
                 return (stream, null);
-            return _lifecycle.IsReady ? (null, new TunnelEnd(TunnelError.UnknownTunnel, $"The node {nodeId} is gone.")) : Unreachable("it is not ready");
+            return isReady ? (null, new TunnelEnd(TunnelError.UnknownTunnel, $"The node {nodeId} is gone.")) : Unreachable("it is not ready");
         }
         catch (Exception exception) when (exception is StreamException or OperationCanceledException)
         {

@@ -37,17 +37,26 @@ internal sealed partial class TunnelAcceptor(
     }
 
     /// <summary>Answers an agent's HELLO, and starts its tunnel. Throws <see cref="TunnelException"/> if it is not admitted.</summary>
-    public async Task AdmitAsync(TunnelTransport transport, TunnelOptions options, TunnelHello agent, VerifiedToken token) // 4
+    /// <param name="transport">The agent's connection.</param>
+    /// <param name="options">The tunnel's bounds.</param>
+    /// <param name="agent">Its HELLO.</param>
+    /// <param name="token">What it may do.</param>
+    /// <param name="notResumed">Why its former tunnel does not go on, if it has asked for that. The agent hears this, also in place of a refusal.</param>
+    public async Task AdmitAsync(TunnelTransport transport, TunnelOptions options, TunnelHello agent, VerifiedToken token, TunnelEnd? notResumed = null) // 4
     {
         var isAlone = admission.IsAloneFor(agent);
         if (admission.Judge(isAlone ? agent with { AcceptsDuplicate = true } : agent, token) is { } refusal)
-            await new Handshake(transport, options, time).RefuseAsync(refusal.Error, refusal.Message, CancellationToken.None);
+        {
+            var told = notResumed ?? refusal;
+            await new Handshake(transport, options, time).RefuseAsync(told.Error, told.Message, CancellationToken.None);
+        }
+
         var hasBuffer = TryTakeBuffer();
         try
         {
             var handshake = new Handshake(transport, hasBuffer ? options with { KeepsReceiveBuffer = true } : options, time);
             var handler = newHandler();
-            var hello = admission.Node.Hello() with { IsAlone = isAlone };
+            var hello = admission.Node.Hello() with { IsAlone = isAlone, NotResumed = notResumed };
             var tunnel = await TunnelConnection.AdmitAsync(handshake, agent, hello, handler, _logger, CancellationToken.None);
             _ = RunAsync(tunnel, token, handler, hasBuffer); // 5
             if (isAlone)

@@ -1,0 +1,110 @@
+using Pico.Agent.Dialing;
+using Pico.Options;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Agent.Tunnels;
+
+/// <summary>
+/// Dials for all tunnels of an agent. While no node is reached, they take turns by <see cref="DialPace"/>, and the first dial that reaches one frees all.
+/// A turn is no lock: a dial that hangs holds the others up for only one pause. Any thread.
+/// </summary>
+internal sealed class SharedDialer(ITunnelDialer dialer, DialPace pace, TimeProvider time)
+{
+    private readonly Lock _lock = new(); // guards the pace
+    private readonly ChangeSignal _restarted = new();
+    private readonly long _epoch = time.GetTimestamp();
+    private volatile string? _problem;
+
+    /// <inheritdoc cref="ITunnelDialer.Segments"/>
+    public SegmentSize Segments => dialer.Segments;
+
+    /// <summary>Why the last dial has reached no node; null unless the tunnels take turns.</summary>
+    public string? Problem => _problem;
+
+    private TimeSpan Now => time.GetElapsedTime(_epoch);
+
+    /// <inheritdoc cref="ITunnelDialer.ReadCredentialAsync"/>
+    public Task<Credential> ReadCredentialAsync(CancellationToken cancellationToken) => dialer.ReadCredentialAsync(cancellationToken);
+
+    /// <inheritdoc cref="ITunnelDialer.DialAsync"/>
+    public Task<DialedTransport> DialAsync(Credential credential, DialMode mode, CancellationToken cancellationToken) =>
+        RecordAsync(() => dialer.DialAsync(credential, mode, cancellationToken));
+
+    /// <inheritdoc cref="ITunnelDialer.RedialAsync"/>
+    public Task<DialedTransport> RedialAsync(DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken) =>
+        RecordAsync(() => dialer.RedialAsync(home, skipped, mode, cancellationToken));
+
+    /// <inheritdoc cref="DialPace.Restart"/>
+    public void Restart()
+    {
+        lock (_lock)
+        {
+            pace.Restart();
+            _problem = null;
+        }
+
+        _restarted.Raise();
+    }
+
+    /// <summary>The time until the agent's next dial; null unless the tunnels take turns.</summary>
+    public TimeSpan? FindPause(bool isHurried)
+    {
+        lock (_lock)
+            return pace.IsFailing ? pace.Pause(Now, isHurried) : null;
+    }
+
+    /// <summary>Completes when the caller may dial. Whenever another tunnel takes the turn, the wait goes on.</summary>
+    public async Task WaitForTurnAsync(Func<bool> isHurried, CancellationToken cancellationToken)
+    {
+        // The signal is taken before the state is read, so that none is missed.
+        for (var restarted = _restarted.Next; TakeTurn(isHurried()) is { Ticks: > 0 } pause; restarted = _restarted.Next)
+        {
+            // A timer drops parts of a millisecond, and would fire too early.
+            var wait = TimeSpan.FromMilliseconds(Math.Ceiling(pause.TotalMilliseconds));
+            await restarted.WaitAsync(wait, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (restarted.IsCompleted)
+                return;
+        }
+    }
+
+    /// <summary>Zero if the turn is the caller's; else the time until the next one.</summary>
+    private TimeSpan TakeTurn(bool isHurried)
+    {
+        lock (_lock)
+        {
+            var pause = pace.Pause(Now, isHurried);
+            if (pause == TimeSpan.Zero)
+                pace.RecordDial(Now);
+            return pause;
+        }
+    }
+
+    private async Task<DialedTransport> RecordAsync(Func<Task<DialedTransport>> dial)
+    {
+        lock (_lock)
+            pace.RecordDial(Now);
+        try
+        {
+            var dialed = await dial();
+            Restart();
+            return dialed;
+        }
+        catch (TunnelException e) when (e.Error is TunnelError.Unauthorized or TunnelError.TokenExpired)
+        {
+            Restart(); // that is a node's answer, and has rules of its own
+            throw;
+        }
+        catch (TunnelException e)
+        {
+            lock (_lock)
+            {
+                pace.RecordFailure(Now);
+                _problem = e.Message.TrimEnd('.');
+            }
+
+            throw;
+        }
+    }
+}

@@ -1,0 +1,8 @@
+namespace Pico.Tunnel.Protocol;
+
+/// <summary>Words in GO_AWAY that released peers search for, so they can never change (docs/protocol.md, "Texts that peers read").</summary>
+public static class GoAwayText
+{
+    /// <summary>From an agent: another tunnel has taken over, so the agent has not left.</summary>
+    public const string Replaced = "replaced by another tunnel";
+}
