@@ -1,3 +1,5 @@
+using Pico.Benchmarks.Processes;
+
 namespace Pico.Benchmarks;
 
 /// <summary>The folders of a run: the repository's root, its artifacts, and a temporary folder that goes with the run.</summary>
@@ -11,6 +13,7 @@ internal sealed class Workspace : IDisposable
         // nginx's workers, which run as another user when started by root, must get in.
         File.SetUnixFileMode(Temporary, (UnixFileMode)0b111_101_101);
         Credentials = Credentials.Create(Temporary, TimeProvider.System);
+        KeyExchange.Choose(Temporary);
     }
 
     public string Root { get; }

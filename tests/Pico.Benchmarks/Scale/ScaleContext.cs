@@ -14,7 +14,7 @@ internal sealed record ScaleContext(Workspace Workspace, PicoExecutables Pico, S
     /// <summary>The names of the parts and cases that run.</summary>
     public IReadOnlyList<string> Chosen { get; init; } = [];
 
-    /// <summary>The programs of another build, which the quiet fleet is compared with.</summary>
+    /// <summary>The programs of another build, which the fleets are compared with.</summary>
     public PicoExecutables? Baseline { get; init; }
 }
 
@@ -34,12 +34,16 @@ internal sealed record ScaleSizes
         KeysPerPeer = 1_000,
         Idle = TimeSpan.FromSeconds(12),
         Fleet = FleetSizes.Small,
+        Returning = 20,
         QuietTunnels = [100],
         QuietSettling = TimeSpan.FromSeconds(10),
     };
 
     /// <summary>The standing fleet.</summary>
     public FleetSizes Fleet { get; init; } = new();
+
+    /// <summary>The agents that return to nodes that were killed.</summary>
+    public int Returning { get; init; } = 200;
 
     /// <summary>The sizes of the quiet fleet.</summary>
     public IReadOnlyList<int> QuietTunnels { get; init; } = [200, 2_000];

@@ -9,12 +9,13 @@ internal static class FleetPart
     public const string Name = "fleet";
 
     // In this order: after the wake the sessions are full, and after the crash they are gone.
-    private static readonly (string Name, Func<StandingFleet, CancellationToken, Task<IReadOnlyList<ScaleFigure>>> RunAsync)[] Cases =
+    private static readonly FleetCase[] Cases =
     [
-        ("fleet-transfer", TransferCase.RunAsync),
-        ("fleet-balancer", OutageCases.RunBalancerAsync),
-        ("fleet-wake", WakeCase.RunAsync),
-        ("fleet-crash", OutageCases.RunCrashAsync),
+        new("fleet-transfer", TransferCase.RunAsync),
+        new("fleet-balancer", (fleet, token) => OutageCases.RunBalancerAsync(fleet, isHeld: false, token), IsCompared: true),
+        new("fleet-slow", (fleet, token) => OutageCases.RunBalancerAsync(fleet, isHeld: true, token)),
+        new("fleet-wake", WakeCase.RunAsync),
+        new("fleet-crash", OutageCases.RunCrashAsync, IsCompared: true),
     ];
 
     /// <summary>The names by which <c>--only</c> chooses single cases.</summary>
@@ -22,23 +23,11 @@ internal static class FleetPart
 
     public static async Task<ScaleResult> RunAsync(ScaleContext context, CancellationToken cancellationToken)
     {
-        await using var fleet = new StandingFleet(context);
-        await fleet.StartAsync(cancellationToken);
-        List<ScaleFigure> figures = [];
-        foreach (var (_, runAsync) in Cases.Where(one => context.Chosen.Contains(Name) || context.Chosen.Contains(one.Name)))
-        {
-            foreach (var figure in await runAsync(fleet, cancellationToken))
-            {
-                context.Say($"{figure.What}: {figure.Value} {figure.Goal}");
-                figures.Add(figure);
-            }
-        }
-
-        var sizes = fleet.Sizes;
-        var rows = figures.Select(figure => $"| {figure.What} | {figure.Value} | {figure.Goal} |");
-        return new($"{sizes.Agents:N0} agents with {sizes.SessionsEach} idle sessions each, and one with {sizes.Pool:N0}, at three nodes behind HAProxy.", figures)
-        {
-            Summary = string.Join('\n', ["| what | measured | goal |", "| --- | --- | --- |", .. rows]),
-        };
+        var sizes = context.Sizes.Fleet;
+        FleetCase[] chosen = [.. Cases.Where(one => context.Chosen.Contains(Name) || context.Chosen.Contains(one.Name))];
+        return ScaleResult.WithTable(
+            $"{sizes.Agents:N0} agents with {sizes.SessionsEach} idle sessions each, and one with {sizes.Pool:N0}, at three nodes behind HAProxy.",
+            await FleetCase.RunAllAsync(context, sizes, chosen, cancellationToken),
+            FleetCase.Note(context));
     }
 }

@@ -9,15 +9,19 @@ internal static class OutageCases
     private const int BusyAgents = 10;
     private const int RequestsPerSecond = 100;
     private const int PieceOfTransfer = 32 * 1024;
+    private const int ShortOutage = 2, LongOutage = 20; // seconds
+
+    /// <summary>After the short outage, the time and the failed requests may be this share of the baseline's.</summary>
+    private const double MaxShare = 0.5;
 
     /// <summary>HAProxy is killed and stays away for a while. No session may end.</summary>
-    public static async Task<IReadOnlyList<ScaleFigure>> RunBalancerAsync(StandingFleet fleet, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<ScaleFigure>> RunBalancerAsync(StandingFleet fleet, bool isHeld, CancellationToken cancellationToken)
     {
-        (int Seconds, bool IsHeld)[] outages = fleet.Sizes.IsWhole ? [(2, false), (20, false), (2, true), (20, true)] : [(2, true), (20, true)];
+        int[] outages = fleet.Sizes.IsWhole || isHeld ? [ShortOutage, LongOutage] : [ShortOutage];
         var time = fleet.Context.Time;
         FleetSession[] idle = [.. fleet.PoolSessions, .. fleet.OtherSessions];
         List<ScaleFigure> figures = [];
-        foreach (var (seconds, isHeld) in outages)
+        foreach (var seconds in outages)
         {
             var what = $"HAProxy away for {seconds} s{Held(isHeld)}";
             fleet.Context.Say(what);
@@ -25,26 +29,32 @@ internal static class OutageCases
             var busy = await fleet.OpenAsync([.. Enumerable.Range(0, BusyAgents).Select(AgentsVerb.DatabaseId)], each: 1, cancellationToken);
             var over = new TaskCompletionSource();
             var transfers = Task.WhenAll(busy.Select(session => TransferAsync(session, over.Task, time, cancellationToken)));
-            await using var requests = new EndpointLoad(fleet.Nodes[1], BusyAgents, RequestsPerSecond, time);
+            var effort = new FleetEffort(fleet);
+            var requests = new EndpointLoad(fleet.Nodes[1], BusyAgents, RequestsPerSecond, time);
             TimeSpan resumed;
-            using (Hold(fleet, isHeld))
+            ScaleFigure[] cpu;
+            await using (requests)
             {
+                using var limit = Hold(fleet, isHeld);
                 await Task.Delay(TimeSpan.FromSeconds(1), time, cancellationToken);
                 await fleet.KillBalancerAsync();
                 await Task.Delay(TimeSpan.FromSeconds(seconds), time, cancellationToken);
                 fleet.StartBalancer();
                 var start = time.GetTimestamp();
                 await fleet.WaitForAsync("pico_tunnels_resuming", waiting => waiting == 0, cancellationToken);
-                resumed = time.GetElapsedTime(start);
+                (resumed, cpu) = (time.GetElapsedTime(start), effort.ReadCpu(what));
             }
 
             over.SetResult();
             await transfers;
+            var counts = await effort.CountAsync(what, maxHandshakes: null, cancellationToken);
             var ended = await FleetSession.CountEndedAsync([.. idle, .. busy], cancellationToken) - endedBefore;
             Array.ForEach(busy, session => session.Dispose());
             figures.Add(ScaleFigure.AtMost($"{what}: sessions that ended, of {idle.Length + busy.Length - endedBefore:N0}", ended, 0, null, "N0", ""));
-            figures.Add(new($"{what}: from its return until no tunnel waits", $"{resumed.TotalSeconds:N0} s"));
-            figures.Add(new($"{what}: requests that failed", $"{requests.Failed:N0} of {requests.Sent:N0}"));
+            double? share = seconds == ShortOutage ? MaxShare : null;
+            figures.Add(new($"{what}: from its return until no tunnel waits", $"{resumed.TotalSeconds:N1} s") { Number = resumed.TotalSeconds, MaxShare = share });
+            figures.Add(new($"{what}: requests that failed", $"{requests.Failed:N0} of {requests.Sent:N0}") { Number = requests.Failed, MaxShare = share });
+            figures.AddRange([.. cpu, .. counts]);
         }
 
         return figures;
@@ -59,7 +69,8 @@ internal static class OutageCases
         {
             var what = $"all nodes killed{Held(isHeld)}";
             fleet.Context.Say(what);
-            await Task.WhenAll(fleet.Nodes.Select(node => node.KillAsync().AsTask()));
+            var effort = new FleetEffort(fleet, areNodesDown: true);
+            await fleet.KillNodesAsync();
             fleet.CloseSessions();
             var start = time.GetTimestamp();
             var starting = Task.WhenAll(fleet.Nodes.Select(node => node.RestartAsync(cancellationToken)));
@@ -72,6 +83,7 @@ internal static class OutageCases
             FleetSession[] sessions =
                 [.. await fleet.OpenToEachAgentAsync(each: 1, cancellationToken), .. await fleet.OpenAsync([StandingFleet.Pool], each: 1, cancellationToken)];
             figures.Add(new($"{what}: until every agent has served a session", $"{time.GetElapsedTime(start).TotalSeconds:N0} s"));
+            figures.AddRange([.. effort.ReadCpu(what), .. await effort.CountAsync(what, maxHandshakes: null, cancellationToken)]);
             Array.ForEach(sessions, session => session.Dispose());
         }
 

@@ -11,11 +11,11 @@ namespace Pico.Benchmarks.Scale.Fleet;
 /// <code>
 ///   sessions ── three nodes ── HAProxy ══ agents ── services
 /// </code>
-/// The agent with the large pool is the shipped program, and has one tunnel. The others share two processes.
+/// Each agent is the shipped program. The one with the large pool has one tunnel, and the others have two.
 /// </summary>
-internal sealed class StandingFleet(ScaleContext context) : IAsyncDisposable
+internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IAsyncDisposable
 {
-    /// <summary>The names and endpoints of the agents that are programs: the one with the pool, and two behind a long line.</summary>
+    /// <summary>The names and endpoints of the agents with one tunnel: the one with the pool, and two behind a long line.</summary>
     public const string Pool = "pool", FarPool = "far-pool", FarOther = "far-other";
 
     /// <summary>The share of a core of a node that is held back.</summary>
@@ -23,18 +23,28 @@ internal sealed class StandingFleet(ScaleContext context) : IAsyncDisposable
 
     private const int FirstPort = 20_000;
 
+    /// <summary>More handshakes at once would starve one another on a small machine.</summary>
+    private const int StartedAtOnce = 20;
+
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan MetricsInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan LogInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly Stack<IAsyncDisposable> _parts = [];
-    private readonly string[] _endpoints = [Pool, FarPool, FarOther, .. Enumerable.Range(0, context.Sizes.Fleet.Agents).Select(AgentsVerb.DatabaseId)];
+    private readonly string[] _endpoints = [Pool, FarPool, FarOther, .. Enumerable.Range(0, sizes.Agents).Select(AgentsVerb.DatabaseId)];
     private int _balancerPort;
     private ManagedProcess? _balancer;
 
     public ScaleContext Context => context;
 
-    public FleetSizes Sizes => context.Sizes.Fleet;
+    public FleetSizes Sizes => sizes;
 
     public List<PicoNode> Nodes { get; } = [];
+
+    public Balancer Balancer => field ??= new Balancer(context, Nodes);
+
+    /// <summary>The standing agents.</summary>
+    public List<ManagedProcess> Agents { get; } = [];
 
     public ManagedProcess PoolAgent { get; private set; } = null!;
 
@@ -43,7 +53,7 @@ internal sealed class StandingFleet(ScaleContext context) : IAsyncDisposable
     public IReadOnlyList<FleetSession> OtherSessions { get; private set; } = [];
 
     /// <summary>How many tunnels the standing agents have together.</summary>
-    public int Tunnels => (2 * Sizes.Agents) + 1;
+    public int Tunnels => (2 * Sizes.Agents) + (Sizes.Pool > 0 ? 1 : 0);
 
     /// <summary>Where the node with that index takes the clients of <paramref name="endpoint"/>. Its address depends on this process, so runs do not collide.</summary>
     public IPEndPoint AddressOf(int node, string endpoint) => new(
@@ -58,11 +68,12 @@ internal sealed class StandingFleet(ScaleContext context) : IAsyncDisposable
         _parts.Push(DatabaseService.Start(database, context.Time));
         var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         var join = string.Join(',', ports[..3].Select(own => $"127.0.0.1:{own.Gossip}"));
-        for (var i = 0; i < 3; i++)
+        for (var i = 0; i < Sizes.Nodes; i++)
         {
+            string[] cluster = Sizes.Nodes == 1 ? [] : ["--cluster.key", key, "--cluster.join", join];
             string[] options =
             [
-                "--cluster.key", key, "--cluster.bind-addr", $"127.0.0.1:{ports[i].Gossip}", "--cluster.join", join,
+                .. cluster, "--cluster.bind-addr", $"127.0.0.1:{ports[i].Gossip}",
                 "--proxy.ports", string.Join(',', _endpoints.Select(id => $"{id}={AddressOf(i, id)}")),
             ];
             Nodes.Add(await PicoNode.StartAsync($"node-{i + 1}", context, ports[i], options, cancellationToken));
@@ -70,10 +81,22 @@ internal sealed class StandingFleet(ScaleContext context) : IAsyncDisposable
         }
 
         StartBalancer();
-        context.Say($"{Sizes.Agents + 1:N0} agents connect");
-        var plan = new HerdPlan([$"wss://127.0.0.1:{_balancerPort}"], $"127.0.0.1:{web}", Sizes.Agents, Tunnels: 2) { Database = $"127.0.0.1:{database}" };
-        _parts.Push(new AgentHerd(plan, context));
-        _parts.Push(PoolAgent = StartAgent(Pool, database, "127.0.0.1", space: null));
+        context.Say($"{Sizes.Agents:N0} agents connect, with the key exchange {await KeyExchange.ReadAsync(ports[0].Upstream, cancellationToken)}");
+        foreach (var group in Enumerable.Range(0, Sizes.Agents).Chunk(StartedAtOnce))
+        {
+            foreach (var number in group)
+            {
+                var name = AgentsVerb.EndpointId(number);
+                var endpoints = $"{name}/127.0.0.1:{web},{AgentsVerb.DatabaseId(number)}/tcp://127.0.0.1:{database}";
+                Agents.Add(StartAgent(name, ["--endpoints", endpoints], "127.0.0.1", space: null));
+            }
+
+            await WaitUntilRegisteredAsync(cancellationToken);
+        }
+
+        if (Sizes.Pool == 0)
+            return;
+        Agents.Add(PoolAgent = StartAgent(Pool, database, "127.0.0.1", space: null));
         if (await WaitForAsync("pico_tunnels", tunnels => tunnels >= Tunnels, cancellationToken) is var found && found < Tunnels)
             throw new BenchmarkException($"The nodes have {found} of {Tunnels} tunnels.\n{Nodes[0].LastLines()}");
 
@@ -82,7 +105,7 @@ internal sealed class StandingFleet(ScaleContext context) : IAsyncDisposable
         OtherSessions = await OpenToEachAgentAsync(Sizes.SessionsEach, cancellationToken);
     }
 
-    /// <summary>Opens sessions to each agent of the two shared processes.</summary>
+    /// <summary>Opens sessions to each agent with two tunnels.</summary>
     public Task<FleetSession[]> OpenToEachAgentAsync(int each, CancellationToken cancellationToken) => OpenAsync(_endpoints[3..], each, cancellationToken);
 
     /// <summary>Opens sessions to each endpoint, through all nodes in turn.</summary>
@@ -90,40 +113,47 @@ internal sealed class StandingFleet(ScaleContext context) : IAsyncDisposable
         [.. endpoints.SelectMany(id => Enumerable.Repeat(id, each)).Select((id, i) => AddressOf(i % Nodes.Count, id))], context.Time, cancellationToken);
 
     /// <summary>Starts the shipped agent with one tunnel, for a service on the loopback of <paramref name="space"/>.</summary>
-    public ManagedProcess StartAgent(string name, int servicePort, string balancerHost, NetworkSpace? space)
-    {
-        var credentials = context.Workspace.Credentials;
-        var token = Path.Combine(credentials.Folder, $"{name}.token");
-        File.WriteAllText(token, credentials.Mint(name, context.Time.GetUtcNow()));
-        string[] command =
-        [
-            context.Pico.Agent, "agent", "--name", name, "--endpoints", $"{name}/tcp://127.0.0.1:{servicePort}", "--connections", "1",
-            "--server", $"wss://{balancerHost}:{_balancerPort}", "--server-tls.ca-file", credentials.Certificate,
-            "--server-tls.server-name", Credentials.ServerName, "--token-file", token, "--http-proxy", "none", "--grace-period", "1s",
-        ];
-        return space is null ? new(name, command[0], command[1..], context.Time) : new(name, Tool.Find("ip"), space.Exec(command), context.Time);
-    }
+    public ManagedProcess StartAgent(string name, int servicePort, string balancerHost, NetworkSpace? space) =>
+        StartAgent(name, ["--endpoints", $"{name}/tcp://127.0.0.1:{servicePort}", "--connections", "1"], balancerHost, space);
 
     /// <summary>Starts HAProxy in front of the nodes.</summary>
-    public void StartBalancer() => _balancer = StartHAProxy($"127.0.0.1:{_balancerPort}");
+    public void StartBalancer() => _balancer = Balancer.Start($"127.0.0.1:{_balancerPort}");
 
     /// <summary>Starts another HAProxy at the vendor's end of <paramref name="line"/>.</summary>
-    public ManagedProcess StartBalancer(Line line) => StartHAProxy($"{Line.CloudHost}:{_balancerPort} namespace {line.Cloud.Name}");
+    public ManagedProcess StartBalancer(Line line) => Balancer.Start($"{Line.CloudHost}:{_balancerPort} namespace {line.Cloud.Name}");
 
     /// <summary>Ends HAProxy as a crash does.</summary>
     public async Task KillBalancerAsync()
     {
         if (_balancer is null)
             return;
-        await _balancer.KillAsync();
+        await _balancer.KillAsync(entireProcessTree: false);
         await _balancer.DisposeAsync();
         _balancer = null;
+    }
+
+    /// <summary>Ends all nodes as a crash does.</summary>
+    public Task KillNodesAsync() => Task.WhenAll(Nodes.Select(node => node.KillAsync().AsTask()));
+
+    /// <summary>Waits until the nodes have logged both endpoints of each agent with two tunnels twice since their start. Gives how long that took.</summary>
+    public async Task<TimeSpan> WaitUntilRegisteredAsync(CancellationToken cancellationToken)
+    {
+        var (start, wanted) = (context.Time.GetTimestamp(), 2 * 2 * Math.Min(Agents.Count, Sizes.Agents));
+        while (Nodes.Sum(node => node.Registered) is var found && found < wanted)
+        {
+            Nodes.ForEach(node => node.ThrowIfExited());
+            if (context.Time.GetElapsedTime(start) > Patience)
+                throw new BenchmarkException($"The nodes have {found} of {wanted} registrations.\n{Agents[^1].LastLines()}");
+            await Task.Delay(LogInterval, context.Time, cancellationToken);
+        }
+
+        return context.Time.GetElapsedTime(start);
     }
 
     /// <summary>Waits until the sum of a metric over all nodes is right, but not for ever. Gives the last sum.</summary>
     public async Task<double> WaitForAsync(string metric, Predicate<double> isRight, CancellationToken cancellationToken)
     {
-        for (var start = context.Time.GetTimestamp(); ; await Task.Delay(TimeSpan.FromSeconds(1), context.Time, cancellationToken))
+        for (var start = context.Time.GetTimestamp(); ; await Task.Delay(MetricsInterval, context.Time, cancellationToken))
         {
             Nodes.ForEach(node => node.ThrowIfExited());
             var sum = (await Task.WhenAll(Nodes.Select(node => node.ReadMetricAsync(metric, cancellationToken)))).Sum();
@@ -142,30 +172,28 @@ internal sealed class StandingFleet(ScaleContext context) : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         CloseSessions();
+        foreach (var agent in Agents)
+        {
+            await agent.KillAsync(entireProcessTree: false);
+            await agent.DisposeAsync();
+        }
+
         await KillBalancerAsync();
         foreach (var part in _parts)
             await part.DisposeAsync();
     }
 
-    private ManagedProcess StartHAProxy(string bind)
+    private ManagedProcess StartAgent(string name, string[] options, string balancerHost, NetworkSpace? space)
     {
-        var path = Path.Combine(context.Workspace.Temporary, $"haproxy-{Guid.NewGuid():N}.cfg");
-        File.WriteAllText(path, $"""
-            global
-              nbthread 1
-              maxconn 8000
-            listen tunnels
-              mode tcp
-              maxconn 8000
-              balance roundrobin
-              option redispatch
-              timeout connect 5s
-              timeout client 1h
-              timeout server 1h
-              bind {bind}
-              {string.Join("\n  ", Nodes.Select(node => $"server {node.Name} 127.0.0.1:{node.Ports.Upstream}"))}
-
-            """);
-        return new ManagedProcess("HAProxy", Tool.Find("haproxy"), ["-db", "-f", path], context.Time);
+        var credentials = context.Workspace.Credentials;
+        var token = Path.Combine(credentials.Folder, $"{name}.token");
+        File.WriteAllText(token, credentials.Mint(name, context.Time.GetUtcNow()));
+        string[] command =
+        [
+            context.Pico.Agent, "agent", "--name", name, .. options,
+            "--server", $"wss://{balancerHost}:{_balancerPort}", "--server-tls.ca-file", credentials.Certificate,
+            "--server-tls.server-name", Credentials.ServerName, "--token-file", token, "--http-proxy", "none", "--grace-period", "1s",
+        ];
+        return space is null ? new(name, command[0], command[1..], context.Time) : new(name, Tool.Find("ip"), space.Exec(command), context.Time);
     }
 }

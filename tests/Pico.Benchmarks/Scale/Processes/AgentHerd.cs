@@ -10,9 +10,6 @@ namespace Pico.Benchmarks.Scale.Processes;
 /// <param name="EndpointsPerAgent">How many endpoints each of them has.</param>
 internal sealed record HerdPlan(IReadOnlyList<string> Servers, string Service, int Agents, int Tunnels = 1, int EndpointsPerAgent = 1)
 {
-    /// <summary>A TCP service, <c>host:port</c>. With it each agent is a customer: it has that as one more endpoint, and a token of its own.</summary>
-    public string Database { get; init; } = "";
-
     /// <summary>How many endpoints there are.</summary>
     public int Endpoints => Agents * EndpointsPerAgent;
 }

@@ -34,12 +34,11 @@ internal static class AgentsVerb
         var endpoints = new Argument<int>("endpoints");
         var perSecond = new Argument<int>("per-second");
         var credentials = new Argument<string>("credentials");
-        var database = new Argument<string>("database");
-        var command = new Command(Name, "Many agents in one process.") { servers, service, first, count, tunnels, endpoints, perSecond, credentials, database };
+        var command = new Command(Name, "Many agents in one process.") { servers, service, first, count, tunnels, endpoints, perSecond, credentials };
         command.Hidden = true;
         command.SetAction((parsed, cancellation) => RunAsync(
             parsed.GetValue(servers)!.Split(','), parsed.GetValue(service)!, parsed.GetValue(first), parsed.GetValue(count), parsed.GetValue(tunnels),
-            parsed.GetValue(endpoints), parsed.GetValue(perSecond), new Credentials(parsed.GetValue(credentials)!), parsed.GetValue(database)!, cancellation));
+            parsed.GetValue(endpoints), parsed.GetValue(perSecond), new Credentials(parsed.GetValue(credentials)!), cancellation));
         return command;
     }
 
@@ -62,7 +61,7 @@ internal static class AgentsVerb
         return new ManagedProcess(
             $"agents from {first}", Path.Combine(AppContext.BaseDirectory, "Pico.Benchmarks"),
             [Name, string.Join(',', herd.Servers), herd.Service, Text(first), Text(count), Text(herd.Tunnels), Text(herd.EndpointsPerAgent), Text(perSecond),
-                context.Workspace.Credentials.Folder, herd.Database], context.Time, AsTheProgram,
+                context.Workspace.Credentials.Folder], context.Time, AsTheProgram,
             onLine: line =>
             {
                 if (line.StartsWith(Said, StringComparison.Ordinal))
@@ -71,8 +70,7 @@ internal static class AgentsVerb
     }
 
     private static async Task<int> RunAsync(
-        string[] servers, string service, int first, int count, int tunnels, int endpoints, int perSecond, Credentials credentials, string database,
-        CancellationToken cancellation)
+        string[] servers, string service, int first, int count, int tunnels, int endpoints, int perSecond, Credentials credentials, CancellationToken cancellation)
     {
         var ready = 0;
         using var pace = new PeriodicTimer(Pace, TimeProvider.System);
@@ -92,12 +90,6 @@ internal static class AgentsVerb
         async Task ServeAsync(int from)
         {
             var options = Options(servers, service, from, tunnels, endpoints, credentials);
-            if (database.Length > 0)
-            {
-                options.Endpoints = [.. options.Endpoints, .. EndpointSpecParser.Parse([$"{DatabaseId(from)}/tcp://{database}"], new List<string>())];
-                options.Token = credentials.Mint(options.Name, TimeProvider.System.GetUtcNow());
-            }
-
             await using var agent = new PicoAgent(options, NullLoggerFactory.Instance, TimeProvider.System);
             var serving = agent.RunAsync(cancellation);
             await agent.WhenReady;

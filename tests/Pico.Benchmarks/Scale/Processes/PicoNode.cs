@@ -11,6 +11,7 @@ internal sealed class PicoNode : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly Func<ManagedProcess> _start;
     private ManagedProcess _process;
+    private int _registered;
 
     private PicoNode(string name, string executable, NodePorts ports, IEnumerable<string> more, TimeProvider time)
     {
@@ -27,7 +28,7 @@ internal sealed class PicoNode : IAsyncDisposable
             "--node-id", name,
             .. more,
         ];
-        _start = () => new ManagedProcess(name, executable, arguments, time);
+        _start = () => new ManagedProcess(name, executable, arguments, time, onLine: CountRegistered);
         _process = _start();
     }
 
@@ -37,6 +38,9 @@ internal sealed class PicoNode : IAsyncDisposable
 
     /// <summary>Another one after <see cref="RestartAsync"/>.</summary>
     public int ProcessId => _process.Id;
+
+    /// <summary>How many registrations it has logged since its last start. To ask it again and again would add to its CPU.</summary>
+    public int Registered => Volatile.Read(ref _registered);
 
     /// <summary>Where agents connect to.</summary>
     public string TunnelUrl => $"wss://127.0.0.1:{Ports.Upstream}";
@@ -64,11 +68,12 @@ internal sealed class PicoNode : IAsyncDisposable
     public string LastLines() => _process.LastLines();
 
     /// <summary>Ends it as a crash does.</summary>
-    public ValueTask KillAsync() => _process.KillAsync();
+    public ValueTask KillAsync() => _process.KillAsync(entireProcessTree: false);
 
     /// <summary>Starts it again where it was.</summary>
     public Task RestartAsync(CancellationToken cancellation)
     {
+        Volatile.Write(ref _registered, 0);
         _process = _start();
         return WaitUntilReadyAsync(cancellation);
     }
@@ -103,6 +108,12 @@ internal sealed class PicoNode : IAsyncDisposable
         _client.Dispose();
         await _process.KillAsync();
         await _process.DisposeAsync();
+    }
+
+    private void CountRegistered(string line)
+    {
+        if (line.Contains(") registered ", StringComparison.Ordinal))
+            Interlocked.Increment(ref _registered);
     }
 
     private async Task WaitUntilReadyAsync(CancellationToken cancellation)

@@ -69,12 +69,8 @@ internal sealed partial class QuietFleet(ScaleContext context, int tunnels) : IA
         await Node.WaitForMetricAsync("pico_tunnels", tunnels, Patience, cancellation);
     }
 
-    /// <summary>The key exchange that this machine's OpenSSL agrees with the node. The agents follow the same configuration.</summary>
-    public async Task<string> ReadKeyExchangeAsync(CancellationToken cancellation)
-    {
-        var (output, _) = await Tool.RunAsync("sh", ["-c", $"openssl s_client -brief -connect 127.0.0.1:{Node.Ports.Upstream} </dev/null"], cancellation);
-        return KeyExchange().Match(output) is { Success: true } found ? found.Groups[1].Value : "unknown";
-    }
+    /// <inheritdoc cref="KeyExchange.ReadAsync"/>
+    public Task<string> ReadKeyExchangeAsync(CancellationToken cancellation) => KeyExchange.ReadAsync(Node.Ports.Upstream, cancellation);
 
     /// <summary>Opens the idle sessions. The caller closes them.</summary>
     public Task<FleetSession[]> OpenPoolAsync(CancellationToken cancellation) => FleetSession.OpenAsync(
@@ -145,9 +141,6 @@ internal sealed partial class QuietFleet(ScaleContext context, int tunnels) : IA
         if (_node is not null)
             await _node.DisposeAsync();
     }
-
-    [GeneratedRegex(@"(?:Temp Key: (?:ECDH, )?|Negotiated TLS1.3 group: )(\w+)")]
-    private static partial Regex KeyExchange();
 
     [GeneratedRegex(@"\bsegs_(?:in|out):(\d+)")]
     private static partial Regex Segments();

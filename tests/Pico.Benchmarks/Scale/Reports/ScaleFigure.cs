@@ -1,3 +1,5 @@
+using Pico.Benchmarks.Reports;
+
 namespace Pico.Benchmarks.Scale.Reports;
 
 /// <summary>One line of a part's table.</summary>
@@ -8,6 +10,24 @@ internal sealed record ScaleFigure(string What, string Value, string Goal = "")
 {
     /// <summary>True if it is not what it has to be.</summary>
     public bool IsMissed { get; init; }
+
+    /// <summary>The figure as a number, if it has a <see cref="MaxShare"/>.</summary>
+    public double Number { get; init; }
+
+    /// <summary>The share of a baseline's figure that it may be at most; null if there is no such bound.</summary>
+    public double? MaxShare { get; init; }
+
+    /// <summary>Puts the figure of the same name in <paramref name="baseline"/> beside it, and judges it by that.</summary>
+    public ScaleFigure Against(IEnumerable<ScaleFigure> baseline)
+    {
+        if (baseline.FirstOrDefault(other => other.What == What) is not { } same)
+            return this;
+        var both = this with { Value = $"{Value} ({same.Value})" };
+        if (MaxShare is not { } share)
+            return both;
+        var isMissed = Number > share * same.Number;
+        return both with { Goal = FormattableString.Invariant($"at most {share} of the baseline's: {(isMissed ? "missed" : "met")}"), IsMissed = isMissed };
+    }
 
     /// <summary>A figure that has to be at most <paramref name="required"/>, and is meant to be at most <paramref name="aimed"/>.</summary>
     public static ScaleFigure AtMost(string what, double value, double required, double? aimed, string format, string unit)
@@ -28,4 +48,10 @@ internal sealed record ScaleResult(string Ran, IReadOnlyList<ScaleFigure> Figure
 {
     /// <summary>Its few figures for <c>docs/benchmarks.md</c>, in Markdown; null if the page has no section for it.</summary>
     public string? Summary { get; init; }
+
+    /// <summary>A result whose summary is its whole table, and a <paramref name="note"/> below it.</summary>
+    public static ScaleResult WithTable(string ran, IReadOnlyList<ScaleFigure> figures, string note) => new(ran, figures)
+    {
+        Summary = $"{MarkdownTable.Of(["what", "measured", "goal"], figures.Select(figure => new[] { figure.What, figure.Value, figure.Goal }))}\n{note}",
+    };
 }
