@@ -4,7 +4,7 @@ namespace Pico.Options.Files;
 
 /// <summary>
 /// Where the server's access log or the agent's connection log goes. A file is appended to.
-/// When it was moved away or cut off (log rotation) it is opened again, found by looking at most once a second.
+/// When it was moved away or cut off (log rotation) it is opened again. Each write looks first, since the old file may be compressed and deleted at once.
 /// SIGHUP makes it open the file again in any case. One writer.
 /// </summary>
 public sealed class LogOutput(string output, TimeProvider time) : IDisposable
@@ -12,13 +12,10 @@ public sealed class LogOutput(string output, TimeProvider time) : IDisposable
     /// <summary>What stands for standard output.</summary>
     public const string StandardOutput = "stdout";
 
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
-
     private readonly bool _isFile = !IsStandardOutput(output);
     private Stream? _stream;
     private SafeFileHandle? _handle;
     private long _length;
-    private long _lookedAt;
     private FileWatcher? _hangUp;
     private volatile bool _mustReopen;
 
@@ -35,7 +32,7 @@ public sealed class LogOutput(string output, TimeProvider time) : IDisposable
     /// <summary>Writes whole lines, and flushes. Throws what the file system says, also if the reader of a pipe has gone.</summary>
     public void Write(ReadOnlySpan<byte> lines)
     {
-        if (_isFile && _stream is { CanSeek: true } && (_mustReopen || (time.GetElapsedTime(_lookedAt) >= LookInterval && WasRotated())))
+        if (_isFile && _stream is { CanSeek: true } && (_mustReopen || MayBeRotated()))
             Close();
         _stream ??= Open();
         while (_cutAt < _cutLine.Length)
@@ -84,7 +81,6 @@ public sealed class LogOutput(string output, TimeProvider time) : IDisposable
     {
         _hangUp ??= new FileWatcher(Timeout.InfiniteTimeSpan, time, () => _mustReopen = true);
         _mustReopen = false;
-        _lookedAt = time.GetTimestamp();
         if (!_isFile)
         {
             _handle = OperatingSystem.IsLinux() ? Descriptor.StandardOutput() : null;
@@ -101,12 +97,12 @@ public sealed class LogOutput(string output, TimeProvider time) : IDisposable
         return file;
     }
 
-    // A new file at the path, and the same one cut off, are shorter than what was written.
-    private bool WasRotated()
+    // .NET does not tell a file's identity. But another file has another length or time than the open one, unless both are empty.
+    // A wrong suspicion only opens the same file again.
+    private bool MayBeRotated()
     {
-        _lookedAt = time.GetTimestamp();
         var file = new FileInfo(output);
-        return !file.Exists || file.Length < _length;
+        return !file.Exists || _length == 0 || file.Length != _length || file.LastWriteTimeUtc != File.GetLastWriteTimeUtc(_handle!);
     }
 
     private void Close()

@@ -150,10 +150,8 @@ public sealed class AccessLogTests(ITestOutputHelper output)
         log.Write("one\n"u8);
         File.Move(path, path + ".1");
         log.Write("two\n"u8);
-        time.Advance(TimeSpan.FromSeconds(2));
-        log.Write("three\n"u8);
-        Assert.Equal("one\ntwo\n", File.ReadAllText(path + ".1"));
-        Assert.Equal("three\n", File.ReadAllText(path));
+        Assert.Equal("one\n", File.ReadAllText(path + ".1"));
+        Assert.Equal("two\n", File.ReadAllText(path));
     }
 
     [Fact]
