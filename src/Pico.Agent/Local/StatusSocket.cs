@@ -30,7 +30,23 @@ internal static class StatusSocket
         catch (Exception e) when (e is SocketException or IOException or UnauthorizedAccessException or ArgumentException)
         {
             socket.Dispose();
-            throw new AgentConfigurationException([$"The status socket {path} cannot be made: {Cause.Of(e)}."]);
+            throw new AgentConfigurationException([$"The status socket {path} cannot be made: {Cause.Of(FindFileFault(path, e) ?? e)}."]);
+        }
+    }
+
+    // .NET has no socket error for a read-only file system, and calls a missing folder a wrong address. Making a file there names the cause.
+    private static Exception? FindFileFault(string path, Exception failure)
+    {
+        if (failure is not SocketException { SocketErrorCode: SocketError.SocketError or SocketError.AddressNotAvailable })
+            return null;
+        try
+        {
+            new FileStream(path, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0, FileOptions.DeleteOnClose).Dispose();
+            return null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return e;
         }
     }
 

@@ -6,6 +6,7 @@ using System.Globalization;
 using Pico.Configuration.Completion;
 using Pico.Options;
 using Pico.Options.Definitions;
+using Pico.Options.Files;
 
 namespace Pico.Configuration.Commands;
 
@@ -34,6 +35,8 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
     /// <summary>Runs with the process's environment and console.</summary>
     public Task<int> RunAsync(IReadOnlyList<string> args)
     {
+        StandardStreams.FillClosed();
+        LastWords.Prepare(name);
         if (CompletesInline(args))
         {
             // One thread for each two cores sees the events: fewer threads find more events each time they wake.
@@ -87,6 +90,11 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
                 return await verb.RunAsync(parse, args, environment);
             UsageReport.WriteNoVerb(error, name, verbs, parse.UnmatchedTokens);
             return ExitCode.Usage;
+        }
+        catch (Exception e) when (LastWords.IsNoMemory(e))
+        {
+            await error.WriteLineAsync($"{name}: {LastWords.NoMemory}");
+            return ExitCode.Failure;
         }
         catch (Exception e)
         {

@@ -13,12 +13,27 @@ internal static class Descriptor
 {
     private const int Interrupted = 4; // EINTR
     private const int WouldBlock = 11; // EAGAIN
+    private const int GetDescriptorFlags = 1; // F_GETFD
+    private const int ReadOnly = 0; // O_RDONLY
+    private const int ReadWrite = 2; // O_RDWR
     private const int SetFlags = 4; // F_SETFL
     private const int Append = 0x400; // O_APPEND
     private const short Writable = 4; // POLLOUT
 
     /// <summary>Standard output, which stays open when the handle is disposed.</summary>
     public static SafeFileHandle StandardOutput() => new(1, ownsHandle: false);
+
+    /// <summary>Opens <c>/dev/null</c> for each standard descriptor that is closed. Standard output then takes no write, so nothing is lost silently.</summary>
+    public static void FillStandard()
+    {
+        // A new descriptor gets the lowest free number.
+        for (var number = 0; number <= 2; number++)
+        {
+            using var handle = new SafeFileHandle(number, ownsHandle: false);
+            if (Control(handle, GetDescriptorFlags, 0) < 0)
+                _ = Open(ref MemoryMarshal.GetReference("/dev/null\0"u8), number == 1 ? ReadOnly : ReadWrite);
+        }
+    }
 
     /// <summary>Makes each write go to the file's end, whoever else writes to it or cuts it off.</summary>
     public static void AlwaysAppend(SafeFileHandle file) => _ = Control(file, SetFlags, Append);
@@ -48,6 +63,10 @@ internal static class Descriptor
     [DllImport("libc", EntryPoint = "fcntl")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int Control(SafeFileHandle file, int command, int flags);
+
+    [DllImport("libc", EntryPoint = "open")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int Open(ref byte path, int flags);
 
     [DllImport("libc", EntryPoint = "poll")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

@@ -11,6 +11,16 @@ public static class StandardStreams
     /// <summary>Call it before any log is opened. Both streams must take writes after they were disposed.</summary>
     public static void Replace(Stream output, Stream error) => (_output, _error) = (output, error);
 
+    /// <summary>
+    /// Call it first. A parent may have closed some of the three streams. The console would then throw, or the next socket would take such a
+    /// number, and get the log.
+    /// </summary>
+    public static void FillClosed()
+    {
+        if (OperatingSystem.IsLinux())
+            Descriptor.FillStandard();
+    }
+
     /// <summary>Standard output.</summary>
     public static Stream OpenOutput() => _output ?? Console.OpenStandardOutput();
 
