@@ -1,5 +1,7 @@
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
+using Pico.Agent.Forwarding;
+using Pico.Options;
 
 namespace Pico.Agent;
 
@@ -58,6 +60,12 @@ public sealed class AgentOptions
     /// <summary>TCP's congestion control for tunnels, where the kernel permits it; <c>system</c> leaves the kernel's default. Default <c>bbr</c>.</summary>
     public string CongestionControl { get; set; } = Tunnel.Lines.CongestionControl.Default;
 
+    /// <summary>The bits per second that all streams together may use, in each direction. Default 0: no limit.</summary>
+    public long MaxBandwidth { get; set; }
+
+    /// <summary>How the agent divides its memory. Default: by the limit of this process.</summary>
+    internal MemoryPlan Memory { get; set; } = MemoryPlan.OfProcess;
+
     /// <summary>How long a connect to the server may take, for each of its addresses. Default 5 s.</summary>
     public TimeSpan ServerConnectTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
@@ -111,6 +119,8 @@ public sealed class AgentOptions
             errors.Add("The HTTP proxy is none; give http://host:port, https://host:port or none.");
         if (!Tunnel.Lines.CongestionControl.IsValid(CongestionControl))
             errors.Add($"\"{CongestionControl}\" is no congestion control; give {Tunnel.Lines.CongestionControl.Allowed}.");
+        if (MaxBandwidth is not (0 or (>= Bandwidth.Least and <= Bandwidth.Greatest)))
+            errors.Add($"The bandwidth is {MaxBandwidth} bits per second; give {Bandwidth.Least} to {Bandwidth.Greatest}, or 0 for no limit.");
         RequireRange(Connections, 1, 16, "The number of connections", errors);
         RequireRange(MaxConcurrentConnects, 1, ushort.MaxValue, "The number of concurrent connects", errors);
         RequirePositive(ReconnectMinDelay, "The least reconnect delay", errors);

@@ -17,9 +17,6 @@ public sealed partial class PicoAgent : IAsyncDisposable
     /// <summary>Where a server takes tunnels.</summary>
     internal const string TunnelPath = "/pico/v1/tunnel";
 
-    /// <summary>What all streams together may take for reading from services, beyond 4 KiB for each that has something to read.</summary>
-    private const long ReceiveBudgetBytes = 4 * 1024 * 1024;
-
     /// <summary>
     /// How long a drained agent waits for a stop signal before it exits, so that its supervisor can restart it.
     /// </summary>
@@ -68,7 +65,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
         _table = new EndpointTable(time, _logger) { GracePeriod = options.GracePeriod };
         UpdateEndpoints();
 
-        var pump = new BytePump(new ReceiveBuffers(ReceiveBudgetBytes), time, _traffic);
+        var pump = new BytePump(new ReceiveBuffers(options.Memory.Reads), time, _traffic, maxBandwidth: options.MaxBandwidth);
         var connector = new ServerConnector(options.ServerTls, options.HttpProxy, options.ServerConnectTimeout, time)
         {
             Congestion = options.CongestionControl,

@@ -107,6 +107,9 @@ public sealed class AgentSettings
             o => o.CongestionControl, (o, v) => o.CongestionControl = v,
             "TCP congestion control for tunnels, where the kernel permits it. system: the kernel's default.")
         .Add(
+            "max-bandwidth", new BandwidthType(), o => o.MaxBandwidth, (o, v) => o.MaxBandwidth = v,
+            "Maximum rate in each direction, for all connections together, such as 10Mbit/s or 2MB/s. No limit if unset.")
+        .Add(
             "server-connect-timeout", OptionTypes.Duration(Moment), o => o.ServerConnectTimeout, (o, v) => o.ServerConnectTimeout = v,
             "Time-out for connecting to each server address.")
         .Add(

@@ -48,6 +48,18 @@ public sealed record TunnelOptions
     /// <summary>The least window of a stream, also when the budget is used up. Default 16 KiB.</summary>
     public int MinWindow { get; init; } = 16 * 1024;
 
+    /// <summary>
+    /// For a side whose readers keep to a rate: it grants credit after this many bytes at the latest, so that the peer sends as evenly as they read.
+    /// Default: none, and a grant waits for a quarter of the window.
+    /// </summary>
+    public int? PacedGrant { get; init; }
+
+    /// <summary>
+    /// True if received data must not take much more memory than its windows. Small windows then use small blocks, and a stream that has
+    /// ended counts against the budget until its owner disposes of it. Default false.
+    /// </summary>
+    public bool HasMemoryLimit { get; init; }
+
     /// <summary>A window grows as if a round trip took at least so many ticks of the tunnel's clock. For a stream that carries a whole tunnel.</summary>
     internal long MinRoundTrip { get; init; }
 

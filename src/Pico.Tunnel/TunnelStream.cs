@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Threading.Tasks.Sources;
+using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Streams;
@@ -121,6 +122,7 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     internal long SendWindow;
     internal ReadOnlySequence<byte> Pending;
     internal bool IsQueued;
+    internal bool KeepsShare; // it has ended, and its window still counts against the budget
     internal TunnelStream? NextQueued;
     internal IdleCredit IdleCredit;
     internal long LastSent; // the timestamp of its last frame
@@ -130,6 +132,9 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     internal TaskCompletionSource? Opened { get; init; }
 
     internal int ReceiveWindowSize => _receiveWindow.Size;
+
+    /// <summary>True if its data goes into small blocks only. The least window could else lie across two blocks that are each twice its size.</summary>
+    internal bool UsesSmallBlocks => _windows.HasMemoryLimit && ReceiveWindowSize < 2 * BlockPool.Medium.MaxBufferSize;
 
     /// <summary>Accepts a stream that the peer opened.</summary>
     public void Accept() => Tunnel.Streams.Accept(this);
@@ -308,7 +313,7 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     internal void OnTaken(int bytes, long unread)
     {
         Traffic?.AddReceived(bytes);
-        if (_receiveWindow.Take(bytes))
+        if (_receiveWindow.Take(bytes, _windows.PacedGrant ?? int.MaxValue))
             Tunnel.Credit.Grant(this, unread);
     }
 

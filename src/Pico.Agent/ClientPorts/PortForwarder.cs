@@ -19,7 +19,6 @@ public sealed partial class PortForwarder : IAsyncDisposable
 {
     private const string ForwardPath = "/pico/v1/forward";
     private const int MaxConnections = 10_000;
-    private const long ReceiveBudgetBytes = 8 * 1024 * 1024;
 
     private readonly PortForwarderOptions _options;
     private readonly TimeProvider _time;
@@ -29,6 +28,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
     private readonly ForwardTunnel _tunnel;
     private readonly BytePump _pump;
     private readonly RunningStreams _running = new();
+    private readonly StreamRoom _memory = new(MemoryPlan.OfProcess);
     private readonly Socket[] _listeners;
 
     /// <summary>
@@ -49,7 +49,8 @@ public sealed partial class PortForwarder : IAsyncDisposable
         var credentials = new CredentialSource(options.Token, options.TokenFile, time, _logger);
         var dialer = new TunnelDialer([options.Server], ForwardPath, connector, credentials, time);
         _tunnel = new ForwardTunnel(dialer, time, _logger);
-        _pump = new BytePump(new ReceiveBuffers(ReceiveBudgetBytes), time, _traffic, servesClients: true);
+        // It keeps nothing for a resume, so its reads may have more than an agent's.
+        _pump = new BytePump(new ReceiveBuffers(2 * MemoryPlan.OfProcess.Reads), time, _traffic, servesClients: true);
         _listeners = ListeningSocket.Listen(options.Listen);
     }
 
@@ -121,6 +122,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
         {
             if (!FileDescriptors.MayKeep(socket, SocketPriority.Low))
                 throw new IOException($"this process is near its limit of {FileDescriptors.Limit} file descriptors; raise it (ulimit -n)");
+            using var place = _memory.TryTake(hasTls: false) ?? throw new IOException($"this process is near its limit of {_memory.Limit}");
             var open = new StreamOpen { EndpointId = _options.EndpointId.ToLowerInvariant(), Protocol = EndpointProtocol.Tcp };
             var stream = await _tunnel.OpenAsync(open, stop);
             if (_failure.Clear())

@@ -15,6 +15,7 @@ namespace Pico.Agent.Forwarding;
 /// (4) The end of one direction is passed on as a half-close; the other lives on.
 /// (5) A reset or failure ends both, on both sides, as a reset: never as an orderly end.
 /// (6) So does a break that no read or write reports, which a <see cref="SocketWatch"/> finds.
+/// (7) Under a limit of bandwidth, each piece waits for its turn. The peer gets credit only for what was sent, so that paces it too.
 /// </summary>
 /// <param name="buffers">What is received goes there.</param>
 /// <param name="time">The clock.</param>
@@ -22,12 +23,15 @@ namespace Pico.Agent.Forwarding;
 /// <param name="servesClients">
 /// The connections are clients', in <c>forward</c>: each gets what its service said before it broke, and then the reset. A service's connection is reset at once.
 /// </param>
-internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, ForwardingStatistics statistics, bool servesClients = false)
+/// <param name="maxBandwidth">The bits per second of all streams together, in each direction; 0 for no limit.</param>
+internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, ForwardingStatistics statistics, bool servesClients = false, long maxBandwidth = 0)
 {
     /// <summary>How long a stream lingers whose service no longer takes data but ended its own orderly: the peer may still be reading the answer.</summary>
     private static readonly TimeSpan LingerTime = TimeSpan.FromSeconds(5);
 
     private readonly SocketWatcher _watcher = new(time);
+    private readonly Pacer? _inbound = maxBandwidth > 0 ? new(maxBandwidth, time) : null;
+    private readonly Pacer? _outbound = maxBandwidth > 0 ? new(maxBandwidth, time) : null;
 
     /// <summary>
     /// Never throws; both ends are closed when it returns. Gives the service's failure, if that ended it. With <paramref name="delivered"/> the service's end ends both directions:
@@ -43,10 +47,11 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
             stream.Abort(StreamError.ServiceReset);
             service.Abort();
         });
-        var toService = SendToServiceAsync(stream, service, delivered);
+        var (inbound, outbound) = (_inbound?.Join(), _outbound?.Join());
+        var toService = SendToServiceAsync(stream, service, delivered, inbound);
         // Each direction may stand still in a wait for the service, which a reset of the stream would not end.
-        stream.OnBroken(_ => OnBroken(stream, service, toService), null); // (5)
-        var failure = await ReceiveFromServiceAsync(stream, service, delivered);
+        stream.OnBroken(_ => OnBroken(stream, service, toService, inbound, outbound), null); // (5)
+        var failure = await ReceiveFromServiceAsync(stream, service, delivered, outbound);
         var end = await toService;
         if (failure is StreamException)
             await ResetAsync(service);
@@ -66,12 +71,14 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
         ServiceClosed,
     }
 
-    private void OnBroken(TunnelStream stream, ServiceConnection service, Task toService)
+    private void OnBroken(TunnelStream stream, ServiceConnection service, Task toService, Pacer.Flow? inbound, Pacer.Flow? outbound)
     {
         if (servesClients && stream.Error is StreamError.ServiceReset or StreamError.TunnelLost)
             _ = ResetAsync(service, toService); // the sending loop comes to the break, or to the end before it, behind the data
         else
             service.Abort();
+        inbound?.Leave();
+        outbound?.Leave();
     }
 
     private async Task ResetAsync(ServiceConnection service, Task? toService = null)
@@ -80,7 +87,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
         service.Abort();
     }
 
-    private async Task<SendEnd> SendToServiceAsync(TunnelStream stream, ServiceConnection service, DeliveredBytes? delivered)
+    private async Task<SendEnd> SendToServiceAsync(TunnelStream stream, ServiceConnection service, DeliveredBytes? delivered, Pacer.Flow? pace)
     {
         var input = stream.Input;
         var reading = true;
@@ -90,10 +97,12 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
             {
                 var result = await input.ReadAsync();
                 // A piece at a time: what was sent is given back before the next is, so that the peer sees how fast the service is.
-                var length = (int)Math.Min(result.Buffer.Length, TunnelStream.FullPiece);
+                var length = (int)Math.Min(result.Buffer.Length, pace?.Piece ?? TunnelStream.FullPiece);
                 reading = false;
                 try
                 {
+                    if (pace is not null && length > 0)
+                        await pace.WaitAsync(length); // (7)
                     if (delivered?.TryBegin(length) == false)
                         return SendEnd.ServiceClosed;
                     if (length > 0)
@@ -127,7 +136,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
         }
     }
 
-    private async Task<Exception?> ReceiveFromServiceAsync(TunnelStream stream, ServiceConnection service, DeliveredBytes? delivered)
+    private async Task<Exception?> ReceiveFromServiceAsync(TunnelStream stream, ServiceConnection service, DeliveredBytes? delivered, Pacer.Flow? pace)
     {
         var size = new ReceiveSize();
         var waiting = buffers.BeginWaiting();
@@ -140,7 +149,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
                 var first = await service.ReceiveAsync(small?.Memory ?? Memory<byte>.Empty); // (2)
                 if (small is not null)
                 {
-                    if (!await PassOnAsync(stream, small.Memory[..first], service, delivered))
+                    if (!await PassOnAsync(stream, small.Memory[..first], service, delivered, pace))
                         return null;
                     size.Note(first, small.Memory.Length);
                     if (first < small.Memory.Length)
@@ -157,7 +166,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
                         received = await service.TryReceiveAsync(block.Memory[..asked]);
                         if (received < 0)
                             break;
-                        if (!await PassOnAsync(stream, block.Memory[..received], service, delivered)) // (3)
+                        if (!await PassOnAsync(stream, block.Memory[..received], service, delivered, pace)) // (3)
                             return null;
                     }
                     finally
@@ -186,7 +195,8 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
 
     /// <summary>False when that was the service's end.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<bool> PassOnAsync(TunnelStream stream, ReadOnlyMemory<byte> data, ServiceConnection service, DeliveredBytes? delivered)
+    private async ValueTask<bool> PassOnAsync(
+        TunnelStream stream, ReadOnlyMemory<byte> data, ServiceConnection service, DeliveredBytes? delivered, Pacer.Flow? pace)
     {
         if (data.IsEmpty)
         {
@@ -198,10 +208,18 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
             return false;
         }
 
-        var writing = stream.WriteAsync(data);
-        using (service.Watch?.BeginWait(writing.IsCompleted))
-            await writing;
-        statistics.CountFromService(data.Length);
+        do
+        {
+            var length = Math.Min(data.Length, pace?.Piece ?? int.MaxValue);
+            if (pace is not null)
+                await pace.WaitAsync(length); // (7)
+            var writing = stream.WriteAsync(data[..length]);
+            using (service.Watch?.BeginWait(writing.IsCompleted))
+                await writing;
+            statistics.CountFromService(length);
+            data = data[length..];
+        }
+        while (!data.IsEmpty);
         return true;
     }
 
@@ -209,12 +227,17 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
     public async Task LingerAsync(TunnelStream stream)
     {
         using var timeout = new CancellationTokenSource(LingerTime, time);
+        var pace = _inbound?.Join();
+        using var leaving = pace is null ? default : timeout.Token.UnsafeRegister(static flow => ((Pacer.Flow)flow!).Leave(), pace);
         try
         {
             while (true)
             {
                 var result = await stream.Input.ReadAsync(timeout.Token);
-                stream.Input.AdvanceTo(result.Buffer.End);
+                var length = result.IsCompleted ? result.Buffer.Length : Math.Min(result.Buffer.Length, pace?.Piece ?? int.MaxValue);
+                if (pace is not null && !result.IsCompleted)
+                    await pace.WaitAsync((int)length); // (7)
+                stream.Input.AdvanceTo(result.Buffer.GetPosition(length));
                 if (result.IsCompleted)
                     return;
             }

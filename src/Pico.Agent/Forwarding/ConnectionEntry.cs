@@ -12,8 +12,19 @@ namespace Pico.Agent.Forwarding;
 /// <param name="time">The clock.</param>
 internal sealed class ConnectionEntry(string endpoint, IPEndPoint? caller, TimeProvider time)
 {
-    private readonly DateTimeOffset _began = time.GetUtcNow();
-    private readonly long _timestamp = time.GetTimestamp();
+    private DateTimeOffset _began = time.GetUtcNow();
+    private long _timestamp = time.GetTimestamp();
+    private long _endedAt;
+    private int _attempts = 1;
+
+    /// <summary>The endpoint's ID.</summary>
+    public string Endpoint => endpoint;
+
+    /// <summary>The client's address as the server reports it.</summary>
+    public IPEndPoint? Caller => caller;
+
+    /// <summary>True if the caller's address tells its connection from all others. A load balancer may hide the port.</summary>
+    public bool IsOneCaller => caller is { Port: > 0 };
 
     /// <summary>The endpoint's service, or what the client of a proxy endpoint has asked for; null if it asked for nothing.</summary>
     public string? Destination { get; set; }
@@ -26,6 +37,17 @@ internal sealed class ConnectionEntry(string endpoint, IPEndPoint? caller, TimeP
 
     /// <summary>The bytes in both directions.</summary>
     public StreamTraffic Traffic { get; } = new();
+
+    /// <summary>The connection has ended now. Its line may be written later.</summary>
+    public void RecordEnd() => _endedAt = time.GetTimestamp();
+
+    /// <summary>This line also stands for the attempts of <paramref name="earlier"/>, and begins with the first of them.</summary>
+    public void TakeOver(ConnectionEntry earlier)
+    {
+        _attempts += earlier._attempts;
+        if (earlier._timestamp < _timestamp)
+            (_began, _timestamp) = (earlier._began, earlier._timestamp);
+    }
 
     /// <summary>One line of JSON in ASCII, so that nothing a client sent can look like another line.</summary>
     public byte[] ToLine(Outcome outcome)
@@ -43,10 +65,12 @@ internal sealed class ConnectionEntry(string endpoint, IPEndPoint? caller, TimeP
                 json.WriteString("subject", Subject);
             json.WriteNumber("bytesToService", Traffic.Received);
             json.WriteNumber("bytesFromService", Traffic.Sent);
-            json.WriteNumber("durationMs", (long)time.GetElapsedTime(_timestamp).TotalMilliseconds);
+            json.WriteNumber("durationMs", (long)time.GetElapsedTime(_timestamp, _endedAt).TotalMilliseconds);
             json.WriteString("result", outcome.Result.ToString().ToLowerInvariant());
             if (outcome.Reason.Length > 0)
                 json.WriteString("reason", outcome.Reason);
+            if (_attempts > 1)
+                json.WriteNumber("attempts", _attempts);
             json.WriteEndObject();
         }
 

@@ -9,6 +9,7 @@ namespace Pico.Agent.Forwarding;
 
 /// <summary>
 /// The agent's own record: one line for each connection to a service, written in the background when the connection ends.
+/// The line of a refused stream waits a moment, because the node may try again (<see cref="FailedAttempts"/>).
 /// It drops no line, since a flood of connections could then hide one. While too many lines wait, the agent takes no connection.
 /// The log is whole, or it says that it is not: <see cref="Problem"/> while the agent runs, and <see cref="Unwritten"/> at its end.
 /// </summary>
@@ -27,7 +28,9 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
 
     private readonly Channel<(byte[] Text, long QueuedAt)> _lines = Channel.CreateUnbounded<(byte[], long)>();
     private readonly Lock _lock = new();
-    private readonly HashSet<ConnectionEntry> _open = []; // under _lock, as the next two
+    private readonly HashSet<ConnectionEntry> _open = []; // under _lock, as the next four
+    private readonly FailedAttempts _failed = new();
+    private ITimer? _failedTimer;
     private bool _isClosed;
     private Task? _disposing;
     private readonly CancellationTokenSource _abandoned = new();
@@ -69,6 +72,8 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
         }
     }
 
+    private TimeSpan Now => _time.GetElapsedTime(0);
+
     /// <summary>Begins the line of a connection; null if too many lines wait, or the log is closed.</summary>
     public ConnectionEntry? Begin(EndpointSpec endpoint, IPEndPoint? caller, string? destination = null, string? subject = null)
     {
@@ -85,9 +90,26 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
     {
         lock (_lock)
         {
-            if (_open.Remove(entry) && outcome is { } known)
-                _lines.Writer.TryWrite((entry.ToLine(known), _time.GetTimestamp()));
+            if (!_open.Remove(entry) || outcome is not { } known)
+                return;
+            entry.RecordEnd();
+            if (!known.MayBeRepeated)
+            {
+                _failed.RecordLast(entry);
+                Queue(entry, known);
+                return;
+            }
+
+            _failed.Add(entry, known, Now);
+            QueueDue(Now);
         }
+    }
+
+    /// <summary>The agent has connected for <paramref name="entry"/>. Earlier attempts of that connection get no line of their own.</summary>
+    public void RecordConnected(ConnectionEntry entry)
+    {
+        lock (_lock)
+            _failed.RecordLast(entry);
     }
 
     /// <summary>Gives the connections that are still open their lines, and takes no more.</summary>
@@ -95,6 +117,7 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
     {
         lock (_lock)
         {
+            QueueDue(TimeSpan.MaxValue);
             foreach (var entry in _open.ToArray())
                 End(entry, new Outcome(ConnectionResult.Reset, "the agent has stopped"));
             _isClosed = true;
@@ -125,6 +148,20 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
     {
         lock (_lock)
             return new(_disposing ??= FlushAndAbandonAsync());
+    }
+
+    private void Queue(ConnectionEntry entry, Outcome outcome) => _lines.Writer.TryWrite((entry.ToLine(outcome), _time.GetTimestamp()));
+
+    /// <summary>Queues the lines of failed attempts that are due, and sets the timer for the next.</summary>
+    private void QueueDue(TimeSpan now)
+    {
+        lock (_lock)
+        {
+            while (_failed.TakeDue(now) is var (entry, outcome))
+                Queue(entry, outcome);
+            _failedTimer?.Dispose();
+            _failedTimer = _failed.Due is { } due ? _time.CreateTimer(_ => QueueDue(Now), null, due - now, Timeout.InfiniteTimeSpan) : null;
+        }
     }
 
     private async Task FlushAndAbandonAsync()

@@ -33,4 +33,7 @@ internal readonly record struct Outcome(ConnectionResult Result, string Reason =
 {
     /// <summary>True if the connect failed because the host refused it, and not for want of a route or an address.</summary>
     public bool IsRefused { get; init; }
+
+    /// <summary>True if the stream was refused in such a way that the node may try this agent again for the same client.</summary>
+    public bool MayBeRepeated { get; init; }
 }

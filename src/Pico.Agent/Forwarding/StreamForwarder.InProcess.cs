@@ -6,7 +6,7 @@ namespace Pico.Agent.Forwarding;
 
 internal sealed partial class StreamForwarder
 {
-    // No reserve of memory is kept here: that would force collections in a process that is not the agent's.
+    // The streams take no room of the agent's plan: the memory is the application's, which sets its own limits.
     private async Task ServeInProcessAsync(TunnelStream stream, Endpoint endpoint, IInProcessService service)
     {
         statistics.CountAccepted();

@@ -24,7 +24,8 @@ internal sealed partial class StreamForwarder
         if (service is null)
         {
             stream.Refuse(CodesOf(failure).ForNode, "");
-            return failure;
+            // A node tries each agent once for a destination, but each tunnel of an agent that is full.
+            return failure with { MayBeRepeated = failure.Result == ConnectionResult.Overloaded };
         }
 
         stream.Accept();

@@ -4,7 +4,6 @@ using Pico.Agent.Endpoints;
 using Pico.Agent.Proxying;
 using Pico.Options;
 using Pico.Tunnel;
-using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Transports;
 
@@ -15,7 +14,7 @@ internal sealed partial class StreamForwarder(
     BytePump pump, ForwardingStatistics statistics, DestinationConnector destinations, ConnectionLog? log,
     AgentOptions options, TimeProvider time, ILogger logger) : IDisposable
 {
-    private readonly MemoryReserve _memory = new(time);
+    private readonly StreamRoom _room = new(options.Memory);
     private readonly ConnectSlots _connects = new(options.MaxConcurrentConnects);
 
     /// <summary>
@@ -38,6 +37,7 @@ internal sealed partial class StreamForwarder(
         ConnectionEntry? entry = null;
         Outcome? outcome = null;
         using var lease = new StreamLease(stream, endpoint.Lease);
+        using var place = endpoint.Spec.InProcess is null ? _room.TryTake(hasTls: endpoint.Spec.Tls is not null) : null;
         try
         {
             if (endpoint.Spec.InProcess is { } application)
@@ -46,8 +46,8 @@ internal sealed partial class StreamForwarder(
                 Refuse(stream, endpoint, new(ConnectionResult.Overloaded, "the agent cannot write its connection log"));
             else if (lease.HasEnded)
                 outcome = Refuse(stream, endpoint, new(ConnectionResult.Expired, "access has ended"));
-            else if (_memory.IsReached())
-                outcome = Refuse(stream, endpoint, NearLimit($"{MemoryReserve.Limit >> 20} MiB of memory"));
+            else if (place is null)
+                outcome = Refuse(stream, endpoint, NearLimit(_room.Limit));
             else if (endpoint.Spec.Allow is not null && open.Destination is { } target)
                 outcome = await ServeDestinationAsync(stream, target, endpoint, lease, entry);
             else if (endpoint.Spec.Allow is not null)
@@ -82,7 +82,11 @@ internal sealed partial class StreamForwarder(
         try
         {
             if (entry is not null)
+            {
                 (entry.Address, stream.Traffic) = (service.RemoteAddress, entry.Traffic);
+                log!.RecordConnected(entry);
+            }
+
             var failure = await pump.RunAsync(stream, service, delivered);
             if (failure is not null && Cause.Of(failure) is var cause)
                 LogBroken(endpoint.Spec, cause);
@@ -153,7 +157,7 @@ internal sealed partial class StreamForwarder(
         };
         var message = $"{endpoint.Spec.Target}: {failure.Reason}";
         stream.Refuse(error, message.Length > 1000 ? message[..1000] : message);
-        return failure;
+        return failure with { MayBeRepeated = true };
     }
 
     /// <inheritdoc/>

@@ -108,6 +108,7 @@ internal sealed class AgentPages(
         new TrafficStatus(traffic.Active, traffic.Accepted, traffic.Refused, traffic.ToService, traffic.FromService))
     {
         Failure = tunnels.Outage,
+        MaxBitsPerSecond = options.MaxBandwidth > 0 ? options.MaxBandwidth : null,
         Expired = [.. table.Expired.Select(spec => spec.Id)],
         Problems = [.. Log?.Problem is { } problem ? [problem] : (string[])[], .. options.Source?.Problems ?? []],
     };

@@ -16,6 +16,10 @@ internal sealed record AgentStatus(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Failure { get; init; }
 
+    /// <summary>The option <c>max-bandwidth</c>; null if there is no limit.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? MaxBitsPerSecond { get; init; }
+
     /// <summary>The IDs of the endpoints whose <c>until</c> has passed.</summary>
     public IReadOnlyList<string> Expired { get; init; } = [];
 

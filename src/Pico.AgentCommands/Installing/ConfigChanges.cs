@@ -92,6 +92,7 @@ internal static class ConfigChanges
         "bind-addr" when after.Agent.BindAddress.Length > 0 => Effect.Widens,
         "connection-log" when after.Agent.ConnectionLog.Length == 0 => Effect.Widens,
         "grace-period" => Narrower(after.Agent.GracePeriod < before.Agent.GracePeriod),
+        "max-bandwidth" => Narrower(after.Agent.MaxBandwidth > 0 && (before.Agent.MaxBandwidth == 0 || after.Agent.MaxBandwidth < before.Agent.MaxBandwidth)),
         _ => Effect.Changes,
     };
 

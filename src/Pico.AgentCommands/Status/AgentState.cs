@@ -33,6 +33,8 @@ internal sealed class AgentState
         var (open, made, refused) = (Number(traffic, "activeStreams"), Number(traffic, "acceptedStreams"), Number(traffic, "refusedStreams"));
         Add("traffic", $"connections: {open} open, {made} made since the start, {refused} refused");
         Add("", $"bytes: {Number(traffic, "bytesToServices")} to services, {Number(traffic, "bytesFromServices")} from them");
+        if (Number(status, "maxBitsPerSecond") is > 0 and var limit)
+            Add("", $"limit: {Bandwidth.Format((long)limit)} in each direction");
         foreach (var problem in Items(status, "problems"))
             AddProblem(problem.GetString()!);
         if (status.TryGetProperty("config", out var config) && (Text(config, "file"), Text(config, "digest")) is ({ } file, { } digest))

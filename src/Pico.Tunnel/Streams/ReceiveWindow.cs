@@ -26,10 +26,10 @@ internal struct ReceiveWindow(int size)
     public int Size { get; private set; } = size;
 
     /// <summary>
-    /// The reader took <paramref name="bytes"/>. True when a quarter of the window was taken since the last update, so that
+    /// The reader took <paramref name="bytes"/>. True when a quarter of the window was taken since the last update, or <paramref name="enough"/>, so that
     /// <see cref="Update"/> is due. Called without the gate: by the reader, and once that has completed its input also by the tunnel, which throws away.
     /// </summary>
-    public bool Take(int bytes) => Interlocked.Add(ref _taken, bytes) >= Size / 4;
+    public bool Take(int bytes, int enough = int.MaxValue) => Interlocked.Add(ref _taken, bytes) >= Math.Min(Size / 4, enough);
 
     /// <summary>Gives the credit for the peer (0: none). Called with the tunnel's gate held.</summary>
     public int Update(WindowUse use, TunnelOptions options, ReceiveBudget budget)
@@ -40,6 +40,8 @@ internal struct ReceiveWindow(int size)
 
         if (budget.IsPressed)
             return credit - Shrink(Math.Min(credit, Size / 2), options.MinWindow, options, budget);
+        if (options.PacedGrant is not null)
+            return credit + FollowPace(credit, elapsed, use, options, budget);
         // By half of the credit: a reader that stood still once, and has a full window before it, loses little of it.
         if (Size > options.ModestWindow && use.Unread > Size / 2)
             return credit - Shrink(credit / 2, options.ModestWindow, options, budget);
@@ -64,6 +66,18 @@ internal struct ReceiveWindow(int size)
     /// </summary>
     public void Release(int credit, TunnelOptions options, ReceiveBudget budget) =>
         Shrink(credit + Interlocked.Exchange(ref _taken, 0), least: 0, options, budget);
+
+    /// <summary>
+    /// For a paced reader, the window settles at what it reads in two round trips. It changes by no more than the credit, since the line
+    /// gets each growth as a burst above the rate.
+    /// </summary>
+    private int FollowPace(int credit, long elapsed, WindowUse use, TunnelOptions options, ReceiveBudget budget)
+    {
+        if (use.Unread > Size / 2)
+            return -Shrink(credit / 2, options.MinWindow, options, budget);
+        var isHeldBack = use.Unread <= Size / 4 && 2.0 * credit * use.RoundTrip >= (double)Size * elapsed;
+        return isHeldBack || Size < options.MinWindow ? Grow(Math.Min(credit, options.MaxWindow - Size), options, budget) : 0;
+    }
 
     private int Grow(int wanted, TunnelOptions options, ReceiveBudget budget)
     {

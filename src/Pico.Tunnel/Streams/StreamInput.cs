@@ -47,7 +47,7 @@ internal sealed class StreamInput(TunnelStream stream) : PipeReader, IValueTaskS
             if (_tail is { Free: > 0 })
                 data = _tail.Append(data);
             while (!data.IsEmpty)
-                data = AddSegment(data.Length + following).Append(data);
+                data = AddSegment(stream.UsesSmallBlocks ? 0 : data.Length + following).Append(data);
             return true;
         }
     }

@@ -167,6 +167,8 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
             {
                 if (byOwner)
                     Answered(stream);
+                if (byOwner && stream.KeepsShare)
+                    ReturnShare(stream);
                 return;
             }
 
@@ -326,13 +328,22 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     {
         if (!_streams.TryRemove(stream.Id, out _))
             return;
-        Budget.Return(ReceiveBudget.ShareOf(stream.ReceiveWindowSize, tunnel.Options));
+        // After an end in order, a whole window may still be unread.
+        stream.KeepsShare = tunnel.Options.HasMemoryLimit && stream.Error == StreamError.None;
+        if (!stream.KeepsShare)
+            ReturnShare(stream);
         if (IsFromPeer(stream.Id) && stream.Phase != StreamPhase.Offered)
             _streamsFromPeer--;
         if (--_streamCount == 0)
             _idle?.TrySetResult();
         if (_streamCount == 0)
             _idle = null;
+    }
+
+    private void ReturnShare(TunnelStream stream)
+    {
+        stream.KeepsShare = false;
+        Budget.Return(ReceiveBudget.ShareOf(stream.ReceiveWindowSize, tunnel.Options));
     }
 
     private bool IsFromPeer(uint id) => ((id ^ _nextId) & 1) != 0;

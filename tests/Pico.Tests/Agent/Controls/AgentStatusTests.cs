@@ -31,6 +31,29 @@ public sealed class AgentStatusTests
     }
 
     [Fact]
+    public async Task Status_OfAnAgentWithMaxBandwidth_ShowsTheLimit()
+    {
+        await using var agent = await StartAsync("net/proxy://?allow=db.corp:5432", options => options.MaxBandwidth = 10_000_000);
+
+        var (_, text) = await StatusAsync("--status-socket", agent.Folder.File("status"));
+
+        Assert.Contains("limit: 10Mbit/s in each direction\n", text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("missing/status")]
+    [InlineData("file/status")]
+    public void Socket_ThatTheFileSystemRefuses_IsReportedWithThatCause(string path)
+    {
+        using var folder = new TestFolder();
+        folder.Write("file", "");
+
+        var refusal = Assert.Throws<AgentConfigurationException>(() => new RunningAgent(new AgentOptions { StatusSocket = folder.File(path) }));
+
+        Assert.Contains("cannot be made: no such file or folder", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Status_WithAServiceThatIsDown_Fails()
     {
         await using var agent = await StartAsync("db/tcp://127.0.0.1:1");

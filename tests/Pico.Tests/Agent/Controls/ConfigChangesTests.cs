@@ -21,6 +21,11 @@ public sealed class ConfigChangesTests
     [InlineData("a/1", "a/1?health=tcp", "changes  a: settings (none) → health=tcp")]
     [InlineData("a/1\nconnection-log: stdout", "a/1", "WIDENS   connection-log stdout → (none)")]
     [InlineData("a/1\ngrace-period: 0s", "a/1", "WIDENS   grace-period 0 → 1m")]
+    [InlineData("a/1\nmax-bandwidth: 10Mbit/s", "a/1", "WIDENS   max-bandwidth 10Mbit/s → (none)")]
+    [InlineData("a/1\nmax-bandwidth: 10Mbit/s", "a/1\nmax-bandwidth: 2MB/s", "WIDENS   max-bandwidth 10Mbit/s → 16Mbit/s")]
+    [InlineData("a/1\nmax-bandwidth: 10Mbit/s", "a/1\nmax-bandwidth: 1MB/s", "narrows  max-bandwidth 10Mbit/s → 8Mbit/s")]
+    [InlineData("a/1", "a/1\nmax-bandwidth: 1Gbit/s", "narrows  max-bandwidth (none) → 1Gbit/s")]
+    [InlineData("a/1\nmax-bandwidth: 8Mbit/s", "a/1\nmax-bandwidth: 1MB/s", "")]
     [InlineData("a/1\ntoken: one", "a/1\ntoken: two", "changes  token is replaced")]
     [InlineData("a/1,b/2", "b/localhost:2,a/1 # another order", "")]
     public void Change_IsNamedWithItsEffect(string before, string after, string expected) =>

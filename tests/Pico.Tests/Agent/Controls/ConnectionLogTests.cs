@@ -49,14 +49,20 @@ public sealed class ConnectionLogTests
     }
 
     [Fact]
-    public async Task Service_ThatIsDown_IsRecordedWithTheReason()
+    public async Task Service_ThatIsDown_IsRecordedOnceWithTheReason_HoweverOftenTheNodeTries()
     {
-        await using var agent = await StartAsync("db/tcp://127.0.0.1:1");
+        var clock = new TestClock();
+        await using var agent = await StartAsync("db/tcp://127.0.0.1:1", time: clock);
 
-        await Assert.ThrowsAsync<StreamException>(agent.OpenAsync);
+        for (var i = 1; i <= 3; i++)
+        {
+            await Assert.ThrowsAsync<StreamException>(agent.OpenAsync);
+            await clock.WhenTimerAsync(FailedAttempts.Pause);
+            clock.Advance(i < 3 ? TimeSpan.FromMilliseconds(100) : FailedAttempts.Pause);
+        }
 
         var line = (await agent.LinesAsync(1))[0];
-        Assert.Equal(("unreachable", "127.0.0.1:1: Connection refused"), (line["result"], line["reason"]));
+        Assert.Equal(("unreachable", "127.0.0.1:1: Connection refused", "3"), (line["result"], line["reason"], line["attempts"]));
     }
 
     [Fact]
@@ -78,7 +84,6 @@ public sealed class ConnectionLogTests
         var logs = Directory.CreateDirectory(folder.File("logs"));
         await using var log = new ConnectionLog(folder.File("logs/connections.log"), clock, logger);
         logs.Delete(recursive: true);
-        clock.Advance(TimeSpan.FromSeconds(1)); // the output now looks whether its file is still there
 
         log.End(log.Begin(spec, null)!, new Outcome(ConnectionResult.Closed, "0"));
         await logger.WaitForAsync("cannot be written", TimeSpan.FromSeconds(60));

@@ -1,0 +1,57 @@
+using Pico.Tunnel.Buffers;
+
+namespace Pico.Agent.Forwarding;
+
+/// <summary>
+/// How an agent, or <c>forward</c>, divides its heap, so that all streams can stall at once. Pure.
+/// <code>
+///   | the program | a quarter of the rest, at most: the budgets | what is left: the least that each stream can hold |
+/// </code>
+/// The parts are fixed, because credit that was granted cannot be taken back when more streams come.
+/// </summary>
+/// <param name="Heap">The bytes that the heap may have.</param>
+/// <param name="IsLimited">True if that is a limit of this process, and not the machine's memory.</param>
+internal sealed record MemoryPlan(long Heap, bool IsLimited)
+{
+    /// <summary>The least window in small blocks (20 KiB), one read from the service (4 KiB), and the objects of stream and socket.</summary>
+    public const int StreamBytes = 32 * 1024;
+
+    /// <summary>A stream to a service with TLS also holds records in both directions, and the state of the TLS library: about 170 KiB in all.</summary>
+    public const int TlsStreamBytes = 192 * 1024;
+
+    private const long MiB = 1024 * 1024;
+
+    /// <summary>The program at rest, the tunnels' batches, and the garbage between two collections.</summary>
+    private const long ProgramBytes = 8 * MiB;
+
+    /// <summary>What the three budgets can hold at their full sizes. Windows count twice, since their blocks can be half empty.</summary>
+    private const long FullBudgets = (2 * FullWindows) + FullReplay + FullReads;
+
+    // One stream may have nearly all of it: enough for a gigabit over a path of 100 ms.
+    private const long FullWindows = 20 * MiB;
+    private const long FullReplay = 20 * MiB;
+    private const long FullReads = 4 * MiB;
+
+    /// <summary>The plan of this process.</summary>
+    public static MemoryPlan OfProcess { get; } =
+        new(MemoryReserve.Limit, IsLimited: GC.GetConfigurationVariables().GetValueOrDefault("GCHeapHardLimit") is long and > 0);
+
+    /// <summary>What slow services can make it hold, beyond the least window of each stream.</summary>
+    public long Windows => Scale(FullWindows);
+
+    /// <summary>What its tunnels may keep for a resume.</summary>
+    public long Replay => Scale(FullReplay);
+
+    /// <summary>What all streams together may take for reading from services, beyond 4 KiB each.</summary>
+    public long Reads => Scale(FullReads);
+
+    /// <summary>What the streams share, at <see cref="StreamBytes"/> or <see cref="TlsStreamBytes"/> each.</summary>
+    public long Streams => Usable - Budgets;
+
+    // A heap that is too small for the plan still carries a few streams.
+    private long Usable => Math.Max(Heap - ProgramBytes, 2 * MiB);
+
+    private long Budgets => Math.Min(Usable / 4, FullBudgets);
+
+    private long Scale(long full) => full * Budgets / FullBudgets;
+}

@@ -1,0 +1,28 @@
+namespace Pico.Agent.Forwarding;
+
+/// <summary>Admits streams by what they can come to hold, and not by the memory that is in use: idle streams can all wake at once. Any thread.</summary>
+/// <param name="plan">How much room there is.</param>
+internal sealed class StreamRoom(MemoryPlan plan)
+{
+    private long _free = plan.Streams;
+
+    /// <summary>The limit in words, to follow "its limit of".</summary>
+    public string Limit => $"memory: a heap of {plan.Heap >> 20} MiB carries {plan.Streams / MemoryPlan.StreamBytes} connections, or fewer with TLS";
+
+    /// <summary>Takes room for one stream; null if there is none. The caller disposes of it when nothing of the stream is left.</summary>
+    public Place? TryTake(bool hasTls)
+    {
+        var bytes = hasTls ? MemoryPlan.TlsStreamBytes : MemoryPlan.StreamBytes;
+        if (Interlocked.Add(ref _free, -bytes) >= 0)
+            return new Place(this, bytes);
+        Interlocked.Add(ref _free, bytes);
+        return null;
+    }
+
+    /// <summary>The room of one stream.</summary>
+    public readonly struct Place(StreamRoom room, int bytes) : IDisposable
+    {
+        /// <inheritdoc/>
+        public void Dispose() => Interlocked.Add(ref room._free, bytes);
+    }
+}
