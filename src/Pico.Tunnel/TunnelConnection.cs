@@ -320,7 +320,8 @@ public sealed partial class TunnelConnection : IAsyncDisposable
 
         Credit.Budget.Leave(Credit);
         TellUndelivered();
-        var streams = Streams.BreakAll(end);
+        var error = BreaksStreamsWith;
+        var streams = Streams.BreakAll(end, error);
         lock (Sender.Gate)
         {
             _registrations.Fail(new TunnelException(end.Error, end.Message));
@@ -330,7 +331,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
 
         Sender.Close();
         foreach (var stream in streams)
-            StreamTable.FailStream(stream, StreamError.TunnelLost, $"the tunnel ended: {end.Message}", isPeers: true);
+            StreamTable.FailStream(stream, error, $"the tunnel ended: {end.Message}", isPeers: true);
 
         // On a slow network, the last bytes of completed streams may still be in transit.
         if (sayWhy && await EndsWithin(_sending, isOrderly ? _options.FlushTimeout : _options.CloseTimeout))

@@ -106,6 +106,20 @@ internal sealed class RequestWatch(RequestObserver observer)
         _entry.Destination = destination ?? "";
     }
 
+    /// <summary>Records why the client is refused.</summary>
+    public void Explain(RefusalNote note)
+    {
+        _entry?.EndpointId = note.EndpointId ?? "";
+        Explain(note.Cause);
+    }
+
+    /// <summary>Records that a decision of Pico's has caused the error that <see cref="End"/> will get. The first cause counts.</summary>
+    public void Explain(EndCause cause)
+    {
+        if (_entry is { Cause: EndCause.None })
+            _entry.Cause = cause;
+    }
+
     /// <summary>Starts a span for a non-HTTP connection.</summary>
     public void BeginConnectionSpan(string endpointId, string name, IPAddress? client)
     {
@@ -222,7 +236,10 @@ internal sealed class RequestWatch(RequestObserver observer)
         EndSpan(endpointId, status, error);
         if (_entry is { } entry)
         {
-            entry.EndpointId = endpointId;
+            if (error is ProxyError.ClientGone or ProxyError.UpstreamUnreachable && observer.HasNodeStopped)
+                Explain(EndCause.NodeStopped);
+            if (endpointId.Length > 0)
+                entry.EndpointId = endpointId;
             entry.Status = status;
             entry.Error = error;
             entry.IsUpgraded = isUpgraded;

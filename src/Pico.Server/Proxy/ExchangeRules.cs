@@ -1,12 +1,20 @@
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Errors;
+using Pico.Server.Proxy.Connections;
+using Pico.Server.Proxy.Errors;
+using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Restarts;
+using Pico.Tunnel.Protocol;
 using HttpMethod = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpMethod;
 
 namespace Pico.Server.Proxy;
 
-/// <summary>What holds for requests and responses whichever path they take.</summary>
+/// <summary>
+/// What holds for requests and responses whichever path they take. The three forwarders each have their own I/O, and ask here for every decision.
+/// The rules change and allocate nothing.
+/// </summary>
 internal static class ExchangeRules
 {
     /// <summary>
@@ -34,9 +42,72 @@ internal static class ExchangeRules
     public static bool AsksForEvents(HttpRequest request) =>
         HttpMethods.IsGet(request.Method) && EventStream.Equals(request.Headers.Accept, StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>Which idle streams may serve the request. A repetition gets a new stream, so no request is sent a third time.</summary>
+    public static StreamReuse ReuseFor(in RequestKind request, bool isRepetition) =>
+        isRepetition || request.IsLong || request.Authenticates ? StreamReuse.None
+        : request.HasLongBody ? StreamReuse.Recent
+        : StreamReuse.Any;
+
     /// <summary>
-    /// True if an event stream request gets a closed connection instead of this error. Browsers reconnect after a network error but not after a 502.
-    /// Not for requests through an HTTP proxy, which would return 502 anyway and mark this node as failing.
+    /// True if it is safe to send the request again, provided that the forwarder still has its body. A service can close an idle connection while a request
+    /// is in transit. That request is sent again if it is idempotent, or if none of it was delivered.
     /// </summary>
-    public static bool IsHiddenFromEvents(ProxyError error) => RestartWait.Helps(error);
+    public static bool MayRepeat(in ExchangeFacts facts)
+    {
+        if (facts.HasClientLeft || facts.HasAnswerBegun)
+            return false;
+        var hasMetClose = facts is { Fault: ProxyError.UpstreamUnreachable, IsReused: true, IsInHandshake: false };
+        return facts.IsRefused || (hasMetClose && (facts.Request.IsIdempotent || facts.IsUndelivered));
+    }
+
+    /// <summary>Where the stream goes. One that was opened in a client's name, or that the service has authenticated for one, is not for others.</summary>
+    public static StreamFate FateOf(in ExchangeFacts facts)
+    {
+        if (facts.Fault != ProxyError.None)
+            return StreamFate.Close;
+        if (!facts.IsStreamClean || facts.HasClientLeft)
+            return facts.Offer == AuthenticationOffer.Step ? StreamFate.LoseHandshake : StreamFate.Close;
+        if (facts.IsOwn || facts.Request.Authenticates || facts.Offer != AuthenticationOffer.None)
+            return StreamFate.KeepForClient;
+        return facts.Request.IsLong ? StreamFate.Close : StreamFate.Share;
+    }
+
+    /// <summary>How a try that is not repeated ends for the client. A service that stops because its client has left is not at fault.</summary>
+    public static ExchangeOutcome Judge(in ExchangeFacts facts) => facts switch
+    {
+        { Fault: ProxyError.UpstreamUnreachable, HasClientLeft: true } => new(ProxyError.ClientGone),
+        { Fault: ProxyError.UpstreamUnreachable, HasAnswerBegun: false } => new(facts.Fault, ProblemCase.Unanswered, facts.IsInHandshake),
+        { Fault: ProxyError.UpstreamTimeout, IsLineInTrouble: true } => new(facts.Fault, ProblemCase.LateLine),
+        { Fault: ProxyError.UpstreamProtocolError, IsHeadTooLarge: true } => new(facts.Fault, ProblemCase.LargeHead),
+        _ => new(facts.Fault),
+    };
+
+    /// <summary>The same for a request that got no stream.</summary>
+    public static ExchangeOutcome Judge(in ConnectResult failed) =>
+        new(failed.Error, failed.IsLinesFault ? ProblemCase.LateLine : ProblemCase.Usual, failed.IsHandshakeLost);
+
+    /// <summary>True if the client gets a closed connection instead of an error, so that it tries again.</summary>
+    /// <param name="outcome">How its request has ended.</param>
+    /// <param name="isHttp1">It speaks HTTP/1.x. There it would take an error in the middle of a login for a wrong password.</param>
+    /// <param name="isEventSource">
+    /// It asks for events, and has passed no HTTP proxy. Browsers reconnect after a network error, but not after a 502.
+    /// An HTTP proxy would return 502 anyway, and mark this node as failing.
+    /// </param>
+    public static bool ClosesWithoutAnswer(in ExchangeOutcome outcome, bool isHttp1, bool isEventSource) =>
+        (outcome.IsHandshakeLost && isHttp1) || (isEventSource && RestartWait.Helps(outcome.Error));
+
+    /// <summary>The decision of Pico's that has broken a client's stream; <see cref="EndCause.None"/> if there was none.</summary>
+    /// <param name="permission">The stream's watch, if it has one.</param>
+    /// <param name="error">What the stream has broken with. The tunnel's node may know more than this one.</param>
+    /// <param name="work">The client's connection.</param>
+    public static EndCause FindCause(StreamWatch? permission, StreamError error, ConnectionWork? work) =>
+        EndCauses.Of(error) is not EndCause.None and var told ? told
+        : permission?.FindCause() is { } own and not EndCause.None ? own
+        : work?.Cause ?? EndCause.None;
 }
+
+/// <summary>How a request ends for its client.</summary>
+/// <param name="Error">What it is answered with; <see cref="ProxyError.None"/> if it has its response.</param>
+/// <param name="Case">How the error is worded.</param>
+/// <param name="IsHandshakeLost">The connection that the service was about to authenticate is gone.</param>
+internal readonly record struct ExchangeOutcome(ProxyError Error, ProblemCase Case = ProblemCase.Usual, bool IsHandshakeLost = false);

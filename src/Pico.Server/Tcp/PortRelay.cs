@@ -2,7 +2,6 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Errors;
-using Pico.Server.Limits;
 using Pico.Server.Proxy;
 
 namespace Pico.Server.Tcp;
@@ -20,14 +19,13 @@ internal sealed partial class PortRelay(TcpRelay relay, ProxyOptions options, Ti
     public async Task ServeAsync(ConnectionContext connection, string endpointId, CancellationToken waitOver, CancellationToken cut)
     {
         var client = new PortClient(connection, options, time);
-        var peer = connection.RemoteEndPoint as IPEndPoint;
-        var caller = new TcpCaller(TcpEntrance.OwnPort, peer, connection.Features.Get<ConnectionClient>());
+        var caller = new TcpCaller(TcpEntrance.OwnPort, connection);
         if (relay.ReadsDestination(endpointId, caller))
         {
             var request = await client.ReadRequestAsync(admit: null, RequestTimeout, cut);
             if (request?.Target is not { } target)
             {
-                LogRefused(peer, endpointId, request?.Refusal?.Reason ?? "the client did not finish its request");
+                LogRefused(caller.Peer, endpointId, request?.Refusal?.Reason ?? "the client did not finish its request");
                 return;
             }
 
@@ -37,7 +35,7 @@ internal sealed partial class PortRelay(TcpRelay relay, ProxyOptions options, Ti
         var relayed = await relay.ConnectAsync(endpointId, caller, waitOver, cut);
         if (relayed.Error != ProxyError.None)
         {
-            LogRefused(peer, endpointId, relayed.Detail);
+            LogRefused(caller.Peer, endpointId, relayed.Detail);
             await client.RefuseAsync(relayed.Reply);
             return;
         }

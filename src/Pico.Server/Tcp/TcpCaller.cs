@@ -1,6 +1,8 @@
 using System.Net;
+using Microsoft.AspNetCore.Connections;
 using Pico.Server.Auth;
 using Pico.Server.Limits;
+using Pico.Server.Proxy.Connections;
 
 namespace Pico.Server.Tcp;
 
@@ -24,8 +26,15 @@ internal enum TcpEntrance
 /// <param name="Entrance">Where it comes in.</param>
 /// <param name="Peer">The other end of its connection.</param>
 /// <param name="Connection">Who is limited.</param>
-internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer, ConnectionClient? Connection)
+/// <param name="Work">Knows whether the node has cut its connection.</param>
+internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer, ConnectionClient? Connection, ConnectionWork? Work)
 {
+    /// <summary>The client of <paramref name="connection"/>.</summary>
+    public TcpCaller(TcpEntrance entrance, ConnectionContext connection)
+        : this(entrance, connection.RemoteEndPoint as IPEndPoint, connection.Features.Get<ConnectionClient>(), connection.Features.Get<ConnectionWork>())
+    {
+    }
+
     /// <summary>The address for limits and logs: the one that a trusted proxy names, else the peer's.</summary>
     public IPAddress? Address { get; init; } = Peer?.Address;
 

@@ -6,6 +6,7 @@ using Pico.Server.Limits;
 using Pico.Server.Observing;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Access;
+using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
@@ -18,7 +19,7 @@ namespace Pico.Server.Tcp;
 /// <summary>A client's way to a TCP endpoint: the stream and what was counted in for it, or why there is none.</summary>
 internal readonly record struct RelayedStream(
     ConnectResult Connected, RequestPermit Permit, ProxyError Error, string Detail, EndpointUpstreams? Endpoint = null, RequestWatch? Watch = null,
-    TimeSpan IdleTimeout = default, AdmittedClient Client = default)
+    TimeSpan IdleTimeout = default, AdmittedClient Client = default, ConnectionWork? Work = null)
 {
     /// <summary>What a client of SOCKS5 or HTTP CONNECT is told.</summary>
     public ProxyReply Reply => (Error, Connected.DestinationError) switch
@@ -51,9 +52,9 @@ internal sealed partial class TcpRelay(
     public async ValueTask<RelayedStream> ConnectAsync(string endpointId, TcpCaller caller, CancellationToken waitOver, CancellationToken cancellationToken)
     {
         var watch = Observe(caller);
-        var relayed = Admit(endpointId, caller, out var verdict);
+        var relayed = Admit(endpointId, caller, watch, out var verdict);
         if (relayed.Error == ProxyError.None)
-            relayed = await OpenAsync(relayed with { Watch = watch }, verdict.Policy, caller, waitOver, cancellationToken);
+            relayed = await OpenAsync(relayed with { Watch = watch, Work = caller.Work }, verdict.Policy, caller, waitOver, cancellationToken);
         verdict.Offline?.Traffic.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, status: 0, relayed.Error);
         var knownId = verdict.Endpoint?.EndpointId ?? verdict.Offline?.Id ?? "";
         observer.Metrics.TcpConnected(knownId, relayed.Error);
@@ -63,10 +64,12 @@ internal sealed partial class TcpRelay(
     }
 
     /// <summary>Counts and logs a client whose login was refused. It counts for no endpoint.</summary>
-    public void RecordRefusal(TcpCaller caller, ProxyError error)
+    public void RecordRefusal(TcpCaller caller, ProxyError error, RefusalNote note)
     {
         observer.Metrics.TcpConnected("", error);
-        Observe(caller)?.End("", status: 0, error);
+        var watch = Observe(caller);
+        watch?.Explain(note);
+        watch?.End("", status: 0, error);
     }
 
     /// <summary>
@@ -89,8 +92,10 @@ internal sealed partial class TcpRelay(
                 var service = new TunnelStreamEnd(stream);
                 using var permission = access.Streams.Watch(client, service, upstream, relayed.Client);
                 end = await raw.SpliceAsync(client, service, relayed.IdleTimeout, bytes, cancellationToken);
-                if (end != StreamError.None)
-                    LogBroken(upstream.EndpointId, end);
+                if (end == StreamError.None)
+                    return;
+                LogBroken(upstream.EndpointId, end);
+                relayed.Watch?.Explain(end == StreamError.Draining ? EndCause.NodeStopped : ExchangeRules.FindCause(permission, stream.Error, relayed.Work));
             }
         }
         finally
@@ -136,7 +141,7 @@ internal sealed partial class TcpRelay(
         facts = access.FactsOf(port: null, routingError == ProxyError.InvalidEndpoint ? "" : endpointId, endpoint, policy, routingError);
         // With proxy.auth, the other entrances exist only if the operator has opened them.
         facts.PortNeedsToken &= caller.Entrance is TcpEntrance.Forward or TcpEntrance.Door;
-        facts.IsPrivate &= caller.Entrance != TcpEntrance.OwnPort;
+        facts.IsAtOwnPort = caller.Entrance == TcpEntrance.OwnPort;
         facts.IsTcp = true;
         facts.Client = caller.SureAddress;
         facts.Token = caller.Token is { } token ? TokenResult.Valid(token) : default;
@@ -144,15 +149,22 @@ internal sealed partial class TcpRelay(
     }
 
     // On success it has counted the connection in.
-    private RelayedStream Admit(string endpointId, TcpCaller caller, out AdmissionVerdict verdict)
+    private RelayedStream Admit(string endpointId, TcpCaller caller, RequestWatch? watch, out AdmissionVerdict verdict)
     {
         verdict = Judge(endpointId, caller, out var endpoint, out var facts);
         if (verdict.Error != ProxyError.None)
-            return new(default, default, verdict.Error, Explain(verdict.Error, endpointId, facts), verdict.Endpoint);
+        {
+            var note = access.Explain(facts, verdict);
+            watch?.Explain(note);
+            // Only the holder of a token for this very endpoint may learn of a suspension.
+            var isSuspended = note.Cause == EndCause.CustomerSuspended && caller.Token?.Endpoints.Name(endpointId) == true;
+            var reason = isSuspended ? $"The customer of the endpoint '{endpointId}' is suspended." : Explain(verdict.Error, endpointId, facts);
+            return new(default, default, verdict.Error, reason, verdict.Endpoint);
+        }
 
         var error = access.Limits.TryEnter(endpoint!, caller.Connection, caller.Address, out var permit);
         var detail = error == ProxyError.None ? "" : $"Too many connections to the endpoint '{endpointId}', of this client or of all.";
-        return new(default, permit, error, detail, endpoint, Client: new(caller.SureAddress, caller.Token, caller.Entrance == TcpEntrance.OwnPort));
+        return new(default, permit, error, detail, endpoint, Client: facts.Admitted);
     }
 
     private ProxyError Route(string endpointId, TcpEntrance entrance, out EndpointUpstreams? endpoint)
@@ -169,8 +181,7 @@ internal sealed partial class TcpRelay(
     {
         var (endpoint, watch, permit) = (admitted.Endpoint!, admitted.Watch, admitted.Permit);
         watch?.BeginConnectionSpan(endpoint.EndpointId, "tcp " + endpoint.EndpointId, caller.Address);
-        var pass = ClientPass.Of(policy, caller.Entrance == TcpEntrance.OwnPort);
-        var destination = new Destination(endpoint, pass, AgentKeys.OfAddress(policy.Session, endpoint, caller.SureAddress));
+        var destination = new Destination(endpoint, admitted.Client, AgentKeys.OfAddress(policy.Session, endpoint, caller.SureAddress));
         var subject = options.SendSubject && caller.Token is { Subject.Length: > 0 } token ? token.Subject : null;
         var client = new StreamClient(ForwardedClient.AsCaller(caller.Peer, caller.Address), caller.Destination, subject);
         var result = await connector.ConnectRawAsync(destination, client, watch?.Context ?? default, waitOver, cancellationToken);

@@ -63,6 +63,22 @@ internal sealed class ClientStreams : IDisposable
         return false;
     }
 
+    /// <summary>Takes a stream whose exchange is over, and of whose last read nobody uses the result any more.</summary>
+    /// <param name="upstream">Where it leads.</param>
+    /// <param name="stream">The stream.</param>
+    /// <param name="fate">Where it goes.</param>
+    /// <param name="offer">What its last response has offered.</param>
+    /// <param name="idleLifetime">For how long the service keeps its connection.</param>
+    public void Release(Upstream upstream, TunnelStream stream, StreamFate fate, AuthenticationOffer offer, TimeSpan idleLifetime)
+    {
+        if (fate == StreamFate.Share)
+            upstream.Idle.Return(stream, idleLifetime);
+        if (fate is StreamFate.Close or StreamFate.LoseHandshake)
+            stream.CloseAfterReading();
+        if (fate is StreamFate.KeepForClient or StreamFate.LoseHandshake)
+            Return(upstream, stream, offer);
+    }
+
     /// <summary>Keeps a stream whose last response was read to its end, and offered <paramref name="offer"/>.</summary>
     public void Return(Upstream upstream, TunnelStream stream, AuthenticationOffer offer)
     {

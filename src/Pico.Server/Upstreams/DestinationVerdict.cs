@@ -16,18 +16,21 @@ internal struct DestinationVerdict
 
     private readonly bool IsForbidden => _error == StreamError.DestinationForbidden;
 
-    /// <summary><paramref name="agent"/> has refused the destination. It is 0 if a node has answered for several agents.</summary>
-    public void RecordRefusal(ulong agent, StreamError error)
+    /// <summary>The open at <paramref name="agent"/> has failed. The agent is 0 if a node has answered for several.</summary>
+    public void Record(ulong agent, StreamError error, Exception failure)
     {
+        if (!StreamErrors.IsOfDestination(error))
+        {
+            (_withoutVerdict ??= [])[agent] = failure;
+            return;
+        }
+
         // An agent that has tried to connect knows more than one that forbids it.
         if (_error is StreamError.None or StreamError.DestinationForbidden)
             _error = error;
         if (agent != 0)
             _withoutVerdict?.Remove(agent);
     }
-
-    /// <summary>The open at <paramref name="agent"/> has failed before the agent judged the destination.</summary>
-    public void RecordObstacle(ulong agent, Exception failure) => (_withoutVerdict ??= [])[agent] = failure;
 
     /// <summary>What to tell the client of its destination; <see cref="StreamError.None"/> if there is no verdict.</summary>
     /// <param name="isTimedOut">True if some agent may not have answered.</param>

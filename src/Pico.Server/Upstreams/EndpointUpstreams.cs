@@ -18,6 +18,7 @@ internal sealed class EndpointUpstreams(Upstream first) : ILimitedEndpoint
     private Absence? _absence;
     private ChangeSignal? _changed; // made by the first who waits
     private LogThrottle _faultLog;
+    private int _hedges;
     private volatile EndpointPolicy _policy = first.Policy;
     private volatile EndpointProtocol _protocol = first.Protocol;
 
@@ -114,6 +115,9 @@ internal sealed class EndpointUpstreams(Upstream first) : ILimitedEndpoint
 
         return false;
     }
+
+    /// <summary>Changes the number of its <see cref="Hedges"/> that are under way, and gives it.</summary>
+    public int CountHedges(int change) => Interlocked.Add(ref _hedges, change);
 
     /// <summary>No upstream gave a stream. Gives the absence that began with that, or earlier.</summary>
     public Absence NoteAbsent(TimeProvider time) => Absence.Begin(ref _absence, time);

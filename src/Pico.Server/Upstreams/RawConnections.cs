@@ -33,7 +33,7 @@ internal sealed class RawConnections(TimeProvider time)
     /// <summary>How many the drain has closed although they were in use.</summary>
     public int ClosedInUse { get; private set; }
 
-    /// <summary>As <see cref="StreamSplice.RunAsync"/>, for a connection that a drain may close.</summary>
+    /// <summary>As <see cref="StreamSplice.RunAsync"/>, for a connection that a drain may close. The result is <see cref="StreamError.Draining"/> then.</summary>
     public async Task<StreamError> SpliceAsync(SpliceEnd client, SpliceEnd service, TimeSpan idleTimeout, SpliceBytes bytes, CancellationToken cancellationToken)
     {
         var connection = new Connection(client, service, bytes);
@@ -41,7 +41,7 @@ internal sealed class RawConnections(TimeProvider time)
         var end = await StreamSplice.RunAsync(client, service, idleTimeout, bytes, time, cancellationToken);
         _open.TryRemove(connection, out _);
         _closed.Raise();
-        return end;
+        return connection.IsClosed ? StreamError.Draining : end;
     }
 
     /// <summary>As <see cref="StreamSplice.RunAsync"/>, for another node's HTTP stream. <paramref name="isLong"/>: a WebSocket or event stream.</summary>

@@ -1,3 +1,5 @@
+using Pico.Tunnel.Protocol;
+
 namespace Pico.Server.Upstreams;
 
 /// <summary>The upstreams that a request has tried already. A value on the stack: the usual request tries one and allocates nothing.</summary>
@@ -42,6 +44,21 @@ internal struct TriedUpstreams
 
     /// <summary>Records that <paramref name="upstream"/> takes no more just now. If it is the session's agent, another agent would end the session.</summary>
     public void RecordFull(Upstream upstream) => IsBoundToWanted |= Wanted != 0 && upstream.AgentKey == Wanted;
+
+    /// <summary>
+    /// Records what the refusal of <paramref name="upstream"/> says of the other <paramref name="upstreams"/>.
+    /// True if the service of the session's agent is dead, so that the session has to move.
+    /// </summary>
+    public bool RecordRefusal(ReadOnlySpan<Upstream> upstreams, Upstream upstream, StreamError error)
+    {
+        if (error == StreamError.TooManyStreams)
+            RecordFull(upstream);
+        // The other ways to this agent lead to the same destination or dead service, and would use up the time.
+        var endsSession = error == StreamError.ServiceTimeout && Wanted != 0 && upstream.AgentKey == Wanted;
+        if (endsSession || (StreamErrors.IsOfDestination(error) && upstream.AgentKey != 0))
+            AddAgent(upstreams, upstream.AgentKey);
+        return endsSession;
+    }
 
     /// <summary>True if <paramref name="upstream"/> may be tried next.</summary>
     public readonly bool Allows(Upstream upstream) =>

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using Pico.Server.Errors;
+using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Metrics;
 using Pico.Server.Upstreams.Restarts;
 using Pico.Tunnel;
@@ -17,8 +18,8 @@ namespace Pico.Server.Upstreams;
 ///                     └──── 5 silent: hedge ─────┘
 /// </code>
 /// A failed open has sent nothing to the service, so any request can try the next upstream until the time-out. If an upstream has not answered within
-/// a third of the time-out, another open starts in parallel, and the first to accept wins. A hung upstream then only delays the request, and a slow
-/// one can still succeed. If all upstreams refuse, or there is none, the request waits briefly for a restart (<see cref="RestartWait"/>).
+/// a third of the time-out, another open starts in parallel (<see cref="Hedges"/>), and the first to accept wins. So a slow
+/// upstream can still succeed. If all upstreams refuse, or there is none, the request waits briefly for a restart (<see cref="RestartWait"/>).
 /// A session keeps its agent while that is only full or slow. A destination that fails is tried at each agent once. It ejects nobody, and no
 /// restart is awaited for it.
 /// </summary>
@@ -28,25 +29,15 @@ namespace Pico.Server.Upstreams;
 /// <param name="restartWait">How long a request waits for a restart; zero: not at all.</param>
 internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics metrics, TimeProvider time, TimeSpan restartWait = default)
 {
-    /// <summary>
-    /// The maximum number of hedged opens on this node. If one upstream hangs, hedges finish quickly and few are needed. If all are slow, more hedges
-    /// only add load.
-    /// </summary>
-    public const int MaxBeside = 32;
-
     /// <summary>The connect time-out if none is configured.</summary>
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
 
     private const int Shares = 3;
 
-    /// <summary>An agent whose firewall drops the packets to a destination is never ejected. So each client that meets it pays this wait.</summary>
-    private static readonly TimeSpan DestinationShare = TimeSpan.FromSeconds(1);
-
     private static readonly ConnectResult ClientGone = ConnectResult.Failed(ProxyError.ClientGone, "The client went away.");
 
     private readonly TimeSpan _timeout = connectTimeout > TimeSpan.Zero ? connectTimeout : Timeout.InfiniteTimeSpan;
     private readonly TimeSpan _share = (connectTimeout > TimeSpan.Zero ? connectTimeout : DefaultTimeout) / Shares;
-    private int _beside;
 
     /// <summary>Raised when an upstream is ejected after a failed open.</summary>
     public event Action<Upstream, StreamError>? Ejected;
@@ -66,13 +57,13 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     public ValueTask<ConnectResult> ConnectAsync(
         Destination destination, StreamReuse reuse, IPEndPoint? client, ActivityContext trace, CancellationToken cancellationToken)
     {
-        var (endpoint, admittedBy, agent) = destination;
+        var (endpoint, admitted, agent) = destination;
         var tried = new TriedUpstreams { Wanted = agent };
         var error = ProxyError.None;
         if (!endpoint.TryBegin(ref tried, out var upstream, ref error)) // 1
         {
             var refused = ValueTask.FromResult(NotBegun(endpoint, error));
-            return OrWaitAsync(refused, new(endpoint, agent, ClientAt(client), trace, OnlyHere: false), admittedBy, cancellationToken, cancellationToken);
+            return OrWaitAsync(refused, new(endpoint, agent, ClientAt(client), trace, OnlyHere: false), admitted, cancellationToken, cancellationToken);
         }
 
         // A request on a kept stream would be bound to a tunnel that may not come back. An open can still go elsewhere.
@@ -83,7 +74,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         }
 
         var request = new OpenRequest(endpoint, agent, ClientAt(client), trace, OnlyHere: false);
-        return OrWaitAsync(OpenAsync(request, upstream, cancellationToken), request, admittedBy, cancellationToken, cancellationToken);
+        return OrWaitAsync(OpenAsync(request, upstream, cancellationToken), request, admitted, cancellationToken, cancellationToken);
     }
 
     /// <summary>
@@ -94,7 +85,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         Destination destination, StreamClient client, ActivityContext trace, CancellationToken waitOver, CancellationToken cancellationToken)
     {
         var request = new OpenRequest(destination.Endpoint, destination.Agent, client, trace, OnlyHere: false);
-        return OrWaitAsync(OpenAsync(request, cancellationToken), request, destination.AdmittedBy, waitOver, cancellationToken);
+        return OrWaitAsync(OpenAsync(request, cancellationToken), request, destination.Client, waitOver, cancellationToken);
     }
 
     /// <summary>
@@ -105,9 +96,9 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         OpenAsync(new(endpoint, agent, client, default, OnlyHere: true), cancellationToken);
 
     /// <summary>Starts the restart wait for a request that got no stream from <paramref name="endpoint"/>.</summary>
-    public RestartWait WaitFor(EndpointUpstreams endpoint, ClientPass admittedBy) => new(
+    public RestartWait WaitFor(EndpointUpstreams endpoint, AdmittedClient client) => new(
         () => endpoint.NoteAbsent(time),
-        () => admittedBy.HoldsFor(endpoint.Policy),
+        () => client.MayReach(endpoint.EndpointId, endpoint.Policy),
         restartWait,
         time);
 
@@ -139,13 +130,13 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     }
 
     private async ValueTask<ConnectResult> OrWaitAsync(
-        ValueTask<ConnectResult> firstTry, OpenRequest request, ClientPass admittedBy, CancellationToken waitOver, CancellationToken cancellationToken)
+        ValueTask<ConnectResult> firstTry, OpenRequest request, AdmittedClient admitted, CancellationToken waitOver, CancellationToken cancellationToken)
     {
         var result = await firstTry;
         if (!RestartWait.Helps(result.Error))
             return result;
 
-        using var wait = WaitFor(request.Endpoint, admittedBy);
+        using var wait = WaitFor(request.Endpoint, admitted);
         while (RestartWait.Helps(result.Error) && await wait.NextTryAsync(waitOver))
             result = await OpenAsync(request, cancellationToken);
         return !result.IsConnected && cancellationToken.IsCancellationRequested ? ClientGone : result;
@@ -168,14 +159,14 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         using var timeout = new CancellationTokenSource(_timeout, time);
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         var share = onlyHere ? _share / 2 : _share; // the node that asked has not lost its patience yet when another is tried here
-        var untilHedge = request.GoesToDestination(first) && DestinationShare < share ? DestinationShare : share;
+        var untilHedge = Hedges.Delay(share, request.GoesToDestination(first));
         var tried = new TriedUpstreams { Wanted = agent, HasDestination = request.HasDestination };
         var opens = new OpenRace(endpoint, client, trace, cancel, time);
         Upstream? upstream = first;
         var latest = first;
         Exception? failure = null;
         var verdict = default(DestinationVerdict);
-        var beside = 0;
+        var hedges = new Hedges(endpoint);
         try
         {
             while (upstream is not null || !opens.IsOver)
@@ -198,42 +189,20 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
                         break;
                     }
 
-                    ended.Upstream.EndRequest();
-                    var error = request.ErrorAt(ended.Upstream, ErrorOf(failure));
-                    Refused(ended.Upstream, error); // 4
-                    if (!Ejects(error))
-                        ended.Upstream.OpenAbandoned();
-                    if (error == StreamError.TooManyStreams)
-                        tried.RecordFull(ended.Upstream);
-
-                    if (StreamErrors.IsOfDestination(error))
-                    {
-                        verdict.RecordRefusal(ended.Upstream.AgentKey, error);
-                        if (ended.Upstream.AgentKey != 0)
-                            tried.AddAgent(endpoint.Upstreams, ended.Upstream.AgentKey);
-                    }
-                    else if (request.HasDestination)
-                    {
-                        verdict.RecordObstacle(ended.Upstream.AgentKey, failure);
-                    }
-
-                    // The other ways to the session's agent lead to the same dead service, and would use up the time.
-                    if (error == StreamError.ServiceTimeout && agent != 0 && ended.Upstream.AgentKey == agent)
-                    {
-                        tried.AddAgent(endpoint.Upstreams, agent);
+                    var error = RecordFailure(request, ended.Upstream, failure); // 4
+                    if (request.HasDestination)
+                        verdict.Record(ended.Upstream.AgentKey, error, failure);
+                    if (tried.RecordRefusal(endpoint.Upstreams, ended.Upstream, error))
                         agent = 0;
-                    }
                 }
 
-                var isBeside = opens.HasHope;
                 tried.Connecting = request.GoesToDestination(latest) ? opens : null;
-                upstream = Next(endpoint, ref tried, onlyHere, isBeside, onlyWanted: opens.HasHopeIn(agent)); // 4, 5
-                beside += isBeside && upstream is not null ? 1 : 0;
+                upstream = Next(request, ref tried, ref hedges, isHedge: opens.HasHope, onlyWanted: opens.HasHopeIn(agent)); // 4, 5
             }
         }
         finally
         {
-            Interlocked.Add(ref _beside, -beside);
+            hedges.ReturnAll();
             foreach (var loser in opens.End())
                 GiveUp(request, loser, share, cancellationToken);
         }
@@ -246,17 +215,25 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
             : ConnectResult.Failed(ProxyError.UpstreamTimeout, $"The service of '{endpoint.EndpointId}' accepted no connection in time.");
     }
 
-    private Upstream? Next(EndpointUpstreams endpoint, ref TriedUpstreams tried, bool onlyHere, bool isBeside, bool onlyWanted)
+    private StreamError RecordFailure(in OpenRequest request, Upstream upstream, Exception failure)
     {
-        var limited = ProxyError.None;
-        if ((isBeside && Interlocked.Increment(ref _beside) > MaxBeside) || !endpoint.TryBegin(ref tried, out var upstream, ref limited, onlyHere, onlyWanted))
-        {
-            if (isBeside)
-                Interlocked.Decrement(ref _beside);
-            return null;
-        }
+        upstream.EndRequest();
+        var error = request.ErrorAt(upstream, ErrorOf(failure));
+        Refused(upstream, error);
+        if (!Ejects(error))
+            upstream.OpenAbandoned();
+        return error;
+    }
 
-        metrics.Retried();
+    private Upstream? Next(in OpenRequest request, ref TriedUpstreams tried, ref Hedges hedges, bool isHedge, bool onlyWanted)
+    {
+        if (isHedge && !hedges.TryTake())
+            return null;
+        var limited = ProxyError.None;
+        if (request.Endpoint.TryBegin(ref tried, out var upstream, ref limited, request.OnlyHere, onlyWanted))
+            metrics.Retried();
+        else if (isHedge)
+            hedges.ReturnOne();
         return upstream;
     }
 
@@ -269,7 +246,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         return ConnectResult.Opened(upstream, stream);
     }
 
-    // Silent for all of its share while another accepted, or to the end, it is left out as one that failed. One that had no time is not to blame.
+    // Ejects an upstream that did not answer within its part of the time-out. One that had no time is not to blame.
     // Nor is a service whose line is at fault. One that answers no pings is left out already, and is to be back with its first answer.
     // An agent that waits for a destination may reach all others.
     private void GiveUp(OpenRequest request, OpenAttempt attempt, TimeSpan share, CancellationToken client)

@@ -54,6 +54,12 @@ public enum StreamError : ushort
     /// <summary>The destination in OPEN did not accept the connection in time.</summary>
     DestinationTimeout = 15,
 
+    /// <summary>Between nodes: the tunnel's node has ended the stream, because its record, entry or agent's credential is gone.</summary>
+    AccessWithdrawn = 16,
+
+    /// <summary>Between nodes: the tunnel's node has ended the stream, because its customer is suspended.</summary>
+    CustomerSuspended = 17,
+
     /// <summary>Never on the wire: the tunnel itself ended under the stream.</summary>
     TunnelLost = ushort.MaxValue,
 }

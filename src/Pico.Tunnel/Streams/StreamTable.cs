@@ -245,7 +245,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
         var (code, message) = MessageCodec.ReadReason(payload);
         if (header.Type == FrameType.Refuse && stream.Phase != StreamPhase.Opening)
             throw new ProtocolViolationException($"REFUSE for stream {header.Id}, which was not being opened");
-        var error = code == 0 ? StreamError.ProtocolError : code <= (ushort)StreamError.DestinationTimeout ? (StreamError)code : StreamError.Internal;
+        var error = code == 0 ? StreamError.ProtocolError : code <= (ushort)StreamError.CustomerSuspended ? (StreamError)code : StreamError.Internal;
         if (message.Length == 0)
             message = header.Type == FrameType.Refuse ? $"the peer refused the stream ({error})" : $"the peer reset the stream ({error})";
         stream.Received.Flush(); // what came before was sent before: an answer may be whole
@@ -268,14 +268,14 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     }
 
     /// <summary>Breaks all streams and prevents new ones when the tunnel closes. The caller then calls <see cref="FailStream"/> for each.</summary>
-    public List<TunnelStream> BreakAll(TunnelEnd end)
+    public List<TunnelStream> BreakAll(TunnelEnd end, StreamError error)
     {
         lock (Sender.Gate)
         {
             _streamsBroken = true;
             var streams = _streams.Values.ToList();
             foreach (var stream in streams)
-                BreakStream(stream, StreamError.TunnelLost, $"the tunnel ended: {end.Message}");
+                BreakStream(stream, error, $"the tunnel ended: {end.Message}");
             return streams;
         }
     }

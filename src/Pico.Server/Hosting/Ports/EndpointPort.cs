@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Pico.Model;
 using Pico.Options;
 using Pico.Server.Admin.Status;
+using Pico.Server.Errors;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Ports;
 using Pico.Server.Upstreams.Restarts;
@@ -135,7 +136,9 @@ internal sealed class EndpointPort(PortOptions options, string source, PortSocke
     {
         using var removed = _removed.Token.UnsafeRegister(
             static state => ((IConnectionLifetimeNotificationFeature?)state)?.RequestClose(), connection.Features.Get<IConnectionLifetimeNotificationFeature>());
-        using var cut = Cut.UnsafeRegister(static state => ((ConnectionWork)state!).Cut("The port was closed."), connection.Features.GetRequiredFeature<ConnectionWork>());
+        using var cut = Cut.UnsafeRegister(
+            static state => ((ConnectionWork)state!).Cut("The port was closed.", EndCause.AccessWithdrawn),
+            connection.Features.GetRequiredFeature<ConnectionWork>());
         Interlocked.Increment(ref _connections);
         try
         {

@@ -75,6 +75,12 @@ internal sealed class AccessEntry
 
     public ProxyError Error { get; set; }
 
+    /// <summary>The decision of Pico's that has caused <see cref="Error"/>, if that does not tell it.</summary>
+    public EndCause Cause { get; set; }
+
+    /// <summary>The code that the log shows; empty if nothing failed.</summary>
+    public string ErrorCode => Error == ProxyError.None ? "" : Cause == EndCause.None ? ProxyErrors.Code(Error) : EndCauses.Code(Cause);
+
     /// <summary>Bytes of bodies, or of the stream, from the client and to it.</summary>
     public long BytesIn { get; set; }
 
@@ -129,6 +135,7 @@ internal sealed class AccessEntry
         Client = null;
         Status = Tries = 0;
         Error = ProxyError.None;
+        Cause = EndCause.None;
         IsUpgraded = false;
     }
 }

@@ -41,7 +41,7 @@ internal sealed class JsonAccessLine(AccessLogOptions options, string nodeId, lo
         if (entry.Status != 0)
             _json.WriteNumber(Status, entry.Status);
         if (entry.Error != ProxyError.None)
-            _json.WriteString(Error, ProxyErrors.Code(entry.Error));
+            _json.WriteString(Error, entry.ErrorCode);
         if (entry.Upstream is { } upstream)
         {
             Add(Upstream, upstream.AgentName);

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
-using Pico.Server.Errors;
 
 namespace Pico.Server.Observing.AccessLogs;
 
@@ -60,7 +59,7 @@ internal sealed class TextAccessLine(AccessLogOptions options, string nodeId, lo
 
         Add(output, " subject="u8, entry.Subject);
         Add(output, " destination="u8, entry.Destination);
-        Add(output, " error="u8, entry.Error == ProxyError.None ? "" : ProxyErrors.Code(entry.Error));
+        Add(output, " error="u8, entry.ErrorCode);
         Add(output, " trace="u8, entry.Text(entry.TraceId));
         Add(output, " request="u8, entry.Text(entry.RequestId));
         Add(output, " host="u8, entry.Text(entry.Host));

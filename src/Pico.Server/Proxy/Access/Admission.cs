@@ -1,60 +1,68 @@
 using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
+using Pico.Server.Proxy.Errors;
+using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Restarts;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Proxy.Access;
 
 /// <summary>
-/// Decides who may reach an endpoint, for the lean path, the general path and TCP. It changes and allocates nothing.
+/// Decides whether a new client gets in, for the lean path, the general path and TCP. It changes and allocates nothing.
 /// <code>
-///   1 token ─▶ 2 address ─▶ 3 routing ─▶ 4 protocol ─▶ admitted
+///   1 the port's token ─▶ 2 the endpoint's rule ─▶ 3 routing ─▶ 4 protocol ─▶ admitted
 /// </code>
+/// The endpoint's rule is <see cref="AdmittedClient.FindRefusal"/>, which also judges the client's stream later.
 /// The token comes first, so that anonymous clients cannot discover endpoints, except those that admit browsers or preflights.
 /// A private endpoint is judged as one that does not exist, unless the token names it in full. A closed one always is.
 /// </summary>
 internal static class Admission
 {
     /// <summary>True if the caller must verify the client's token before it calls <see cref="Decide"/>.</summary>
-    public static bool NeedsToken(in AdmissionFacts facts) => facts.IsPrivate || RulesNeedToken(facts);
+    public static bool NeedsToken(in AdmissionFacts facts)
+    {
+        var anonymous = facts.Admitted with { Token = null };
+        return anonymous.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate) is AccessRefusal.Private or AccessRefusal.Token || PortNeedsToken(facts);
+    }
 
     /// <summary>Decides whether the client is admitted, and for which endpoint it counts. That may be one that is <paramref name="offline"/>.</summary>
     public static AdmissionVerdict Decide(in AdmissionFacts facts, OfflineEndpoints offline)
     {
-        if (IsHidden(facts) || facts.Policy.IsClosed)
+        // Its host is a customer's. An endpoint that happens to have this name must get neither the request nor the token.
+        if (facts.HasDoorLogin)
+            return new(ProxyError.BadRequest, EndpointPolicy.None, null, null) { Problem = ProblemCase.MissesDoor };
+
+        var refusal = facts.Admitted.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate);
+        if (refusal == AccessRefusal.Private || facts.Policy.IsClosed)
         {
-            var unknown = facts with { IsPrivate = false, Endpoint = null, Policy = EndpointPolicy.None, RoutingError = ProxyError.NoAvailableUpstreams };
-            return Decide(unknown, offline);
+            // The client must not learn that the endpoint exists. Its answer, and what is counted, is that of an unknown endpoint.
+            var unknown = facts with { Endpoint = null, Policy = EndpointPolicy.None, RoutingError = ProxyError.NoAvailableUpstreams };
+            return Decide(unknown, offline) with { IsPrivate = refusal == AccessRefusal.Private };
         }
 
-        var error = FindError(facts);
+        var error = FindError(facts, refusal);
         // A request that is refused for its token does not count as the endpoint's. A TCP connection does.
         var counts = facts.IsTcp || error is not (ProxyError.Unauthorized or ProxyError.TokenExpired or ProxyError.EndpointNotPermitted);
-        return new(error, facts.Policy, counts ? facts.Endpoint : null, error == ProxyError.NoAvailableUpstreams ? offline.Find(facts.Name) : null);
+        return new(error, facts.Policy, counts ? facts.Endpoint : null, error == ProxyError.NoAvailableUpstreams ? offline.Find(facts.Name) : null)
+        {
+            Problem = facts.Rule.TakesBasic ? ProblemCase.AsksForPassword : ProblemCase.Usual,
+        };
     }
 
-    /// <summary>True if the client must not learn that the endpoint exists. Its answer, and what is counted, is that of an unknown endpoint.</summary>
-    private static bool IsHidden(in AdmissionFacts facts) => facts.IsPrivate && facts.Token.Token?.Endpoints.Name(facts.Name) != true;
-
-    private static ProxyError FindError(in AdmissionFacts facts)
+    private static ProxyError FindError(in AdmissionFacts facts, AccessRefusal refusal)
     {
-        if (RulesNeedToken(facts) && ErrorOf(facts.Token, facts.Name) is not ProxyError.None and var refusal) // 1
-            return refusal;
-        if (!facts.Rule.Admits(facts.Client)) // 2
-            return ProxyError.AddressNotPermitted;
+        if ((PortNeedsToken(facts) || refusal == AccessRefusal.Token) && ErrorOf(facts.Token, facts.Name) is not ProxyError.None and var error) // 1
+            return error;
+        if (refusal != AccessRefusal.None) // 2
+            return refusal == AccessRefusal.Address ? ProxyError.AddressNotPermitted : ProxyError.EndpointNotPermitted;
         if (facts.RoutingError != ProxyError.None) // 3
             return facts.RoutingError;
         return facts.IsTcp == (facts.Protocol == EndpointProtocol.Tcp) ? ProxyError.None : ProxyError.ProtocolMismatch; // 4
     }
 
-    private static bool RulesNeedToken(in AdmissionFacts facts)
-    {
-        var isExempt = facts.IsPreflight && facts.Rule.PassesPreflights;
-        var byEndpoint = facts.Rule.NeedsToken && !isExempt;
-        var byOperator = facts.PortNeedsToken && !(isExempt && facts.PortAllowsPreflights);
-        return byEndpoint || byOperator;
-    }
+    private static bool PortNeedsToken(in AdmissionFacts facts) =>
+        facts.PortNeedsToken && !(facts.PortAllowsPreflights && facts.Admitted.IsExemptBy(facts.Rule));
 
     private static ProxyError ErrorOf(in TokenResult result, ReadOnlySpan<char> name)
     {

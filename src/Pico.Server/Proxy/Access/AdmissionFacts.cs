@@ -3,6 +3,7 @@ using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Proxy.Access;
@@ -34,8 +35,11 @@ internal ref struct AdmissionFacts
     /// <summary>The policy's access rule.</summary>
     public readonly AccessRule Rule => Policy.Access;
 
-    /// <summary>The endpoint is private, and the client is not at one of its own ports.</summary>
-    public bool IsPrivate { get; set; }
+    /// <summary>The client is at one of the endpoint's own ports.</summary>
+    public bool IsAtOwnPort { get; set; }
+
+    /// <summary>The request has an absolute URL, and a token as its proxy login.</summary>
+    public bool HasDoorLogin { get; set; }
 
     /// <summary>The client asks for a TCP stream, and not for an HTTP response.</summary>
     public bool IsTcp { get; set; }
@@ -48,4 +52,7 @@ internal ref struct AdmissionFacts
 
     /// <summary>The client's address. Null if it is in doubt, or if the endpoint does not need it.</summary>
     public IPAddress? Client { get; set; }
+
+    /// <summary>The client, as the endpoint's rule judges it now and later.</summary>
+    public readonly AdmittedClient Admitted => new(Client, Token.Token, IsAtOwnPort, IsPreflight);
 }

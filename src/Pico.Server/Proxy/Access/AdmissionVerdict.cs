@@ -1,5 +1,6 @@
 using Pico.Options.Endpoints;
 using Pico.Server.Errors;
+using Pico.Server.Proxy.Errors;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
 
@@ -10,4 +11,11 @@ namespace Pico.Server.Proxy.Access;
 /// <param name="Policy">The policy that holds for the client and its answer.</param>
 /// <param name="Endpoint">Where an admitted client goes, and where a refused one counts; null if it counts for no endpoint.</param>
 /// <param name="Offline">Where the client counts if it is refused because its endpoint is offline.</param>
-internal readonly record struct AdmissionVerdict(ProxyError Error, EndpointPolicy Policy, EndpointUpstreams? Endpoint, OfflineEndpoint? Offline);
+internal readonly record struct AdmissionVerdict(ProxyError Error, EndpointPolicy Policy, EndpointUpstreams? Endpoint, OfflineEndpoint? Offline)
+{
+    /// <summary>How the refusal is worded.</summary>
+    public ProblemCase Problem { get; init; }
+
+    /// <summary>For the operator alone: the endpoint exists, and is hidden from the client because it is private.</summary>
+    public bool IsPrivate { get; init; }
+}

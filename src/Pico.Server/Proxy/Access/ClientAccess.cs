@@ -4,6 +4,7 @@ using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
+using Pico.Server.Observing;
 using Pico.Server.Proxy.Ports;
 using Pico.Server.Proxy.Wire;
 using Pico.Server.Upstreams;
@@ -40,8 +41,28 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
             Protocol = endpoint?.Protocol ?? default,
             Endpoint = endpoint,
             Policy = policy,
-            IsPrivate = policy.IsPrivate && port is null,
+            IsAtOwnPort = port is not null,
         };
+    }
+
+    /// <summary>True if a request at <paramref name="port"/> can carry a login for the door.</summary>
+    public bool HasDoor(PortOptions? port) => port is null && IsEnabled;
+
+    /// <summary>What the access log is to say of a client that <paramref name="verdict"/> refuses.</summary>
+    public RefusalNote Explain(in AdmissionFacts facts, in AdmissionVerdict verdict)
+    {
+        if (facts.Token is { IsJudged: true, IsValid: false, Failure: TokenFailure.Revoked })
+            return new(EndCause.TokenRevoked, null);
+        if (facts.Name.IsEmpty)
+            return default;
+
+        var id = facts.Name.ToString().ToLowerInvariant();
+        var isNamed = facts.Token.Token?.Endpoints.Name(id) == true;
+        if (verdict.Error != ProxyError.NoAvailableUpstreams)
+            return new(EndCause.None, isNamed ? id : null);
+        var terms = streams.TermsOf(id);
+        var cause = terms.Closure?.Cause ?? (verdict.IsPrivate ? EndCause.EndpointPrivate : EndCause.None);
+        return new(cause, isNamed || verdict.IsPrivate || terms.Entry is not null ? id : null);
     }
 
     /// <summary>True if a password counts as a token. It does for an endpoint that is away: a browser would take the 401 for a wrong password.</summary>

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Pico.Options;
+using Pico.Server.Errors;
 using Pico.Server.Node;
 using Pico.Tunnel.Transports;
 
@@ -15,6 +16,7 @@ internal sealed class ConnectionWork(ConnectionContext connection)
     private volatile Action? _onCut;
     private volatile bool _speaksHttp;
     private volatile bool _isClosed;
+    private volatile EndCause _cause;
     private int _requests;
     private int _long;
     private IdleWatch _idle;
@@ -24,6 +26,9 @@ internal sealed class ConnectionWork(ConnectionContext connection)
 
     /// <summary>True once <see cref="Cut"/> was called.</summary>
     public bool IsCut { get; private set; }
+
+    /// <summary>The decision of Pico's for which it was cut, if any.</summary>
+    public EndCause Cause => _cause;
 
     /// <summary>True once the connection has ended.</summary>
     public bool IsClosed => _isClosed;
@@ -71,8 +76,10 @@ internal sealed class ConnectionWork(ConnectionContext connection)
     public void OnCut(Action end) => _onCut = end;
 
     /// <summary>Resets the connection and ends its long stream. May be repeated.</summary>
-    public void Cut(string reason)
+    public void Cut(string reason, EndCause cause)
     {
+        if (!IsCut)
+            _cause = cause;
         IsCut = true;
         connection.Abort(new ConnectionAbortedException(reason));
         _onCut?.Invoke();

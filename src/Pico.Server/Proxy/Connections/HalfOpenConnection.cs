@@ -28,10 +28,14 @@ internal sealed class HalfOpenConnection : LentConnection
         : base(inner)
     {
         _time = time;
+        Fin = new ClientFin(time);
         ConnectionClosed = _closed.Token;
         Features.Set(this);
         _ended = inner.ConnectionClosed.UnsafeRegister(static state => ((HalfOpenConnection)state!).OnEnded(), this);
     }
+
+    /// <summary>Tells the service of the present request when the client has left.</summary>
+    public ClientFin Fin { get; }
 
     /// <summary>
     /// Makes a later abort close the connection gracefully. The client receives the output and detects the truncation from the length or the missing
@@ -71,6 +75,7 @@ internal sealed class HalfOpenConnection : LentConnection
             return;
         }
 
+        Fin.Record();
         lock (_access)
         {
             if (!_isOver)

@@ -18,6 +18,9 @@ internal enum ProblemCase : byte
     /// <summary>The time was over because of the line to the agent.</summary>
     LateLine,
 
+    /// <summary>The response's head is larger than allowed.</summary>
+    LargeHead,
+
     /// <summary>The client takes the proxy port for an HTTP proxy, but its request cannot pass the door.</summary>
     MissesDoor,
 }

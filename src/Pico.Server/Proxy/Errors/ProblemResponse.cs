@@ -65,7 +65,7 @@ internal static class ProblemResponse
 
     private static Prepared Prepare(ProxyError error, in TokenResult token, ProblemCase problem) =>
         error is ProxyError.Unauthorized or ProxyError.TokenExpired && token.Reason is { Length: > 0 } ? new Prepared(error, token, problem)
-        : problem is ProblemCase.Unanswered or ProblemCase.WithoutTls or ProblemCase.LateLine or ProblemCase.MissesDoor ? new Prepared(error, default, problem)
+        : problem is not (ProblemCase.Usual or ProblemCase.AsksForPassword) ? new Prepared(error, default, problem)
         : All[(int)error];
 
     private readonly struct Prepared

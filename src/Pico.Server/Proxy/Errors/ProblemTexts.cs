@@ -1,4 +1,5 @@
 using Pico.Server.Errors;
+using Pico.Server.Proxy.Wire;
 
 namespace Pico.Server.Proxy.Errors;
 
@@ -17,6 +18,10 @@ internal static class ProblemTexts
             "The request cannot pass the door",
             "As a proxy, this port takes only SOCKS5, or CONNECT as a connection's first request, and only if the server has proxy.auth. "
             + "For an http:// URL, use SOCKS5, or make the client send CONNECT (curl --proxytunnel)."),
+        ProblemCase.LargeHead => (
+            "The response's head is too large",
+            "The service's status line and headers are larger than proxy.max-response-head-size allows. Raise that option on the server, "
+            + "or let the service send fewer headers."),
         ProblemCase.LateLine => (
             "The agent did not answer in time",
             "The line to the agent is interrupted, silent or overloaded. The service may be well. pico status tunnels shows the line."),
@@ -73,8 +78,8 @@ internal static class ProblemTexts
         ProxyError.BodyTooLarge =>
             "The body is larger than proxy.max-request-body-size allows. Send less.",
         ProxyError.HeadTooLarge =>
-            "The request line or the headers are larger than allowed. Send fewer or shorter headers (cookies, for instance), or raise "
-            + "proxy.max-request-head-size on the server.",
+            $"The request line and the headers are larger than proxy.max-request-head-size allows, or there are more than {HeaderList.MaxFields} headers. "
+            + "Send fewer or shorter headers (cookies, for instance), or raise that option on the server.",
         ProxyError.ProtocolMismatch =>
             "HTTP was sent to an endpoint whose service does not speak it, or a byte stream to one that speaks HTTP. Use 'pico forward' for TCP "
             + "endpoints, or register the endpoint with the protocol that its service speaks.",

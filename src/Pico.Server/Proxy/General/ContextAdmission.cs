@@ -6,7 +6,9 @@ using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
+using Pico.Server.Observing;
 using Pico.Server.Proxy.Access;
+using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.Ports;
 using Pico.Server.Proxy.Routing;
@@ -21,12 +23,18 @@ namespace Pico.Server.Proxy.General;
 /// <param name="Policy">The endpoint's policy at the decision. It holds for the whole request.</param>
 /// <param name="Endpoint">Where it goes; null if there is none, or its token does not permit it.</param>
 /// <param name="Token">What became of its token.</param>
-/// <param name="Client">The client's address, if the policy needs it, or a later one may.</param>
+/// <param name="Client">Its client. It has the address if the policy needs it, or a later one may.</param>
 internal readonly record struct ContextAdmission(
-    ProxyError Error, EndpointPolicy Policy, EndpointUpstreams? Endpoint = null, TokenResult Token = default, IPAddress? Client = null)
+    ProxyError Error, EndpointPolicy Policy, EndpointUpstreams? Endpoint = null, TokenResult Token = default, AdmittedClient Client = default)
 {
     /// <summary>The endpoint, if the request is refused because that is offline.</summary>
     public OfflineEndpoint? Offline { get; init; }
+
+    /// <summary>How a refusal is worded.</summary>
+    public ProblemCase Problem { get; init; }
+
+    /// <summary>What the access log says of a refusal.</summary>
+    public RefusalNote Note { get; init; }
 
     /// <summary>Collects the facts and decides. It takes Pico's token off the headers, and adds this hop to those of a request that it admits.</summary>
     public static ValueTask<ContextAdmission> DecideAsync(HttpContext context, ClientAccess access, EndpointFinder endpoints) =>
@@ -39,17 +47,14 @@ internal readonly record struct ContextAdmission(
     {
         if (!streams.NeedsWatch(Token.Token))
             return null;
-        var watch = streams.Watch(context.Abort);
-        watch.Client = new(Client, Token.Token, IsAtOwnPort: context.Features.Get<PortOptions>() is not null, IsPreflight(context));
+        var watch = streams.Watch(_ => context.Abort());
+        watch.Client = Client;
         context.Features.Set(watch);
         return watch;
     }
 
     /// <summary>Tells that watch where the request goes. False if its permission has ended since admission: it is aborted, and must not be sent.</summary>
     public static bool MayPass(HttpContext context, Upstream upstream) => context.Features.Get<StreamWatch>()?.Follow(upstream) != false;
-
-    /// <summary>The pass of a request that <paramref name="policy"/> has admitted.</summary>
-    public static ClientPass PassOf(HttpContext context, EndpointPolicy policy) => ClientPass.Of(policy, context.Features.Get<PortOptions>() is not null);
 
     /// <summary>The address that access rules judge. Null if it is in doubt (<see cref="ForwardedClient.FindSurely"/>).</summary>
     public static IPAddress? ClientOf(HttpContext context)
@@ -70,6 +75,7 @@ internal readonly record struct ContextAdmission(
         var hops = endpoint is null ? default : RequestPassage.CountHops(headers, endpoint.EndpointId);
         var facts = access.FactsOf(port, name.Span, endpoint, policy, hops.IsLoop ? ProxyError.LoopDetected : routingError);
         facts.IsPreflight = IsPreflight(context);
+        facts.HasDoorLogin = access.HasDoor(port) && HasProxyToken(context);
         facts.Client = policy.NeedsClientAddress || access.Streams.IsEnabled ? ClientOf(context) : null;
         if (!token.IsJudged && Admission.NeedsToken(facts))
         {
@@ -85,7 +91,12 @@ internal readonly record struct ContextAdmission(
         headers.Remove(ClientCredential.HeaderName);
         if (verdict.Error == ProxyError.None && hops.IsForwarded)
             headers.Append(LoopCount.HeaderName, LoopCount.MemberOf(endpoint!.EndpointId));
-        return ValueTask.FromResult(new ContextAdmission(verdict.Error, verdict.Policy, verdict.Endpoint, token, facts.Client) { Offline = verdict.Offline });
+        return ValueTask.FromResult(new ContextAdmission(verdict.Error, verdict.Policy, verdict.Endpoint, token, facts.Admitted)
+        {
+            Offline = verdict.Offline,
+            Problem = verdict.Problem,
+            Note = verdict.Error == ProxyError.None ? default : access.Explain(facts, verdict),
+        });
     }
 
     // The endpoint and its rule can change while keys are fetched.
@@ -101,6 +112,12 @@ internal readonly record struct ContextAdmission(
             return new(ProxyError.ClientGone, EndpointPolicy.None);
         }
     }
+
+    // HTTP/2 has no other form of a request than that of an absolute URL.
+    private static bool HasProxyToken(HttpContext context) =>
+        context.Request.Headers.ProxyAuthorization is { Count: > 0 } values
+        && (HttpProtocol.IsHttp2(context.Request.Protocol) || OriginTarget.IsAbsolute(context))
+        && values.Any(static value => ClientCredential.HoldsJwt(Encoding.Latin1.GetBytes(value ?? "")));
 
     private static bool IsPreflight(HttpContext context) =>
         context.Request is { Method: "OPTIONS", Headers: { Origin.Count: > 0, AccessControlRequestMethod.Count: > 0, Upgrade.Count: 0 } }

@@ -26,7 +26,7 @@ internal static class ContextRewrite
         {
             Method = Bytes(context.Request.Method),
             Host = Bytes(headers.Host),
-            Client = admitted.Client,
+            Client = admitted.Client.Address,
             IsSecure = hop.IsSecure,
             Forwarded = Believed(ForwardedHeader.Forwarded),
             ForwardedHost = Believed(ForwardedHeader.Host),
@@ -48,7 +48,7 @@ internal static class ContextRewrite
         Rewrite(headers, rewrite.ResponseFields.Location, rewrite.ToClient);
         Rewrite(headers, rewrite.ResponseFields.Session, rewrite.ToClient);
         if (rewrite.NewCookie is { } cookie && !headers.ContainsKey(ProxyErrors.HeaderName))
-            headers.AddLine(HeaderNames.SetCookie, cookie);
+            headers.Append(HeaderNames.SetCookie, cookie);
         return Task.CompletedTask;
     }
 
@@ -56,11 +56,7 @@ internal static class ContextRewrite
     {
         if (field is null || !headers.Remove(field, out var values))
             return;
-        foreach (var value in values)
-        {
-            if (rewrite(field, value ?? "") is { } rewritten)
-                headers.AddLine(field, rewritten);
-        }
+        headers[field] = values.Select(value => rewrite(field, value ?? "")).OfType<string>().ToArray();
     }
 
     private static byte[] Bytes(StringValues values) => Encoding.Latin1.GetBytes(values.ToString());

@@ -48,6 +48,9 @@ internal sealed class ExchangeClock : IDisposable
     /// <summary>The endpoint's own time-outs, which come before the options.</summary>
     public EndpointPolicy Policy { get; init; } = EndpointPolicy.None;
 
+    /// <summary>Called by <see cref="RequestSent"/>.</summary>
+    public Action? OnRequestSent { get; init; }
+
     /// <summary>True while the sender waits for the client's next piece: then a time-out is the client's.</summary>
     public bool WaitsForClient
     {
@@ -91,7 +94,11 @@ internal sealed class ExchangeClock : IDisposable
     public void BodyBegins() => Expect(Policy.IdleTimeout ?? _options.IdleTimeout, unlessAnswered: true);
 
     /// <summary>The request was sent whole.</summary>
-    public void RequestSent() => Expect(Policy.ResponseTimeout ?? _options.ResponseHeadTimeout, unlessAnswered: true);
+    public void RequestSent()
+    {
+        Expect(Policy.ResponseTimeout ?? _options.ResponseHeadTimeout, unlessAnswered: true);
+        OnRequestSent?.Invoke();
+    }
 
     /// <summary>The response's head has come.</summary>
     public void Answered()

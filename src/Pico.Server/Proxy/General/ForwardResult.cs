@@ -1,5 +1,6 @@
 using Pico.Server.Errors;
 using Pico.Server.Proxy.Errors;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Proxy.General;
 
@@ -11,11 +12,24 @@ namespace Pico.Server.Proxy.General;
 /// <param name="IsUpgraded">The request became a stream of bytes.</param>
 /// <param name="HeadAt">The timestamp (<see cref="TimeProvider.GetTimestamp"/>) at which the response's head had come; 0 if it did not.</param>
 /// <param name="IsRefused">The service has surely done nothing with the request, so the client may send it again, whatever it is.</param>
-/// <param name="IsHandshakeLost">The connection that the service was about to authenticate is gone: an answer would be taken for a refusal of the password.</param>
-/// <param name="Case">How the error is answered.</param>
-internal readonly record struct ForwardResult(
-    ProxyError Error, string Detail = "", bool IsUpgraded = false, long HeadAt = 0, bool IsRefused = false, bool IsHandshakeLost = false, ProblemCase Case = ProblemCase.Usual)
+internal readonly record struct ForwardResult(ProxyError Error, string Detail = "", bool IsUpgraded = false, long HeadAt = 0, bool IsRefused = false)
 {
     /// <summary>The whole response was passed on.</summary>
     public static ForwardResult Done => default;
+
+    /// <summary>How the error is worded.</summary>
+    public ProblemCase Case { get; init; }
+
+    /// <summary>The connection that the service was about to authenticate is gone.</summary>
+    public bool IsHandshakeLost { get; init; }
+
+    /// <summary>What the stream to the service has broken with, if it has.</summary>
+    public StreamError StreamError { get; init; }
+
+    /// <summary>How the request ends for its client, as <see cref="ExchangeRules"/> have judged it.</summary>
+    public ExchangeOutcome Outcome
+    {
+        get => new(Error, Case, IsHandshakeLost);
+        init => (Error, Case, IsHandshakeLost) = value;
+    }
 }

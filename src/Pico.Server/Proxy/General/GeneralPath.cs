@@ -39,6 +39,7 @@ internal sealed partial class GeneralPath(
         OriginTarget.ReplaceHost(context.Request);
         observer.Metrics.RequestStarted();
         var watch = ContextObservation.Begin(context, observer);
+        FinOf(context)?.BeginRequest(startedAt, isWhole: context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody != true);
         // Make clients reconnect during a drain. New connections show whether load balancers still choose this node.
         if (lifecycle.IsDraining && HttpProtocol.IsHttp11(context.Request.Protocol))
         {
@@ -47,9 +48,9 @@ internal sealed partial class GeneralPath(
         }
 
         var admission = await ContextAdmission.DecideAsync(context, access, endpoints); // 1
-        var (error, policy, endpoint, token, _) = admission;
+        var (error, _, endpoint, token, _) = admission;
         watch?.Identify(token.Token);
-        var problem = policy.Access.TakesBasic ? ProblemCase.AsksForPassword : ProblemCase.Usual;
+        watch?.Explain(admission.Note);
         var permit = default(RequestPermit);
         if (error == ProxyError.None)
             error = FitsBody(context) ? Enter(context, endpoint!, out permit) : ProxyError.BodyTooLarge; // 2
@@ -59,20 +60,27 @@ internal sealed partial class GeneralPath(
         using var permission = error == ProxyError.None ? admission.Watch(context, access.Streams) : null;
         // Kestrel reports neither its writes nor its pauses, so the whole request is watched. HTTP/2 is always read, and has its own pings.
         using var watched = HttpProtocol.IsHttp2(context.Request.Protocol) ? null : work?.Watch?.BeginWait();
-        var result = error == ProxyError.None ? await ForwardAsync(context, admission, watch) : new ForwardResult(error, token.Reason ?? "", Case: problem);
+        var result = error == ProxyError.None ? await ForwardAsync(context, admission, watch) : new(error, token.Reason ?? "") { Case = admission.Problem };
         work?.End(isLong);
         permit.Exit();
         if (error == ProxyError.None && endpoint!.MayLogFault(result.Error, time))
             LogServiceFault(endpoint.EndpointId, result.Error, result.Detail);
         var status = context.Response.StatusCode;
         if (result.Error != ProxyError.None)
+        {
+            watch?.Explain(ExchangeRules.FindCause(permission, result.StreamError, work));
             status = await FailAsync(context, endpoint?.EndpointId ?? "", result, token); // 4
+        }
 
         watch?.Measure();
         var (endpointId, traffic) = (endpoint?.EndpointId ?? admission.Offline?.Id ?? "", endpoint?.Traffic ?? admission.Offline?.Traffic);
         observer.Metrics.RequestEnded(new RequestOutcome(endpointId, status, result.Error, startedAt, result.IsUpgraded, traffic, result.HeadAt));
         watch?.End(endpointId, status, result.Error, result.IsUpgraded);
     }
+
+    /// <summary>What tells the service that the client has left. Null for HTTP/2, whose clients cancel a request themselves.</summary>
+    public static ClientFin? FinOf(HttpContext context) =>
+        HttpProtocol.IsHttp2(context.Request.Protocol) ? null : context.Features.Get<HalfOpenConnection>()?.Fin;
 
     private static Task AskToClose(object state)
     {
@@ -108,11 +116,10 @@ internal sealed partial class GeneralPath(
         if (!RequestPassage.TryCountForward(context.Request))
             return RequestPassage.AnswerAsync(context);
         ContextRewrite.Begin(context, admitted);
-        var (endpoint, policy) = (admitted.Endpoint!, admitted.Policy);
-        return endpoint.Protocol switch // 3
+        return admitted.Endpoint!.Protocol switch // 3
         {
-            EndpointProtocol.Http => http1.ForwardAsync(context, endpoint, policy, watch),
-            EndpointProtocol.H2C => h2c.ForwardAsync(context, endpoint, policy, watch),
+            EndpointProtocol.Http => http1.ForwardAsync(context, admitted, watch),
+            EndpointProtocol.H2C => h2c.ForwardAsync(context, admitted, watch),
             _ => Task.FromResult(new ForwardResult(ProxyError.ProtocolMismatch)),
         };
     }
@@ -122,8 +129,8 @@ internal sealed partial class GeneralPath(
     {
         access.Limits.CountSize(result.Error, null);
         LogFailed(context.TraceIdentifier, endpointId, ProxyErrors.Code(result.Error), result.Detail);
-        if (context.Response.HasStarted || (result.IsHandshakeLost && HttpProtocol.IsHttp11(context.Request.Protocol))
-            || (ExchangeRules.IsHiddenFromEvents(result.Error) && ExchangeRules.AsksForEvents(context.Request) && !ExchangeRules.SignsOfAProxy.Any(context.Request.Headers.ContainsKey)))
+        var isEventSource = ExchangeRules.AsksForEvents(context.Request) && !ExchangeRules.SignsOfAProxy.Any(context.Request.Headers.ContainsKey);
+        if (context.Response.HasStarted || ExchangeRules.ClosesWithoutAnswer(result.Outcome, !HttpProtocol.IsHttp2(context.Request.Protocol), isEventSource))
         {
             // Never ended as if complete. Over HTTP/2 that is RST_STREAM with INTERNAL_ERROR, which gRPC does not take for a call that was cancelled; what was written is on its way before it.
             if (result.Error != ProxyError.ClientGone && !HttpProtocol.IsHttp2(context.Request.Protocol))

@@ -18,6 +18,9 @@ internal static class OriginTarget
             request.Headers.Host = Encoding.ASCII.GetString(parsed.Authority);
     }
 
+    /// <summary>True if the target, which <see cref="TryGet"/> has accepted, is an absolute URL.</summary>
+    public static bool IsAbsolute(HttpContext context) => context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget is not (['/', ..] or "*");
+
     /// <summary>Gives it, or false for a target that no service could be asked for.</summary>
     public static bool TryGet(HttpContext context, out string target)
     {

@@ -92,8 +92,14 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
     {
         _pumpEnd = error;
         if (error != ProxyError.None)
+        {
             _slot.Interrupt(error);
-        else if (_timeouts.Waiting == Waiting.Exchange && !_relay.IsFinal)
+            return;
+        }
+
+        if (_stream is { } stream)
+            _fin.PassTo(stream);
+        if (_timeouts.Waiting == Waiting.Exchange && !_relay.IsFinal)
             _timeouts.Renew(ResponseHeadTicks);
     }
 
@@ -169,8 +175,8 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
     }
 
     /// <summary>
-    /// Cancels the request if the connection was reset or aborted. A client that only half-closed still gets its response. On an upgraded connection
-    /// the relay forwards the close.
+    /// Cancels the request if the connection was reset or aborted. A client that only half-closed still gets its response (<see cref="ClientFin"/>).
+    /// On an upgraded connection the relay forwards the close.
     /// </summary>
     private void OnClientClosed()
     {
@@ -183,6 +189,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
         }
 
         _timeouts.WatchClosedClient();
+        _fin.Record();
     }
 
     // If the permission has ended since admission, the slot aborts the stream before anything is sent.
@@ -195,7 +202,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
         _permission.Follow(_upstream!);
     }
 
-    private void OnPermissionWithdrawn()
+    private void OnPermissionWithdrawn(EndCause cause)
     {
         _connection.Abort(new ConnectionAbortedException("The client's permission was withdrawn."));
         OnClientGone();

@@ -5,6 +5,7 @@ using Pico.Server.Proxy.Errors;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
 using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
 using HttpMethod = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpMethod;
 
 namespace Pico.Server.Proxy.Http1;
@@ -22,21 +23,22 @@ internal sealed partial class Http1Connection
 
     private ProxyError OnNotConnected(in ConnectResult found)
     {
-        (_isHandshakeLost, _isLinesFault) = (found.IsHandshakeLost, found.IsLinesFault);
+        _outcome = ExchangeRules.Judge(found);
         if (_intake.Endpoint!.MayLogFault(found.Error, _path.Heartbeat.Time))
             _path.LogNotConnected(_intake.Endpoint.EndpointId, found.Error, found.Detail);
         return found.Error;
     }
 
-    private ProxyError Judge(RelayStep step)
+    private ProxyError Judge(in ExchangeFacts facts)
     {
-        if (step == RelayStep.Done)
+        if (facts.Fault == ProxyError.None)
             return ProxyError.None;
 
-        var error = _slot.Interruption is not ProxyError.None and var interruption ? interruption
-            : step == RelayStep.Malformed ? ProxyError.UpstreamProtocolError
-            : ProxyError.UpstreamUnreachable;
-        _isLinesFault = error == ProxyError.UpstreamTimeout && _upstream?.ExplainLine(_intake.Endpoint!) is not null;
+        var fault = _slot.Interruption == ProxyError.None ? facts.Fault : _slot.Interruption; // the body can fail while it is taken back
+        var isLineInTrouble = fault == ProxyError.UpstreamTimeout && _upstream!.ExplainLine(_intake.Endpoint!) is not null;
+        _outcome = ExchangeRules.Judge(facts with { Fault = fault, IsLineInTrouble = isLineInTrouble });
+        _watch.Explain(EndCauses.Of(_stream!.Error));
+        var error = _outcome.Error;
         if (_intake.Endpoint!.MayLogFault(error, _path.Heartbeat.Time))
         {
             var when = _relay.Fault ?? (_relay.IsFinal ? "in the middle of a response" : _relay.HasStarted ? "in a response's head" : "before a response");
@@ -78,9 +80,8 @@ internal sealed partial class Http1Connection
             return false;
         }
 
-        if (_isHandshakeLost || (ExchangeRules.IsHiddenFromEvents(error) && _intake.IsFromEventSource))
+        if (ExchangeRules.ClosesWithoutAnswer(_outcome with { Error = error }, isHttp1: true, _intake.IsFromEventSource))
         {
-            // The client would take an error response for a wrong password or the end of the event stream. A closed connection makes it retry.
             OnEnd(ProxyErrors.Status(error), error);
             if (_pump.IsRunning)
                 await LingerAsync(answered: false);
@@ -91,10 +92,7 @@ internal sealed partial class Http1Connection
         _path.Access.Limits.CountSize(error, _connection.RemoteEndPoint);
         var isHead = _intake.IsWellFormed && _intake.Request.Method == HttpMethod.Head;
         var close = IsLast || !_intake.IsWellFormed || !_intake.Request.KeepsAlive || _intake.Request.IsHttp10 || !_intake.Body.IsComplete || _pump.IsRunning;
-        var problem = _isUnanswered ? ProblemCase.Unanswered
-            : _isLinesFault && error == ProxyError.UpstreamTimeout ? ProblemCase.LateLine
-            : _intake.MissesDoor ? ProblemCase.MissesDoor
-            : _intake.Policy.Access.TakesBasic ? ProblemCase.AsksForPassword : ProblemCase.Usual;
+        var problem = _intake.Error == ProxyError.None ? _outcome.Case : _intake.Problem;
         ProblemResponse.WriteHttp11(_output, error, isHead, close, _path.Heartbeat.Time.GetUtcNow(), _intake.Token, problem);
         OnEnd(ProxyErrors.Status(error), error);
         _timeouts.BeginLinger(Http1Timeouts.MaxLingerTicks);
@@ -122,6 +120,13 @@ internal sealed partial class Http1Connection
             return true;
         }
 
+        if (_fin.Release())
+        {
+            OnEnd(_relay.Status, ProxyError.ClientGone);
+            _connection.Abort(new ConnectionAbortedException("The client had left before its service switched protocols."));
+            return true;
+        }
+
         _timeouts.Wait(Waiting.Exchange, UpgradedIdleTicks);
         var error = ProxyError.None;
         try
@@ -134,7 +139,7 @@ internal sealed partial class Http1Connection
         catch (Exception exception) when (exception.IsConnectionEnd())
         {
             OnBroken(exception);
-            error = Judge(RelayStep.CutShort);
+            error = Judge(new(_intake.Kind, FaultOf(RelayStep.CutShort)) { HasAnswerBegun = true });
             if (error == ProxyError.ClientGone)
                 _connection.Abort(new ConnectionAbortedException("The client is gone."));
             else
@@ -152,6 +157,8 @@ internal sealed partial class Http1Connection
         _path.Metrics.RequestEnded(new RequestOutcome(endpointId, status, error, _startedAt, _timeouts.IsUpgraded, traffic, _headAt));
         if (!_watch.HasBegun)
             return;
+        if (error != ProxyError.None)
+            _watch.Explain(ExchangeRules.FindCause(_permission, StreamError.None, _connection.Features.Get<ConnectionWork>()));
         _watch.AddIn(_intake.Body.TakenLength);
         _watch.AddOut(_relay.BodyLength);
         _watch.End(endpointId, status, error, _timeouts.IsUpgraded);

@@ -41,6 +41,7 @@ internal sealed partial class Http1Connection
     private readonly RequestBodyPump _pump;
     private readonly SentBody _sent = new();
     private readonly StreamSlot _slot = new();
+    private readonly ClientFin _fin;
     private readonly ClientStreams _own;
     private readonly ConnectionClient? _client;
     private readonly RequestWatch _watch;
@@ -49,9 +50,7 @@ internal sealed partial class Http1Connection
     private Upstream? _upstream;
     private TunnelStream? _stream;
     private bool _isOwn;
-    private bool _isHandshakeLost;
-    private bool _isUnanswered;
-    private bool _isLinesFault;
+    private ExchangeOutcome _outcome;
     private long _writtenBefore;
     private long _startedAt;
     private long _headAt;
@@ -61,6 +60,7 @@ internal sealed partial class Http1Connection
         _path = path;
         _timeouts = new Http1Timeouts(path.Heartbeat);
         _connection = connection;
+        _fin = new ClientFin(path.Heartbeat.Time);
         _own = own;
         _client = connection.Features.Get<ConnectionClient>();
         _input = connection.Transport.Input;
@@ -103,6 +103,7 @@ internal sealed partial class Http1Connection
 
                 OnRequest();
                 var error = _intake.Error == ProxyError.None ? Admit() : _intake.Error;
+                var kind = _intake.Kind;
                 var repeats = false;
                 while (error == ProxyError.None)
                 {
@@ -111,8 +112,8 @@ internal sealed partial class Http1Connection
                     {
                         var named = _intake.Request.IsLong && _client?.Proxies is { } proxies ? _intake.FindClient(proxies) : null;
                         var client = _intake.Request.IsLong ? ForwardedClient.AsCaller(_connection.RemoteEndPoint as IPEndPoint, named) : null;
-                        var destination = new Destination(_intake.Endpoint!, _intake.Pass, _intake.Rewrite?.Session?.Wanted ?? 0);
-                        found = await _path.Connector.ConnectAsync(destination, repeats ? StreamReuse.None : Reuse(), client, trace, _leaving.Token); // 2
+                        var destination = new Destination(_intake.Endpoint!, _intake.Client, _intake.Rewrite?.Session?.Wanted ?? 0);
+                        found = await _path.Connector.ConnectAsync(destination, ExchangeRules.ReuseFor(kind, repeats), client, trace, _leaving.Token); // 2
                     }
 
                     if (!found.IsConnected)
@@ -128,7 +129,9 @@ internal sealed partial class Http1Connection
                         await _stream!.WriteAsync(_intake.Head.Written); // 3
                         if (repeats && !_sent.Written.IsEmpty)
                             await _stream.WriteAsync(_sent.Written);
-                        if (!_intake.Body.IsComplete)
+                        if (_intake.Body.IsComplete)
+                            _fin.PassTo(_stream);
+                        else
                             StartPump(mayRepeat: found.IsReused); // 4
                         do
                         {
@@ -148,11 +151,10 @@ internal sealed partial class Http1Connection
                     if (step == RelayStep.Done && _pump.IsRunning)
                         await LingerAsync(answered: true);
 
-                    repeats = !repeats && IsWorthRepeating(step, found) && await TakeBackAsync();
-                    _isUnanswered = !repeats && step == RelayStep.CutShort && !_relay.HasStarted && _slot.Interruption == ProxyError.None;
-                    _isHandshakeLost = found.IsInHandshake && _isUnanswered;
-                    error = repeats ? ProxyError.None : Judge(step);
-                    EndExchange(mayReuse: step == RelayStep.Done); // 6
+                    var facts = EndTry(kind, step, found);
+                    repeats = ExchangeRules.MayRepeat(facts) && await TakeBackAsync();
+                    error = repeats ? ProxyError.None : Judge(facts);
+                    EndExchange(ExchangeRules.FateOf(facts)); // 6
                     _watch.EndUpstream(repeats ? ProxyError.UpstreamUnreachable : error);
                     if (!repeats)
                         break;
@@ -179,7 +181,8 @@ internal sealed partial class Http1Connection
             _intake.Head.Release();
             _sent.End();
             _permit.Exit();
-            EndExchange(mayReuse: false);
+            _fin.Release();
+            EndExchange(StreamFate.Close);
             _watch.Abandon();
             _permission?.Dispose();
             if (_isOver)
@@ -193,13 +196,14 @@ internal sealed partial class Http1Connection
         _relay.Clear();
         _pump.Clear();
         _pumpEnd = ProxyError.None;
-        _isHandshakeLost = _isUnanswered = _isLinesFault = false;
+        _outcome = default;
     }
 
     private void OnRequest()
     {
         _startedAt = _path.Heartbeat.Time.GetTimestamp();
         _headAt = 0;
+        _fin.BeginRequest(_startedAt, _intake.Body.IsComplete);
         if (!_watch.HasBegun && _watch.IsWanted)
             _watch.BeginOther("HTTP/1.1", (_connection.RemoteEndPoint as IPEndPoint)?.Address); // it was no request
         _path.Metrics.RequestStarted();
@@ -307,11 +311,6 @@ internal sealed partial class Http1Connection
     /// <summary>True if the client may be waiting for 100 (Continue) before it sends the body.</summary>
     private bool MayWaitFor100 => _intake.Request.ExpectsContinue && !_intake.Body.IsComplete;
 
-    private StreamReuse Reuse() =>
-        _intake.Request.IsLong || _intake.Request.AuthenticatesConnection ? StreamReuse.None
-        : _intake.HasLongBody ? StreamReuse.Recent
-        : StreamReuse.Any;
-
     private void StartPump(bool mayRepeat)
     {
         if (mayRepeat)
@@ -319,13 +318,29 @@ internal sealed partial class Http1Connection
         _pump.Start(_stream, mayRepeat ? _sent : null);
     }
 
-    /// <summary>
-    /// A service can close an idle connection while a request is in transit. The request is retried if it is idempotent or if none of it was
-    /// delivered.
-    /// </summary>
-    private bool IsWorthRepeating(RelayStep step, in ConnectResult found) =>
-        found is { IsReused: true, IsInHandshake: false } && step == RelayStep.CutShort && !_relay.HasStarted && _slot.Interruption == ProxyError.None
-        && (_intake.Request.IsIdempotent || _stream!.HasDeliveredNothingSince(_writtenBefore));
+    /// <summary>Collects the facts of a try whose response has ended with <paramref name="step"/>. No time-out or FIN touches a clean stream after that.</summary>
+    private ExchangeFacts EndTry(RequestKind kind, RelayStep step, in ConnectResult found)
+    {
+        var isWhole = step == RelayStep.Done && _slot.TryEnd() && _intake.Body.IsComplete && _pumpEnd == ProxyError.None && !_pump.HasDiscarded;
+        return new(kind, FaultOf(step))
+        {
+            IsReused = found.IsReused,
+            IsOwn = _isOwn,
+            IsInHandshake = found.IsInHandshake,
+            HasAnswerBegun = _relay.HasStarted,
+            IsUndelivered = step == RelayStep.CutShort && _stream!.HasDeliveredNothingSince(_writtenBefore),
+            HasClientLeft = _fin.Release(),
+            IsStreamClean = isWhole && _relay.ServiceKeepsAlive && !_leftover,
+            Offer = _relay.Offer,
+            IsHeadTooLarge = _relay.IsHeadTooLarge,
+        };
+    }
+
+    private ProxyError FaultOf(RelayStep step) =>
+        step == RelayStep.Done ? ProxyError.None
+        : _slot.Interruption is not ProxyError.None and var interruption ? interruption
+        : step == RelayStep.Malformed ? ProxyError.UpstreamProtocolError
+        : ProxyError.UpstreamUnreachable;
 
     /// <summary>Stops sending. True if the bytes sent so far can be replayed.</summary>
     private async ValueTask<bool> TakeBackAsync()
@@ -339,7 +354,7 @@ internal sealed partial class Http1Connection
 
     private bool GoesOn() => _relay.ClientKeepsAlive && _pumpEnd == ProxyError.None;
 
-    private void EndExchange(bool mayReuse)
+    private void EndExchange(StreamFate fate)
     {
         if (_stream is not { } stream)
             return;
@@ -347,25 +362,7 @@ internal sealed partial class Http1Connection
         _upstream!.EndRequest();
         if (_intake.Request.IsLong)
             _connection.Features.Get<ConnectionWork>()?.End(isLong: true);
-        var isOurs = _slot.TryEnd();
-        if (mayReuse && isOurs && _relay.ServiceKeepsAlive && !_leftover && _intake.Body.IsComplete && _pumpEnd == ProxyError.None && !_pump.HasDiscarded)
-        {
-            if (_isOwn || _intake.Request.AuthenticatesConnection || _relay.Offer != AuthenticationOffer.None)
-            {
-                _own.Return(_upstream, stream, _relay.Offer);
-                return;
-            }
-
-            if (!_intake.Request.IsLong)
-            {
-                _upstream.Idle.Return(stream, _relay.IdleLifetime);
-                return;
-            }
-        }
-
-        stream.CloseAfterReading();
-        // Keep the login's last step off other connections, where the service would reject it like a wrong password.
-        if (mayReuse && _relay.Offer == AuthenticationOffer.Step)
-            _own.Return(_upstream, stream, _relay.Offer);
+        _slot.TryEnd();
+        _own.Release(_upstream, stream, fate, _relay.Offer, _relay.IdleLifetime);
     }
 }

@@ -205,7 +205,7 @@ internal sealed class RequestHead(HeaderList fields)
         var valueStart = nameStart + name.Length + 1;
         if (!value.IsEmpty)
             head.Overlaps(value, out valueStart);
-        _status = fields.Add(name, nameStart, value, valueStart);
+        _status = Fields.Length < HeaderList.MaxFields ? fields.Add(name, nameStart, value, valueStart) : HeadStatus.TooLarge;
     }
 
     private readonly struct Handler(RequestHead head) : IHttpRequestLineHandler, IHttpHeadersHandler

@@ -7,6 +7,7 @@ using Pico.Server.Errors;
 using Pico.Server.Node;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Access;
+using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Proxy.Routing;
@@ -77,9 +78,6 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
     /// <summary>What is in force for the request's endpoint.</summary>
     public EndpointPolicy Policy { get; private set; } = EndpointPolicy.None;
 
-    /// <summary>What has admitted the request.</summary>
-    public ClientPass Pass => ClientPass.Of(Policy, client.Port is not null);
-
     /// <summary>What is kept of the client for a later rule.</summary>
     public AdmittedClient Client { get; private set; }
 
@@ -98,8 +96,8 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
     /// <summary>True if the request's head could be read: what follows its body can be another request.</summary>
     public bool IsWellFormed { get; private set; }
 
-    /// <summary>True if it is refused as a request for a proxy: CONNECT that has not reached the door, or a URL with a login for the door.</summary>
-    public bool MissesDoor { get; private set; }
+    /// <summary>How <see cref="Error"/> is worded.</summary>
+    public ProblemCase Problem { get; private set; }
 
     /// <summary>True if it asks for events, and has passed no HTTP proxy.</summary>
     public bool IsFromEventSource { get; private set; }
@@ -107,8 +105,11 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
     /// <summary>True once a byte of the head came.</summary>
     public bool HasBegun { get; private set; }
 
-    /// <summary>True if what follows <see cref="Head"/> may be more than can be kept (<see cref="SentBody"/>).</summary>
-    public bool HasLongBody => !Body.IsComplete && (Body.Kind != BodyKind.Length || Body.DataLength - Body.TakenLength > SentBody.MaxSize);
+    /// <summary>What the rules of an exchange need to know of it, before its body is sent.</summary>
+    public RequestKind Kind => new(Request.IsIdempotent, Request.IsLong, Request.AuthenticatesConnection, HasLongBody);
+
+    // What stands behind the head need not be kept a second time.
+    private bool HasLongBody => !Body.IsComplete && (Body.Kind != BodyKind.Length || Body.DataLength - Body.TakenLength > SentBody.MaxSize);
 
     /// <summary>The client address reported by trusted proxies; null if they report none.</summary>
     public IPAddress? FindClient(TrustedNetworks proxies) => trail.FindClient(proxies);
@@ -120,7 +121,7 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
         Endpoint = null;
         Offline = null;
         Token = default;
-        Error = ProxyError.None;
+        (Error, Problem) = (ProxyError.None, ProblemCase.Usual);
         HasBegun = IsWellFormed = false;
         Body = default;
     }
@@ -218,25 +219,19 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
             return Refuse(status == HeadStatus.TooLarge ? ProxyError.HeadTooLarge : ProxyError.BadRequest);
         if (Request.Method == HttpMethod.Connect || !RequestTarget.TryParse(Request.Target(head), Request.Method == HttpMethod.Options, out var target))
         {
-            MissesDoor = Request.Method == HttpMethod.Connect && client.Port is null;
-            return Refuse(ProxyError.BadRequest);
-        }
-
-        // Its host is a customer's. An endpoint that happens to have this name must get neither the request nor the token.
-        if (target.IsAbsolute && HasDoorLogin(head))
-        {
-            MissesDoor = true;
+            Problem = Request.Method == HttpMethod.Connect && client.Port is null ? ProblemCase.MissesDoor : ProblemCase.Usual;
             return Refuse(ProxyError.BadRequest);
         }
 
         IsWellFormed = true;
         IsFromEventSource = Request.AsksForEvents && !Request.HasPassedProxy(head);
         Body = new BodyScanner(Request.Framing);
-        var step = Admit(head, target, out var address);
+        var step = Admit(head, target, out var note);
         if (step is IntakeStep.Relay or IntakeStep.Refuse && watch.IsWanted)
         {
             RequestObservation.Begin(watch, Request, head, target, trail, client);
             watch.Identify(Token.Token);
+            watch.Explain(note);
         }
 
         if (step == IntakeStep.Relay)
@@ -245,7 +240,7 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
             Rewrite?.Begin(
                 Endpoint!,
                 Policy,
-                RequestObservation.FactsOf(Request, head, target, client.Hop, readsFields: client.Hop.IsTrusted) with { Client = address },
+                RequestObservation.FactsOf(Request, head, target, client.Hop, readsFields: client.Hop.IsTrusted) with { Client = Client.Address },
                 isNextAction: Policy.Origin is not null && Request.Has(head, HeadRewrite.NextAction));
             Head.Begin(head.Length + RoomForForwarded);
             ParentAt = RequestHeadWriter.Write(Head, Request, head, target, trail, _isForwarded ? Endpoint!.EndpointId : "", watch, Rewrite);
@@ -254,9 +249,9 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
         return step;
     }
 
-    private IntakeStep Admit(ReadOnlySpan<byte> head, in RequestTarget target, out IPAddress? address)
+    private IntakeStep Admit(ReadOnlySpan<byte> head, in RequestTarget target, out RefusalNote note)
     {
-        address = null;
+        note = default;
         // The general path answers requests that end here, and admits them itself.
         if ((target.Path.StartsWith("/pico/v1/"u8) && client.Port is null) || IsOverHere(head))
             return IntakeStep.HandOver;
@@ -265,24 +260,28 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
         Policy = endpoint?.Policy ?? EndpointPolicy.None;
         var facts = access.FactsOf(client.Port, name.Span, endpoint, Policy, routingError);
         facts.IsPreflight = Request.IsPreflight(head);
-        facts.Client = address = Policy.NeedsClientAddress || access.Streams.IsEnabled ? RequestObservation.ClientOf(Request, head, trail, client) : null;
+        facts.HasDoorLogin = target.IsAbsolute && access.HasDoor(client.Port) && HasProxyToken(head);
+        facts.Client = Policy.NeedsClientAddress || access.Streams.IsEnabled ? RequestObservation.ClientOf(Request, head, trail, client) : null;
         if (Admission.NeedsToken(facts) && !TryTakeToken(head, ClientAccess.TakesBasic(endpoint, Policy)))
             return IntakeStep.Verify;
 
         facts.Token = Token;
-        Client = new(address, Token.Token, IsAtOwnPort: client.Port is not null, facts.IsPreflight);
-        (var error, Policy, Endpoint, Offline) = Admission.Decide(facts, endpoints.Offline);
+        Client = facts.Admitted;
+        var verdict = Admission.Decide(facts, endpoints.Offline);
+        (var error, Policy, Endpoint, Offline) = verdict;
         if (error != ProxyError.None)
+        {
+            (Problem, note) = (verdict.Problem, watch.IsWanted ? access.Explain(facts, verdict) : default);
             return Refuse(error);
+        }
+
         if (facts.Protocol == EndpointProtocol.H2C)
             return IntakeStep.HandOver;
         return IsBodyTooLarge ? Refuse(ProxyError.BodyTooLarge) : IntakeStep.Relay;
     }
 
-    private bool HasDoorLogin(ReadOnlySpan<byte> head)
+    private bool HasProxyToken(ReadOnlySpan<byte> head)
     {
-        if (client.Port is not null || !access.IsEnabled)
-            return false;
         foreach (ref readonly var field in Request.Fields)
         {
             if (field.Known == KnownHeader.ProxyAuthorization && ClientCredential.HoldsJwt(field.Value(head)))

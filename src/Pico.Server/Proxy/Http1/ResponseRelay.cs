@@ -70,6 +70,9 @@ internal sealed class ResponseRelay(PipeWriter output, HeaderList fields, int ma
     /// <summary>Where the response was malformed, for the log; null unless it was.</summary>
     public string? Fault { get; private set; }
 
+    /// <summary>True if it counts as malformed because its head is larger than allowed.</summary>
+    public bool IsHeadTooLarge { get; private set; }
+
     /// <summary>Begins with the response to a request.</summary>
     public void Begin(RequestTraits request)
     {
@@ -91,7 +94,7 @@ internal sealed class ResponseRelay(PipeWriter output, HeaderList fields, int ma
         Status = 0;
         Fault = null;
         Offer = AuthenticationOffer.None;
-        HasStarted = SaidContinue = ClientKeepsAlive = ServiceKeepsAlive = false;
+        HasStarted = IsHeadTooLarge = SaidContinue = ClientKeepsAlive = ServiceKeepsAlive = false;
     }
 
     /// <summary>
@@ -113,7 +116,8 @@ internal sealed class ResponseRelay(PipeWriter output, HeaderList fields, int ma
                 return Refuse(ResponseFault.AtStart(rest));
             if (status == HeadStatus.Incomplete)
                 return isCompleted ? RelayStep.CutShort : wrote ? RelayStep.Flush : RelayStep.More;
-            if (status != HeadStatus.Complete)
+            IsHeadTooLarge = status != HeadStatus.Complete;
+            if (IsHeadTooLarge)
                 return Refuse(ResponseFault.InLargeHead(maxHeadSize));
             if (!TryTakeHead(rest, length, closes))
                 return RelayStep.Malformed;

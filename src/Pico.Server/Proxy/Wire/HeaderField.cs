@@ -4,7 +4,7 @@ namespace Pico.Server.Proxy.Wire;
 internal readonly struct HeaderField(int nameStart, int nameLength, int valueStart, int valueLength, KnownHeader known)
 {
     /// <summary>What the field is to the proxy.</summary>
-    public KnownHeader Known { get; } = known;
+    public KnownHeader Known { get; init; } = known;
 
     /// <summary>The name as it was received.</summary>
     public ReadOnlySpan<byte> Name(ReadOnlySpan<byte> head) => head.Slice(nameStart, nameLength);

@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace Pico.Server.Proxy.Wire;
 
 /// <summary>What parsing a head, or a part of it, came to.</summary>
@@ -14,7 +12,7 @@ internal enum HeadStatus : byte
     /// <summary>It breaks RFC 9112.</summary>
     Malformed,
 
-    /// <summary>It has more bytes than allowed, or more than <see cref="HeaderList.MaxFields"/> fields.</summary>
+    /// <summary>It has more bytes than allowed, or is a request's with more than <see cref="HeaderList.MaxFields"/> fields.</summary>
     TooLarge,
 }
 
@@ -24,7 +22,7 @@ internal enum HeadStatus : byte
 /// </summary>
 internal sealed class HeaderList
 {
-    /// <summary>The greatest number of fields in a message.</summary>
+    /// <summary>The greatest number of fields in a request's head. Only their size bounds a response's head and trailers.</summary>
     public const int MaxFields = 256;
 
     private const int UsualFields = 32;
@@ -92,19 +90,13 @@ internal sealed class HeaderList
     {
         if (!HttpChars.IsToken(name) || value.ContainsAny(HttpChars.NotInValue))
             return HeadStatus.Malformed;
-        if (_count == _fields.Length && !TryGrow())
-            return HeadStatus.TooLarge;
+        if (_count == _fields.Length)
+            Array.Resize(ref _fields, _fields.Length * 2);
 
         _fields[_count++] = new HeaderField(nameStart, name.Length, valueStart, value.Length, KnownHeaders.Identify(name));
         return HeadStatus.Complete;
     }
 
-    [MethodImpl(MethodImplOptions.NoInlining)]
-    private bool TryGrow()
-    {
-        if (_fields.Length >= MaxFields)
-            return false;
-        Array.Resize(ref _fields, _fields.Length * 2);
-        return true;
-    }
+    /// <summary>Marks the field at <paramref name="index"/> as one that Connection names.</summary>
+    public void MarkHopByHop(int index) => _fields[index] = _fields[index] with { Known = KnownHeader.NamedByConnection };
 }

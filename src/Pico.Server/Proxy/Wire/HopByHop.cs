@@ -61,12 +61,41 @@ internal static class HopByHop
     public static bool IsDropped(in HeaderField field, ConnectionOptions options, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields) => field.Known switch
     {
         KnownHeader.Connection or KnownHeader.KeepAlive or KnownHeader.ProxyConnection or KnownHeader.TransferEncoding or KnownHeader.Upgrade
-            or KnownHeader.Te or KnownHeader.Http2Settings or KnownHeader.PicoAuthorization or KnownHeader.FramingLookalike => true,
+            or KnownHeader.Te or KnownHeader.Http2Settings or KnownHeader.PicoAuthorization or KnownHeader.FramingLookalike
+            or KnownHeader.NamedByConnection => true,
         KnownHeader.Other or KnownHeader.Expect or KnownHeader.Trailer => (options & ConnectionOptions.NamesFields) != 0
             && IsNamed(field.Name(head), head, fields) && !IsProtected(field.Name(head)),
         // Naming these in Connection must not make them disappear: routing, framing, credentials and the client's address are not the client's to strip.
         _ => false,
     };
+
+    /// <summary>
+    /// As <see cref="Options(ReadOnlySpan{byte}, ReadOnlySpan{HeaderField})"/>, for a response, which may have thousands of fields. To look each up in
+    /// Connection would then take their number squared. So it marks those that are named, and the result has no <see cref="ConnectionOptions.NamesFields"/>.
+    /// </summary>
+    public static ConnectionOptions MarkNamed(ReadOnlySpan<byte> head, HeaderList list)
+    {
+        var fields = list.Fields;
+        var options = Options(head, fields);
+        if ((options & ConnectionOptions.NamesFields) == 0 || fields.Length <= HeaderList.MaxFields)
+            return options;
+
+        var named = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        foreach (ref readonly var field in fields)
+        {
+            for (var value = field.Known == KnownHeader.Connection ? field.Value(head) : default; TryNext(ref value, out var name);)
+                named.Add(Encoding.Latin1.GetString(name));
+        }
+
+        for (var i = 0; i < fields.Length; i++)
+        {
+            var name = fields[i].Name(head);
+            if (fields[i].Known is KnownHeader.Other or KnownHeader.Trailer && !IsProtected(name) && named.Contains(Encoding.Latin1.GetString(name)))
+                list.MarkHopByHop(i);
+        }
+
+        return options & ~ConnectionOptions.NamesFields;
+    }
 
     /// <summary>True if <paramref name="name"/> is one of the comma-separated <paramref name="list"/>, in any case.</summary>
     public static bool Lists(ReadOnlySpan<byte> list, ReadOnlySpan<byte> name)

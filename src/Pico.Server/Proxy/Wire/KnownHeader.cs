@@ -38,6 +38,9 @@ internal enum KnownHeader : byte
     /// <summary><c>HTTP2-Settings</c> (RFC 7540 3.2.1): only ever meant for one hop.</summary>
     Http2Settings,
 
+    /// <summary>Any field that <see cref="HopByHop.MarkNamed"/> has found in Connection.</summary>
+    NamedByConnection,
+
     /// <summary><c>Expect</c>.</summary>
     Expect,
 

@@ -16,13 +16,16 @@ internal static class ResponseFault
     public static string AtStart(in ReadOnlySequence<byte> bytes) => $"at the start of a response, with {Quote(First(bytes))}";
 
     /// <summary>In a head without end.</summary>
-    public static string InLargeHead(int maxSize) => $"in a response's head, which has more than {maxSize} bytes";
+    public static string InLargeHead(int maxSize) => $"in a response's head, which has more than {maxSize} bytes (proxy.max-response-head-size)";
 
     /// <summary>In a chunked body. <paramref name="rest"/> is what follows its good part.</summary>
     public static string InChunks(in ReadOnlySequence<byte> rest, bool inTrailers)
     {
         if (!inTrailers)
             return $"in a response's chunks, at {Quote(First(rest).TrimStart("\r\n"u8))}"; // what ends the chunk before is good
+
+        if (new HeadScanner(MessageKind.Response).Scan(rest, ChunkedScanner.MaxTrailers, out _) == HeadStatus.TooLarge)
+            return $"in a response's trailers, which have more than the {ChunkedScanner.MaxTrailers} bytes that Pico passes on";
 
         ReadOnlySpan<byte> section = rest.Slice(0, Math.Min(rest.Length, ChunkedScanner.MaxTrailers)).ToArray();
         var fields = new HeaderList();

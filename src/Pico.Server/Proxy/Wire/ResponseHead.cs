@@ -104,7 +104,7 @@ internal readonly struct ResponseHead
         // Extra bytes would be read as the next response. A service that declares a body where none is allowed (RFC 9110 8.6, RFC 9112 6.1) might
         // send it. Chunks together with a length, or in HTTP/1.0, make the body's end unreliable (RFC 9112 6.1).
         var mayHaveMore = chunked ? length >= 0 || isHttp10 || code == 204 : code == 204 && length > 0;
-        response = new ResponseHead(code, Math.Max(0, reason.Length - 1), isHttp10, HopByHop.Options(head, fields.Fields), framing, chunked, mayHaveMore);
+        response = new ResponseHead(code, Math.Max(0, reason.Length - 1), isHttp10, HopByHop.MarkNamed(head, fields), framing, chunked, mayHaveMore);
         return HeadStatus.Complete;
     }
 }

@@ -36,7 +36,7 @@ internal sealed partial class DoorAcceptor(
         if (request?.Target is not null && client.SpeaksSocks && !await login.AdmitAgainAsync())
             await client.RefuseAsync(ProxyReply.Forbidden);
 
-        var caller = new TcpCaller(TcpEntrance.Door, connection.RemoteEndPoint as IPEndPoint, connection.Features.Get<ConnectionClient>())
+        var caller = new TcpCaller(TcpEntrance.Door, connection)
         {
             Token = login.Token,
             Destination = request?.Target,
@@ -44,7 +44,7 @@ internal sealed partial class DoorAcceptor(
         };
         if (login.Error != ProxyError.None)
         {
-            relay.RecordRefusal(caller, login.Error);
+            relay.RecordRefusal(caller, login.Error, login.Note);
             ReportRefusal(caller, login.Reason);
             return;
         }

@@ -1,6 +1,7 @@
 using System.Text;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
+using Pico.Server.Observing;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Proxying;
 
@@ -28,6 +29,9 @@ internal sealed class DoorLogin(TokenGate gate, CancellationToken cancellationTo
     /// <summary>The same for the server's log. It holds no password, and the user only if that is an endpoint ID: people mix the two up.</summary>
     public string Reason { get; private set; } = "";
 
+    /// <summary>The same for the access log. It has the endpoint if the login was accepted before.</summary>
+    public RefusalNote Note { get; private set; }
+
     /// <summary>Judges <paramref name="login"/>. True if it is accepted.</summary>
     public async ValueTask<bool> AdmitAsync(ProxyLogin login)
     {
@@ -42,6 +46,7 @@ internal sealed class DoorLogin(TokenGate gate, CancellationToken cancellationTo
         Token = result.Token ?? result.Holder;
         if (!result.IsValid)
         {
+            Note = Note with { Cause = result.Failure == TokenFailure.Revoked ? EndCause.TokenRevoked : EndCause.None };
             var reason = result.Failure == TokenFailure.Missing ? "the password is empty; it must be a token" : result.Reason;
             return Refuse(result.Failure == TokenFailure.Expired ? ProxyError.TokenExpired : ProxyError.Unauthorized, reason);
         }
@@ -51,6 +56,7 @@ internal sealed class DoorLogin(TokenGate gate, CancellationToken cancellationTo
         if (!result.Token.Endpoints.Name(login.User))
             return Refuse(ProxyError.EndpointNotPermitted, $"the token {result.Token.Fingerprint} does not name '{login.User}' in full");
         Endpoint = login.User;
+        Note = new(EndCause.None, Endpoint.ToLowerInvariant());
         return true;
     }
 

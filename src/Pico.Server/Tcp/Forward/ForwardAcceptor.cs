@@ -92,7 +92,7 @@ internal sealed partial class ForwardAcceptor(ClientAccess access, TcpRelay rela
     {
         var peer = context.Connection.RemoteIpAddress is { } address ? new IPEndPoint(address, context.Connection.RemotePort) : null;
         var connection = context.Features.Get<ConnectionClient>();
-        return new(TcpEntrance.Forward, peer, connection)
+        return new(TcpEntrance.Forward, peer, connection, context.Features.Get<ConnectionWork>())
         {
             Address = (connection?.Proxies is { } proxies ? ContextObservation.FindClient(context, proxies) : null) ?? peer?.Address,
             SureAddress = ContextAdmission.ClientOf(context),

@@ -46,7 +46,7 @@ internal sealed partial class TlsPassthrough(TcpRelay relay, NodeLifecycle lifec
             return;
         }
 
-        var caller = new TcpCaller(TcpEntrance.Passthrough, connection.RemoteEndPoint as IPEndPoint, connection.Features.Get<ConnectionClient>());
+        var caller = new TcpCaller(TcpEntrance.Passthrough, connection);
         var relayed = await relay.ConnectAsync(endpointId, caller, lifecycle.Stopped, lifecycle.Stopped); // 3
         if (relayed.Error != ProxyError.None)
         {

@@ -4,21 +4,46 @@ using Pico.Server.Auth;
 
 namespace Pico.Server.Upstreams.Access;
 
-/// <summary>What is kept from a client's admission, so that a later rule can judge its open stream.</summary>
+/// <summary>What an endpoint has against a client. If there are several reasons, the first one counts.</summary>
+internal enum AccessRefusal : byte
+{
+    /// <summary>Nothing.</summary>
+    None,
+
+    /// <summary>The endpoint is private. The client is not at one of its own ports, and has no token that names it in full.</summary>
+    Private,
+
+    /// <summary>Its rule asks for a token, and the client has none that permits the endpoint.</summary>
+    Token,
+
+    /// <summary>Its rule does not admit the client's address.</summary>
+    Address,
+}
+
+/// <summary>
+/// All that an endpoint's rule of access judges of a client. <see cref="FindRefusal"/> is that rule, and its only copy.
+/// A new client, an open stream and a client that waits for a restart all ask it.
+/// </summary>
 /// <param name="Address">The address that access rules judge; null if it is in doubt.</param>
 /// <param name="Token">Its token; null if admission verified none.</param>
 /// <param name="IsAtOwnPort">It came in at one of the endpoint's own ports.</param>
 /// <param name="IsPreflight">Its request is a CORS preflight.</param>
 internal readonly record struct AdmittedClient(IPAddress? Address, VerifiedToken? Token, bool IsAtOwnPort, bool IsPreflight = false)
 {
-    /// <summary>Why <paramref name="rule"/> and the endpoint's privacy would refuse this client now; null if they admit it. Allocates nothing.</summary>
-    public string? FindRefusal(string endpointId, AccessRule rule, bool isPrivate)
+    /// <summary>What <paramref name="rule"/> and the endpoint's privacy have against this client. Allocates nothing.</summary>
+    public AccessRefusal FindRefusal(ReadOnlySpan<char> endpointId, AccessRule rule, bool isPrivate)
     {
         if (isPrivate && !IsAtOwnPort && Token?.Endpoints.Name(endpointId) != true)
-            return "the endpoint is private";
-        var needsToken = rule.NeedsToken && !(IsPreflight && rule.PassesPreflights);
-        if (needsToken && Token?.Endpoints.Permit(endpointId) != true)
-            return "its access rule asks for a token";
-        return rule.Admits(Address) ? null : "its access rule does not admit the client's address";
+            return AccessRefusal.Private;
+        if (rule.NeedsToken && !IsExemptBy(rule) && Token?.Endpoints.Permit(endpointId) != true)
+            return AccessRefusal.Token;
+        return rule.Admits(Address) ? AccessRefusal.None : AccessRefusal.Address;
     }
+
+    /// <summary>True if <paramref name="rule"/> lets this client pass without a token.</summary>
+    public bool IsExemptBy(AccessRule rule) => IsPreflight && rule.PassesPreflights;
+
+    /// <summary>True if an endpoint with <paramref name="policy"/> admits this client.</summary>
+    public bool MayReach(string endpointId, EndpointPolicy policy) =>
+        !policy.IsClosed && FindRefusal(endpointId, policy.Access, policy.IsPrivate) == AccessRefusal.None;
 }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Pico.Options;
 using Pico.Server.Auth;
+using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
@@ -43,7 +44,7 @@ internal sealed partial class OpenStreams
     public bool NeedsWatch(VerifiedToken? token) => IsEnabled || token is { CutOffAt: not null };
 
     /// <summary>Makes a watch that calls <paramref name="end"/> at most once, from any thread. Only needed if <see cref="NeedsWatch"/>.</summary>
-    public StreamWatch Watch(Action end) => new(this, end);
+    public StreamWatch Watch(Action<EndCause> end) => new(this, end);
 
     /// <summary>Watches two ends that are about to be joined, and aborts both when the permission is withdrawn. Null unless <see cref="NeedsWatch"/>.</summary>
     /// <param name="from">The client's end.</param>
@@ -59,9 +60,9 @@ internal sealed partial class OpenStreams
         watch.Follow(upstream);
         return watch;
 
-        void AbortBoth()
+        void AbortBoth(EndCause cause)
         {
-            from.Abort(StreamError.Cancelled);
+            from.Abort(relayedFor is null ? StreamError.Cancelled : EndCauses.ToStreamError(cause)); // the client's node logs the cause
             to.Abort(StreamError.Cancelled);
         }
     }
@@ -107,12 +108,15 @@ internal sealed partial class OpenStreams
     }
 
     /// <summary>Why the streams that were admitted with <paramref name="token"/> must end; null if they may stay.</summary>
-    public string? FindWithdrawal(VerifiedToken token)
+    public Withdrawal? FindWithdrawal(VerifiedToken token)
     {
         if (_clients.Revoked.Has(token))
-            return "the client's token was revoked";
-        return token.CutOffAt is { } end && _time.GetUtcNow() >= end ? "the client's token expired, and has the claim pico.cutOff" : null;
+            return Withdrawal.Revoked;
+        return token.CutOffAt is { } end && _time.GetUtcNow() >= end ? Withdrawal.CutOff : null;
     }
+
+    /// <summary>What this node's records and PicoEndpoints say of <paramref name="endpointId"/> now.</summary>
+    public StreamTerms TermsOf(string endpointId) => _routes.Policies.TermsOf(endpointId);
 
     /// <summary>Has <paramref name="watch"/> judge its stream again at <paramref name="date"/>. Never throws.</summary>
     public async Task ReviewAtAsync(StreamWatch watch, DateTimeOffset date, CancellationToken cancellationToken)
@@ -121,8 +125,8 @@ internal sealed partial class OpenStreams
         if (cancellationToken.IsCancellationRequested)
             return;
         var endpointId = watch.Upstream?.EndpointId ?? "";
-        if (TryReview(watch, static watch => watch.Review()) is { } reason && _cutOffLines.TryTake(_time))
-            LogCutOff(_logger, endpointId, reason);
+        if (TryReview(watch, static watch => watch.Review()) is { } withdrawal && _cutOffLines.TryTake(_time))
+            LogCutOff(_logger, endpointId, withdrawal.Reason);
     }
 
     /// <summary>Adds <paramref name="watch"/> to an endpoint's. Either it finds the terms of a change, or the review of that change finds it.</summary>
@@ -136,7 +140,7 @@ internal sealed partial class OpenStreams
                 if (endpoint.IsDropped)
                     continue;
                 if (endpoint.Watches.Count == 0)
-                    endpoint.Terms = _routes.Policies.TermsOf(endpointId);
+                    endpoint.Terms = TermsOf(endpointId);
                 endpoint.Watches.Add(watch);
                 return endpoint;
             }
@@ -147,7 +151,7 @@ internal sealed partial class OpenStreams
     public void Renew(WatchedEndpoint endpoint)
     {
         lock (endpoint.Lock)
-            endpoint.Terms = _routes.Policies.TermsOf(endpoint.Id);
+            endpoint.Terms = TermsOf(endpoint.Id);
     }
 
     /// <summary>Takes <paramref name="watch"/> from the endpoint that it has joined, if any.</summary>
@@ -169,15 +173,15 @@ internal sealed partial class OpenStreams
             Review(endpoint, static watch => watch.Review());
     }
 
-    private int Review(WatchedEndpoint endpoint, Func<StreamWatch, string?> review)
+    private int Review(WatchedEndpoint endpoint, Func<StreamWatch, Withdrawal?> review)
     {
         var watches = endpoint.Snapshot();
-        foreach (var (reason, count) in watches.Select(watch => TryReview(watch, review)).OfType<string>().CountBy(reason => reason))
+        foreach (var (reason, count) in watches.Select(watch => TryReview(watch, review)).OfType<Withdrawal>().CountBy(ended => ended.Reason))
             LogEnded(_logger, count, endpoint.Id, reason);
         return watches.Length;
     }
 
-    private string? TryReview(StreamWatch watch, Func<StreamWatch, string?> review)
+    private Withdrawal? TryReview(StreamWatch watch, Func<StreamWatch, Withdrawal?> review)
     {
         try
         {

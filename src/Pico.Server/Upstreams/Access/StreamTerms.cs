@@ -13,14 +13,17 @@ namespace Pico.Server.Upstreams.Access;
 /// <param name="IsClosed">Its customer is suspended, or its entry has a mistake.</param>
 internal sealed record StreamTerms(AccessRule Rule, CustomerEndpoint? Entry, bool IsClosed)
 {
+    /// <summary>Why the endpoint leads nowhere; null unless it <see cref="IsClosed"/>. Only a suspension closes an entry that was read whole.</summary>
+    public Withdrawal? Closure => !IsClosed ? null : Entry is null ? Withdrawal.WrongEntry : Withdrawal.Suspended;
+
     /// <summary>Why no stream may pass <paramref name="upstream"/>, whoever its client is; null if one may.</summary>
-    public string? FindWithdrawal(Upstream upstream)
+    public Withdrawal? FindWithdrawal(Upstream upstream)
     {
         if (IsClosed)
-            return "its customer is suspended, or its entry has a mistake";
+            return Closure;
         // Only the tunnel's node knows that a customer's secret has registered it, and so that the entry was there.
         var isPermitted = Entry is not null && (Entry.Protocol is null || Entry.IsTcp == (upstream.Protocol == EndpointProtocol.Tcp));
-        return upstream.IsOfCustomer && !isPermitted ? "the customer's record does not permit it any more" : null;
+        return upstream.IsOfCustomer && !isPermitted ? Withdrawal.NoEntry : null;
     }
 
     /// <summary>True if only the endpoint's own ports, and tokens that name it in full, may lead to <paramref name="upstream"/>.</summary>

@@ -1,16 +1,19 @@
+using Pico.Server.Errors;
+
 namespace Pico.Server.Upstreams.Access;
 
 /// <summary>
 /// Ends a TCP connection, a request or a relayed stream when its permission is withdrawn. <see cref="OpenStreams"/> makes it, and its user
 /// disposes of it. One watch serves all requests of an HTTP/1.1 connection, and allocates nothing while they ask for one endpoint.
 /// </summary>
-internal sealed class StreamWatch(OpenStreams streams, Action end) : IDisposable
+internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : IDisposable
 {
     // Also held while the user is ended, so that its next request is not ended instead.
     private readonly Lock _lock = new();
     private WatchedEndpoint? _endpoint; // under _lock
     private Upstream? _upstream; // under _lock; null while nothing passes
     private bool _isOver; // under _lock
+    private EndCause _cause; // under _lock
     private DateTimeOffset? _cutOffAt; // under _lock
     private CancellationTokenSource? _cutOffWait; // under _lock; there while _cutOffAt is
 
@@ -57,19 +60,34 @@ internal sealed class StreamWatch(OpenStreams streams, Action end) : IDisposable
     }
 
     /// <summary>Ends the user, once, if this node's own lists refuse it now. Gives the reason if it did.</summary>
-    public string? Review()
+    public Withdrawal? Review()
     {
         lock (_lock)
             return _upstream is { } upstream ? EndFor(FindWithdrawal(upstream)) : null;
     }
 
     /// <summary>The same for the <paramref name="rule"/> of another node, if the stream passes that node.</summary>
-    public string? Review(string nodeId, RelayedRule rule)
+    public Withdrawal? Review(string nodeId, RelayedRule rule)
     {
         lock (_lock)
         {
             var isConcerned = _upstream?.NodeId == nodeId && _upstream.EndpointId == rule.EndpointId;
-            return isConcerned ? EndFor(Client?.FindRefusal(rule.EndpointId, rule.Access, rule.IsPrivate)) : null;
+            return isConcerned ? EndFor(Withdrawal.Of(Client?.FindRefusal(rule.EndpointId, rule.Access, rule.IsPrivate))) : null;
+        }
+    }
+
+    /// <summary>
+    /// Why the permission of a stream that has just broken is gone; <see cref="EndCause.None"/> if it is not.
+    /// It looks once more, because the same change can close the stream's tunnel or port before the review comes.
+    /// </summary>
+    public EndCause FindCause()
+    {
+        lock (_lock)
+        {
+            if (_upstream is not { } upstream)
+                return _cause;
+            streams.Renew(_endpoint!);
+            return FindWithdrawal(upstream)?.Cause ?? EndCause.None;
         }
     }
 
@@ -98,20 +116,20 @@ internal sealed class StreamWatch(OpenStreams streams, Action end) : IDisposable
         _ = streams.ReviewAtAsync(this, date.Value, _cutOffWait.Token);
     }
 
-    private string? FindWithdrawal(Upstream upstream)
+    private Withdrawal? FindWithdrawal(Upstream upstream)
     {
-        if (Client?.Token is { } token && streams.FindWithdrawal(token) is { } reason)
-            return reason;
+        if (Client?.Token is { } token && streams.FindWithdrawal(token) is { } withdrawal)
+            return withdrawal;
         var terms = _endpoint!.Terms;
-        return terms.FindWithdrawal(upstream) ?? Client?.FindRefusal(upstream.EndpointId, terms.Rule, terms.IsPrivate(upstream));
+        return terms.FindWithdrawal(upstream) ?? Withdrawal.Of(Client?.FindRefusal(upstream.EndpointId, terms.Rule, terms.IsPrivate(upstream)));
     }
 
-    private string? EndFor(string? reason)
+    private Withdrawal? EndFor(Withdrawal? withdrawal)
     {
-        if (reason is null)
+        if (withdrawal is null)
             return null;
-        (_isOver, _upstream) = (true, null);
-        end();
-        return reason;
+        (_isOver, _upstream, _cause) = (true, null, withdrawal.Cause);
+        end(withdrawal.Cause);
+        return withdrawal;
     }
 }

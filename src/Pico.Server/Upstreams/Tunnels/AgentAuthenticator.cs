@@ -37,6 +37,7 @@ internal sealed partial class AgentAuthenticator(AuthGates gates, TunnelAdmissio
             var agent = tunnel.Connection.Remote;
             LogWithdrawn(agent.Name, agent.Id, withdrawal.Reason);
             var error = withdrawal.Failure == TokenFailure.Expired ? TunnelError.TokenExpired : TunnelError.Unauthorized;
+            tunnel.Connection.BreaksStreamsWith = withdrawal.Failure == TokenFailure.Suspended ? StreamError.CustomerSuspended : StreamError.AccessWithdrawn;
             tunnel.End(error, $"{char.ToUpperInvariant(withdrawal.Reason[0])}{withdrawal.Reason[1..]}.");
         });
         watch?.Follow(tunnel.Token);

@@ -114,7 +114,7 @@ internal sealed class LinkedNode : IAsyncDisposable
     {
         Assert.True(Routes.TryGet(endpoint, out var upstreams));
         return await Get<UpstreamConnector>().ConnectAsync(
-            new(upstreams, upstreams.Policy.Access), reuse ? StreamReuse.Any : StreamReuse.None, client, trace: default, TestContext.Current.CancellationToken);
+            new(upstreams, default), reuse ? StreamReuse.Any : StreamReuse.None, client, trace: default, TestContext.Current.CancellationToken);
     }
 
     public async ValueTask DisposeAsync()

@@ -199,7 +199,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
         using var client = new CancellationTokenSource();
 
         var connecting = _a.Get<UpstreamConnector>().ConnectAsync(
-            new(endpoint, endpoint.Policy.Access), StreamReuse.None, null, trace: default, client.Token);
+            new(endpoint, default), StreamReuse.None, null, trace: default, client.Token);
         var (stream, _) = await agent.Opened.Reader.ReadAsync(TestContext.Current.CancellationToken);
         await client.CancelAsync();
 

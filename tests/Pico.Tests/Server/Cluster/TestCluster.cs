@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using Pico.Gossip;
 using Pico.Server.Hosting;
 
@@ -11,7 +12,7 @@ internal sealed class TestCluster : IAsyncDisposable
     public TestServer this[int index] => _nodes[index];
 
     /// <summary>Starts <paramref name="count"/> nodes, <c>node-0</c> and so on, and waits until each is ready and knows the others.</summary>
-    public static async Task<TestCluster> StartAsync(int count, Action<ServerOptions>? configure = null)
+    public static async Task<TestCluster> StartAsync(int count, Action<ServerOptions>? configure = null, ILoggerFactory? loggers = null, TimeProvider? time = null)
     {
         var cluster = new TestCluster();
         var key = Convert.ToBase64String(new byte[GossipKey.Length]);
@@ -26,7 +27,7 @@ internal sealed class TestCluster : IAsyncDisposable
                 options.Cluster.JoinTimeout = TimeSpan.FromMilliseconds(300);
                 options.Cluster.Key = key;
                 configure?.Invoke(options);
-            }));
+            }, loggers, time));
         }
 
         foreach (var node in cluster._nodes)

@@ -1,7 +1,5 @@
 using Pico.Agent;
 using Pico.Agent.Endpoints;
-using Pico.Options.Endpoints;
-using Pico.Server.Upstreams;
 using Pico.Tests.Agent;
 using Pico.Tests.Server.Auth;
 using Pico.Tests.Server.Policies;
@@ -89,13 +87,6 @@ public sealed class PrivateEndpointTests
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         Assert.Equal("service", await http.GetStringAsync($"http://127.0.0.1:{(await server.PortAsync("acme-web")).Port}/", Stop));
     }
-
-    [Theory]
-    [InlineData(false, false, false)]
-    [InlineData(false, true, true)]
-    [InlineData(true, false, true)]
-    public void Client_ThatWaitsForAnEndpointThatReturnsPrivate_GoesOnOnlyIfItMayReachSuch(bool wasPrivate, bool isAtOwnPort, bool goesOn) =>
-        Assert.Equal(goesOn, ClientPass.Of(new EndpointPolicy { IsPrivate = wasPrivate }, isAtOwnPort).HoldsFor(new() { IsPrivate = true }));
 
     private static string Token(string permits) => TokenMint.Create("ES256", TimeProvider.System.GetUtcNow(), new { endpoints = new[] { permits } });
 

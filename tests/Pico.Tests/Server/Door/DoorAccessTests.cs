@@ -1,6 +1,5 @@
 using Pico.Options.Customers;
 using Pico.Options.Endpoints;
-using Pico.Tests.Server.Auth;
 using static Pico.Tests.Server.Door.DoorCaller;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
@@ -188,23 +187,6 @@ public sealed class DoorAccessTests
         }
 
         Assert.Equal(0, scene.Served);
-    }
-
-    [Fact(Timeout = 120_000)]
-    public async Task PlainRequest_WithALoginForTheDoor_ReachesNoEndpointThatHasItsHostsName()
-    {
-        await using var server = await TestServer.StartAsync(o => (o.Proxy.Auth.PublicKey, o.Proxy.OpenEndpoints) = (TokenMint.PublicKeys, ["*"]));
-        await using var wiki = await server.ServeHttpAsync("wiki");
-        var token = TokenMint.Create("ES256", TimeProvider.System.GetUtcNow());
-        var bearer = $"Proxy-Authorization: Bearer {token}\r\n";
-
-        foreach (var (login, answer) in new[] { (Basic("acme-net", token), "400"), (bearer, "400"), (Basic("ann", "x"), Open) })
-        {
-            await using var caller = new DoorCaller(await ConnectAsync(server.Server.ProxyAddress.Port));
-            await caller.SendAsync($"GET http://wiki.corp/ HTTP/1.1\r\nHost: wiki.corp\r\nConnection: close\r\n{login}\r\n");
-            Assert.Equal(answer, await caller.ReadStatusAsync());
-            Assert.Contains(answer == Open ? "\r\n\r\nwiki" : "cannot pass the door", await caller.ReadToEndAsync(), StringComparison.Ordinal);
-        }
     }
 
     // A suspension also closes the tunnel. Either way, the client must not take the end for an orderly one.

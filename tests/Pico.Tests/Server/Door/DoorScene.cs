@@ -9,6 +9,7 @@ using Pico.Agent.Endpoints;
 using Pico.Server.Hosting;
 using Pico.Tests.Agent;
 using Pico.Tests.Server.Auth;
+using Pico.Tests.Server.Cluster;
 using Pico.Tests.Server.Customers;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
@@ -22,6 +23,7 @@ internal sealed class DoorScene : IAsyncDisposable
     private readonly TestFolder _folder = new();
     private readonly TcpListener _service = new(IPAddress.Loopback, 0);
     private readonly List<RunningAgent> _agents = [];
+    private TestCluster? _cluster;
     private int _served;
 
     private DoorScene()
@@ -30,6 +32,10 @@ internal sealed class DoorScene : IAsyncDisposable
 
     public TestServer Server { get; private set; } = null!;
 
+    /// <summary>The node that agents connect to. It is <see cref="Server"/>, unless that relays.</summary>
+    public TestServer TunnelNode => _cluster?[0] ?? Server;
+
+    /// <summary>The options of <see cref="Server"/>.</summary>
     public ServerOptions Options { get; private set; } = null!;
 
     public TestCustomers Customers { get; } = new();
@@ -44,12 +50,13 @@ internal sealed class DoorScene : IAsyncDisposable
     /// <summary>How many connections the service has accepted.</summary>
     public int Served => Volatile.Read(ref _served);
 
-    public static async Task<DoorScene> StartAsync(Action<ServerOptions>? configure = null)
+    public static async Task<DoorScene> StartAsync(Action<ServerOptions>? configure = null, bool isRelayed = false)
     {
         var scene = new DoorScene();
         scene._service.Start();
         _ = scene.AcceptAsync();
-        scene.Server = await TestServer.StartAsync(Configure, scene.Log, scene.Date);
+        scene._cluster = isRelayed ? await TestCluster.StartAsync(2, Configure, scene.Log, scene.Date) : null;
+        scene.Server = scene._cluster?[1] ?? await TestServer.StartAsync(Configure, scene.Log, scene.Date);
         return scene;
 
         void Configure(ServerOptions options)
@@ -57,7 +64,7 @@ internal sealed class DoorScene : IAsyncDisposable
             scene.Options = options;
             options.Upstream.Auth.CustomerSource = scene.Customers;
             (options.Proxy.Auth.PublicKey, options.Proxy.Auth.RevokedFile) = (TokenMint.PublicKeys, scene._folder.Write("revoked", ""));
-            (options.Proxy.AccessLog.IsEnabled, options.Proxy.AccessLog.Output) = (true, scene._folder.File("access.log"));
+            (options.Proxy.AccessLog.IsEnabled, options.Proxy.AccessLog.Output) = (true, scene._folder.File(options.NodeId == "node-0" ? "relay.log" : "access.log"));
             options.Proxy.RestartWait = TimeSpan.Zero;
             configure?.Invoke(options);
         }
@@ -69,7 +76,7 @@ internal sealed class DoorScene : IAsyncDisposable
         _agents.Add(new(new AgentOptions
         {
             Endpoints = EndpointSpecParser.Parse([$"{name}-net/{address ?? $"proxy://?allow={Service}"}"], []),
-            Servers = [new($"ws://{Server.Server.UpstreamAddress}")],
+            Servers = [new($"ws://{TunnelNode.Server.UpstreamAddress}")],
             Connections = 1,
             Token = Customers.Add(name, entry),
             ConnectionLog = _folder.File($"{name}.log"),
@@ -122,7 +129,7 @@ internal sealed class DoorScene : IAsyncDisposable
     {
         foreach (var agent in _agents)
             await agent.DisposeAsync();
-        await Server.DisposeAsync();
+        await (_cluster?.DisposeAsync() ?? Server.DisposeAsync());
         _service.Dispose();
         Log.Dispose();
         _folder.Dispose();

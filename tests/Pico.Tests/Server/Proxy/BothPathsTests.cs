@@ -14,7 +14,7 @@ namespace Pico.Tests.Server.Proxy;
 
 /// <summary>
 /// A whole server decides the same for a request, whether the lean path takes it or the general one, which has a connection since its first request was for that.
-/// The service is the endpoint <c>orders</c>, of HTTP/1.1; <c>db</c> is of TCP.
+/// The service is the endpoint <c>orders</c>, of HTTP/1.1. <see cref="EveryWayInTests"/> has the refusals.
 /// </summary>
 public sealed class BothPathsTests : IAsyncLifetime
 {
@@ -32,10 +32,9 @@ public sealed class BothPathsTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _server = await TestServer.StartAsync(o => o.Proxy.Limits.RequestBodySize = 100, _log);
+        _server = await TestServer.StartAsync(loggers: _log);
         _agent = await TestAgent.ConnectAsync(_server.Server.UpstreamAddress, serve: AnswerAsync);
         Assert.Null(await _agent.RegisterAsync("orders", EndpointProtocol.Http));
-        Assert.Null(await _agent.RegisterAsync("db"));
     }
 
     public async ValueTask DisposeAsync()
@@ -69,23 +68,6 @@ public sealed class BothPathsTests : IAsyncLifetime
         Assert.Equal(2, heads.Length);
         Assert.Equal(heads[0], heads[1]);
         Assert.Subset(heads[0].ToHashSet(), expected.ToHashSet());
-    }
-
-    [Theory]
-    [InlineData("GET http://nobody.test/ HTTP/1.1\r\nHost: orders.test", 502, "no_available_upstreams")]
-    [InlineData("GET http://user@orders.test/ HTTP/1.1\r\nHost: orders.test", 400, "bad_request")]
-    [InlineData("GET /#f HTTP/1.1\r\nHost: nobody.test", 400, "bad_request")]
-    [InlineData("GET / HTTP/1.1\r\nHost: nobody.test\r\nContent_Length: 5", 400, "bad_request")]
-    [InlineData("POST / HTTP/1.1\r\nHost: nobody.test\r\nContent-Length: 101", 502, "no_available_upstreams")]
-    [InlineData("POST / HTTP/1.1\r\nHost: db.test\r\nContent-Length: 101", 421, "protocol_mismatch")]
-    [InlineData("POST / HTTP/1.1\r\nHost: orders.test\r\nContent-Length: 101", 413, "body_too_large")]
-    [InlineData(
-        "GET / HTTP/1.1\r\nHost: orders.test\r\nCDN-Loop: pico;endpoint=orders, pico;endpoint=orders\r\nCDN-Loop: pico;endpoint=orders, pico;endpoint=orders", 508, "loop_detected")]
-    public async Task Request_OnEitherPath_IsRefusedAlike(string request, int status, string code)
-    {
-        Assert.Equal((status, code), await AskAsync("", request));
-        Assert.Equal((status, code), await AskAsync(HandOver, request));
-        Assert.Empty(_seen);
     }
 
     [Theory]

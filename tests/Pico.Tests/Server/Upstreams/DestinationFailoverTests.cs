@@ -140,6 +140,6 @@ public sealed class DestinationFailoverTests
     {
         Assert.True(_routes.TryGet("net", out var endpoint));
         var connector = new UpstreamConnector(UpstreamConnector.DefaultTimeout, TestMetrics.Create(_time), _time, restartWait: TimeSpan.FromSeconds(3));
-        return await connector.ConnectRawAsync(new(endpoint, endpoint.Policy.Access), new(null, "db.corp:5432"), trace: default, Cancel, Cancel);
+        return await connector.ConnectRawAsync(new(endpoint, default), new(null, "db.corp:5432"), trace: default, Cancel, Cancel);
     }
 }

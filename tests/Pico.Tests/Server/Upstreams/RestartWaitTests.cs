@@ -92,5 +92,5 @@ public sealed class RestartWaitTests
     }
 
     private Task<ConnectResult> ConnectAsync(CancellationToken client = default) =>
-        _connector.ConnectAsync(new(_endpoint, AccessRule.OfPort), StreamReuse.Any, null, default, client).AsTask();
+        _connector.ConnectAsync(new(_endpoint, default), StreamReuse.Any, null, default, client).AsTask();
 }

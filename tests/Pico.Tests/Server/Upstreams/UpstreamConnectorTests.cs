@@ -206,7 +206,7 @@ public sealed class UpstreamConnectorTests
     [Fact]
     public async Task Connect_EverythingIsSilent_NoMoreThanSomeOpensAreBegunBesideOthers()
     {
-        const int Requests = UpstreamConnector.MaxBeside + 10;
+        const int Requests = Hedges.MaxPerEndpoint + 10;
         var upstreams = Add(3);
         var opens = 0;
         foreach (var each in upstreams)
@@ -222,16 +222,16 @@ public sealed class UpstreamConnectorTests
         var connecting = Enumerable.Range(0, Requests).Select(_ => Connect(clients.Token)).ToArray();
         _time.Advance(Share);
 
-        await Eventually.TrueAsync(() => Volatile.Read(ref opens) >= Requests + UpstreamConnector.MaxBeside);
+        await Eventually.TrueAsync(() => Volatile.Read(ref opens) >= Requests + Hedges.MaxPerEndpoint);
         await clients.CancelAsync();
         Assert.All(await Task.WhenAll(connecting), r => Assert.Equal(ProxyError.ClientGone, r.Error));
-        Assert.Equal(Requests + UpstreamConnector.MaxBeside, opens);
+        Assert.Equal(Requests + Hedges.MaxPerEndpoint, opens);
         Assert.All(upstreams, u => Assert.Equal(0, u.Outstanding));
 
         // What was taken is given back.
         var next = Connect(TestContext.Current.CancellationToken);
         _time.Advance(Share);
-        await Eventually.TrueAsync(() => Volatile.Read(ref opens) == Requests + UpstreamConnector.MaxBeside + 2);
+        await Eventually.TrueAsync(() => Volatile.Read(ref opens) == Requests + Hedges.MaxPerEndpoint + 2);
         _time.Advance(UpstreamConnector.DefaultTimeout);
         Assert.Equal(ProxyError.UpstreamTimeout, (await next).Error);
     }
@@ -335,29 +335,56 @@ public sealed class UpstreamConnectorTests
         Assert.False(upstream.IsEjected);
     }
 
+    [Fact]
+    public async Task Connect_BesideAnEndpointThatUsesAllItsHedges_StillGetsItsOwn()
+    {
+        var (hanging, others) = (Add(2, "hanging"), Add(2));
+        var opens = 0;
+        foreach (var each in hanging.Concat(others))
+        {
+            each.OnOpen = cancellation =>
+            {
+                Interlocked.Increment(ref opens);
+                return Never(cancellation);
+            };
+        }
+
+        using var clients = new CancellationTokenSource();
+        var connecting = Enumerable.Range(0, Hedges.MaxPerEndpoint).Select(_ => Connect(clients.Token, id: "hanging")).ToList();
+        _time.Advance(Share);
+        await Eventually.TrueAsync(() => Volatile.Read(ref opens) == 2 * Hedges.MaxPerEndpoint);
+
+        connecting.Add(Connect(clients.Token));
+        _time.Advance(Share);
+
+        await Eventually.TrueAsync(() => others.All(upstream => upstream.Opens == 1));
+        await clients.CancelAsync();
+        await Task.WhenAll(connecting);
+    }
+
     private static async ValueTask<TunnelStream> Never(CancellationToken cancellationToken)
     {
         await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, cancellationToken);
         throw new InvalidOperationException();
     }
 
-    private TestUpstream[] Add(int count)
+    private TestUpstream[] Add(int count, string id = "e")
     {
-        var upstreams = Enumerable.Range(0, count).Select(_ => new TestUpstream("e", _time)).ToArray();
+        var upstreams = Enumerable.Range(0, count).Select(_ => new TestUpstream(id, _time)).ToArray();
         foreach (var upstream in upstreams)
             _routes.Add(upstream);
         return upstreams;
     }
 
-    private async Task<ConnectResult> Connect(CancellationToken cancellationToken, ulong agent = 0)
+    private async Task<ConnectResult> Connect(CancellationToken cancellationToken, ulong agent = 0, string id = "e")
     {
-        Assert.True(_routes.TryGet("e", out var endpoint));
+        Assert.True(_routes.TryGet(id, out var endpoint));
         if (_connector is null)
         {
             _connector = new UpstreamConnector(UpstreamConnector.DefaultTimeout, TestMetrics.Create(_time), _time);
             _connector.Ejected += (upstream, _) => _ejected.Enqueue(upstream);
         }
 
-        return await _connector.ConnectAsync(new(endpoint, endpoint.Policy.Access, agent), StreamReuse.Any, client: null, trace: default, cancellationToken);
+        return await _connector.ConnectAsync(new(endpoint, default, agent), StreamReuse.Any, client: null, trace: default, cancellationToken);
     }
 }

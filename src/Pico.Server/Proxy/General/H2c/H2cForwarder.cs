@@ -1,11 +1,12 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Pico.Options.Endpoints;
 using Pico.Server.Errors;
 using Pico.Server.Observing;
+using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.General.Upgrades;
 using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Metrics;
 using Pico.Server.Upstreams.Restarts;
 using Yarp.ReverseProxy.Forwarder;
@@ -34,9 +35,11 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
     private readonly ProxyOptions _untilUpgraded = new() { IdleTimeout = TimeSpan.Zero, ResponseHeadTimeout = options.ResponseHeadTimeout };
 
     /// <summary>Forwards <paramref name="context"/>; never throws.</summary>
-    public async Task<ForwardResult> ForwardAsync(HttpContext context, EndpointUpstreams endpoint, EndpointPolicy policy, RequestWatch? watch)
+    public async Task<ForwardResult> ForwardAsync(HttpContext context, ContextAdmission admitted, RequestWatch? watch)
     {
+        var policy = admitted.Policy;
         var isUpgrade = UpgradeRequest.Of(context) is not null;
+        var fin = isUpgrade ? null : GeneralPath.FinOf(context); // YARP passes on the end of an upgraded connection
         var isGrpc = context.Request.ContentType?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true;
         var hasBody = !isUpgrade && context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody == true;
         // YARP alone sees what passes once a request is upgraded.
@@ -44,6 +47,7 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
         using var clock = new ExchangeClock(isUpgrade ? _untilUpgraded : isGrpc ? Patient : options, time, context.RequestAborted)
         {
             Policy = isUpgrade ? policy with { IdleTimeout = null } : policy,
+            OnRequestSent = fin is null ? null : CancelWhenLeft(fin, context),
         };
         var body = hasBody ? new RequestBody(context, clock, watch) : null;
         var exchange = new Exchange(context, clock, body, watch, isUpgrade, config);
@@ -51,7 +55,7 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
         // YARP would abort the client's stream, and with the wrong code: whoever asked for this answers for it.
         var reset = context.Features.Get<IHttpResetFeature>();
         context.Features.Set<IHttpResetFeature>(NoReset.Instance);
-        var result = await ForwardAsync(exchange, endpoint);
+        var result = await ForwardAsync(exchange, admitted.Endpoint!, admitted.Client);
         context.Features.Set(reset);
         if (body is { Sending.IsCompleted: false })
         {
@@ -60,8 +64,11 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
             await body.Sending;
         }
 
+        fin?.Release();
         return result with { HeadAt = clock.AnsweredAt };
     }
+
+    private static Action CancelWhenLeft(ClientFin fin, HttpContext context) => () => fin.PassTo(context.Abort);
 
     private static ForwarderRequestConfig Config(TimeSpan activityTimeout) => new()
     {
@@ -81,13 +88,13 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
         _ => ServiceFaults.Of(exception),
     };
 
-    private async Task<ForwardResult> ForwardAsync(Exchange exchange, EndpointUpstreams endpoint)
+    private async Task<ForwardResult> ForwardAsync(Exchange exchange, EndpointUpstreams endpoint, AdmittedClient client)
     {
         var (result, isOver) = await TryEachAsync(exchange, endpoint);
         if (isOver)
             return result;
 
-        using var wait = connector.WaitFor(endpoint, ContextAdmission.PassOf(exchange.Context, exchange.Clock.Policy));
+        using var wait = connector.WaitFor(endpoint, client);
         while (!isOver && RestartWait.Helps(result.Error) && await wait.NextTryAsync(exchange.Clock.Token))
             (result, isOver) = await TryEachAsync(exchange, endpoint);
         return !isOver && exchange.Context.RequestAborted.IsCancellationRequested ? new(ProxyError.ClientGone) : result;
@@ -165,15 +172,28 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
 
         // The clock may hear of a client that left after YARP did.
         var reason = clock.Reason is ProxyError.None && context.RequestAborted.IsCancellationRequested ? ProxyError.ClientGone : clock.Reason;
-        if (reason == ProxyError.None && !context.Response.HasStarted)
-        {
-            if (StreamNotOpenedException.Find(exception) is { InnerException: Tunnel.StreamException refused })
-                return (new(StreamErrors.OfOpen(refused.Error), refused.Message), false);
-            if (ServiceFaults.IsRefusal(exception))
-                return (new(ProxyError.Overloaded, "The service refused the request.") { IsRefused = true }, body is { IsRepeatable: false });
-        }
+        var isUnanswered = reason == ProxyError.None && !context.Response.HasStarted;
+        if (isUnanswered && StreamNotOpenedException.Find(exception) is { InnerException: Tunnel.StreamException refused })
+            return (new(StreamErrors.OfOpen(refused.Error), refused.Message), false);
 
-        return (new(reason == ProxyError.None ? Map(error, exception) : reason, ServiceFaults.Describe(exception)) { IsUpgraded = isUpgraded }, true);
+        var isRefused = isUnanswered && ServiceFaults.IsRefusal(exception);
+        var fault = isRefused ? ProxyError.Overloaded : reason == ProxyError.None ? Map(error, exception) : reason;
+        var trouble = fault == ProxyError.UpstreamTimeout ? upstream.ExplainLine(endpoint) : null;
+        var facts = new ExchangeFacts(new(ExchangeRules.IsIdempotent(context.Request.Method)), fault)
+        {
+            // A service that speaks HTTP/2 has answered on its connection, unless it refuses this request.
+            HasAnswerBegun = !isRefused,
+            IsRefused = isRefused,
+            IsHeadTooLarge = ServiceFaults.IsHeadTooLarge(exception),
+            IsLineInTrouble = trouble is not null,
+        };
+        var detail = trouble ?? (isRefused ? "The service refused the request." : ServiceFaults.Describe(exception));
+        var result = new ForwardResult(fault, detail, isUpgraded && !isRefused, IsRefused: isRefused)
+        {
+            Outcome = ExchangeRules.Judge(facts),
+            StreamError = ServiceFaults.FindStreamError(exception),
+        };
+        return (result, !ExchangeRules.MayRepeat(facts) || body is { IsRepeatable: false });
     }
 
     private sealed record Exchange(HttpContext Context, ExchangeClock Clock, RequestBody? Body, RequestWatch? Watch, bool IsUpgrade, ForwarderRequestConfig Config);

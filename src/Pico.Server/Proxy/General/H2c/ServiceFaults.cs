@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Pico.Server.Errors;
 using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Proxy.General.H2c;
 
@@ -51,6 +52,20 @@ internal static class ServiceFaults
 
         return ProxyError.UpstreamUnreachable;
     }
+
+    /// <summary>True if the response's head is larger than allowed.</summary>
+    public static bool IsHeadTooLarge(Exception? exception) =>
+        exception is HttpIOException { HttpRequestError: HttpRequestError.ConfigurationLimitExceeded }
+            or HttpRequestException { HttpRequestError: HttpRequestError.ConfigurationLimitExceeded }
+        || (exception?.InnerException is { } inner && IsHeadTooLarge(inner));
+
+    /// <summary>What the stream below HTTP/2 has broken with; <see cref="StreamError.None"/> if it has not.</summary>
+    public static StreamError FindStreamError(Exception? exception) => exception switch
+    {
+        null => StreamError.None,
+        StreamException broken => broken.Error,
+        _ => FindStreamError(exception.InnerException),
+    };
 
     /// <summary>What happened, for the log. The outer exceptions only say that the request failed.</summary>
     public static string Describe(Exception? exception) =>

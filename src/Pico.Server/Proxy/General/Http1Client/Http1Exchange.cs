@@ -22,6 +22,9 @@ internal sealed class Http1Exchange(HttpContext context, TunnelStream stream, Ex
     /// <summary>True once a byte of the response has come.</summary>
     public bool HasBegun { get; private set; }
 
+    /// <summary>True if the response's head is larger than allowed.</summary>
+    public bool IsHeadTooLarge { get; private set; }
+
     /// <summary>The response's head, once it has come.</summary>
     public ResponseHead Response { get; private set; }
 
@@ -61,6 +64,7 @@ internal sealed class Http1Exchange(HttpContext context, TunnelStream stream, Ex
                 case HeadStatus.Incomplete:
                     return new(ProxyError.UpstreamUnreachable, "The service closed the connection before its response's head was complete.");
                 default:
+                    IsHeadTooLarge = true;
                     return Malformed(ResponseFault.InLargeHead(maxHeadSize));
             }
         }

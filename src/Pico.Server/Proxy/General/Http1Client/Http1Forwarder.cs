@@ -5,12 +5,11 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
-using Pico.Options.Endpoints;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Observing;
 using Pico.Server.Observing.Tracing;
-using Pico.Server.Proxy.Errors;
+using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.General.Upgrades;
 using Pico.Server.Proxy.Rewriting;
@@ -18,6 +17,7 @@ using Pico.Server.Proxy.Wire;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
 using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Proxy.General.Http1Client;
 
@@ -35,8 +35,9 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
     private const int UsualHead = 1024;
 
     /// <summary>Forwards <paramref name="context"/>; never throws.</summary>
-    public async Task<ForwardResult> ForwardAsync(HttpContext context, EndpointUpstreams endpoint, EndpointPolicy policy, RequestWatch? watch)
+    public async Task<ForwardResult> ForwardAsync(HttpContext context, ContextAdmission admitted, RequestWatch? watch)
     {
+        var (endpoint, policy, fin) = (admitted.Endpoint!, admitted.Policy, GeneralPath.FinOf(context));
         var upgrade = UpgradeRequest.Of(context);
         var framing = upgrade is null ? RequestFramings.Of(context) : RequestFraming.None;
         var head = new ArrayBufferWriter<byte>(UsualHead);
@@ -46,12 +47,11 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
         var isLong = upgrade is not null || ExchangeRules.AsksForEvents(context.Request);
         var client = isLong ? ClientAddress(context) : null;
         var session = context.Features.Get<HeadRewrite>()?.Session;
-        var destination = new Destination(endpoint, ContextAdmission.PassOf(context, policy), session?.Wanted ?? 0);
+        var destination = new Destination(endpoint, admitted.Client, session?.Wanted ?? 0);
         var own = context.Features.GetRequiredFeature<ClientStreams>();
         var authenticates = AuthenticatesConnection(context.Request.Headers);
-        var reuse = isLong || authenticates ? StreamReuse.None
-            : framing == RequestFraming.Chunked || context.Request.ContentLength > SentBody.MaxSize ? StreamReuse.Recent
-            : StreamReuse.Any;
+        var hasLongBody = framing == RequestFraming.Chunked || context.Request.ContentLength > SentBody.MaxSize;
+        var kind = new RequestKind(ExchangeRules.IsIdempotent(context.Request.Method), isLong, authenticates, hasLongBody);
         var sent = new SentBody();
         for (var repeats = false; ; repeats = true)
         {
@@ -59,12 +59,9 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
             ConnectResult connected = default;
             var isOwn = !repeats && own.IsUsed && own.TryRent(endpoint, authenticates, oneAtATime: !HttpProtocol.IsHttp2(context.Request.Protocol), out connected);
             if (!isOwn)
-                connected = await connector.ConnectAsync(destination, repeats ? StreamReuse.None : reuse, client, trace, context.RequestAborted); // 2
+                connected = await connector.ConnectAsync(destination, ExchangeRules.ReuseFor(kind, repeats), client, trace, context.RequestAborted); // 2
             if (!connected.IsConnected)
-            {
-                var problem = connected.IsLinesFault ? ProblemCase.LateLine : ProblemCase.Usual;
-                return new(connected.Error, connected.Detail, IsHandshakeLost: connected.IsHandshakeLost, Case: problem);
-            }
+                return new(connected.Error, connected.Detail) { Outcome = ExchangeRules.Judge(connected) };
 
             if (!ContextAdmission.MayPass(context, connected.Upstream))
             {
@@ -77,35 +74,36 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
             watch?.Connected(connected.Upstream, connected.IsReused);
             if (parentAt > 0) // written over in each try, before which nobody else has the bytes
                 watch!.WriteParent(MemoryMarshal.AsMemory(head.WrittenMemory).Span.Slice(parentAt, TraceParent.Length));
-            using var clock = new ExchangeClock(options, time, context.RequestAborted) { Policy = policy };
+            using var clock = new ExchangeClock(options, time, context.RequestAborted)
+            {
+                Policy = policy,
+                OnRequestSent = fin is null ? null : PassFinTo(fin, connected.Stream),
+            };
             var exchange = new Http1Exchange(context, connected.Stream, clock, watch, options.MaxResponseHeadSize);
             var writtenBefore = connected.Stream.Written;
             var result = await RunAsync(context, connected, exchange, clock, watch, head.WrittenMemory, framing, sent, upgrade);
-            // A stream that was opened in one client's name, or that the service has authenticated for one, is not for others.
-            var keeps = exchange.KeepsStream && result.Error == ProxyError.None;
-            if (keeps && (isOwn || authenticates || exchange.Offer != AuthenticationOffer.None)) // 6
-                own.Return(connected.Upstream, connected.Stream, exchange.Offer);
-            else if (keeps && !isLong)
-                connected.Upstream.Idle.Return(connected.Stream, exchange.IdleLifetime);
-            else
-                connected.Stream.CloseAfterReading();
-            // So that the login's last step goes to no other connection, where it would be refused like a wrong password.
-            if (!keeps && result.Error == ProxyError.None && exchange.Offer == AuthenticationOffer.Step)
-                own.Return(connected.Upstream, connected.Stream, exchange.Offer);
+            var trouble = result.Error == ProxyError.UpstreamTimeout ? connected.Upstream.ExplainLine(endpoint) : null;
+            var streamError = result.Error == ProxyError.None ? StreamError.None : connected.Stream.Error;
+            var facts = new ExchangeFacts(kind, result.Error)
+            {
+                IsReused = connected.IsReused,
+                IsOwn = isOwn,
+                IsInHandshake = connected.IsInHandshake,
+                HasAnswerBegun = exchange.HasBegun,
+                IsUndelivered = result.Error == ProxyError.UpstreamUnreachable && connected.Stream.HasDeliveredNothingSince(writtenBefore),
+                HasClientLeft = fin?.Release() == true && !result.IsUpgraded,
+                IsStreamClean = exchange.KeepsStream,
+                Offer = exchange.Offer,
+                IsHeadTooLarge = exchange.IsHeadTooLarge,
+                IsLineInTrouble = trouble is not null,
+            };
+            own.Release(connected.Upstream, connected.Stream, ExchangeRules.FateOf(facts), exchange.Offer, exchange.IdleLifetime); // 6
             connected.Upstream.EndRequest();
             watch?.EndUpstream(result.Error);
-
-            // An idle stream may turn out to be closed: nothing has answered, and the request may be sent twice, or was not delivered at all.
-            if (result.Error != ProxyError.UpstreamUnreachable || !connected.IsReused || connected.IsInHandshake || exchange.HasBegun
-                || (framing.HasBody() && !sent.IsWhole) || !(ExchangeRules.IsIdempotent(context.Request.Method) || connected.Stream.HasDeliveredNothingSince(writtenBefore)))
+            if (!ExchangeRules.MayRepeat(facts) || (framing.HasBody() && !sent.IsWhole))
             {
                 sent.End();
-                result = result with { HeadAt = clock.AnsweredAt };
-                if (result.Error == ProxyError.UpstreamTimeout && connected.Upstream.ExplainLine(endpoint) is { } trouble)
-                    return result with { Detail = trouble, Case = ProblemCase.LateLine };
-                return result.Error == ProxyError.UpstreamUnreachable && !exchange.HasBegun
-                    ? result with { IsHandshakeLost = connected.IsInHandshake, Case = ProblemCase.Unanswered }
-                    : result;
+                return result with { Outcome = ExchangeRules.Judge(facts), Detail = trouble ?? result.Detail, HeadAt = clock.AnsweredAt, StreamError = streamError };
             }
 
             metrics.Retried();
@@ -141,6 +139,9 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
                 // To a client of extended CONNECT any 2xx says that the stream is open (RFC 8441 5).
                 result = new(ProxyError.UpstreamProtocolError, "The service answered instead of switching protocols.");
             }
+
+            if (isAccepted && GeneralPath.FinOf(context)?.Release() == true)
+                result = new(ProxyError.ClientGone, "The client had left before its service switched protocols.");
 
             if (result.Error == ProxyError.None)
             {
@@ -183,6 +184,8 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
             }
         }
     }
+
+    private static Action PassFinTo(ClientFin fin, TunnelStream stream) => () => fin.PassTo(stream);
 
     private static ForwardResult Explain(Exception exception, ExchangeClock clock) => (clock.Reason, exception) switch
     {

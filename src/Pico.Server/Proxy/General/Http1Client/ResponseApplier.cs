@@ -17,10 +17,11 @@ internal static class ResponseApplier
             feature.ReasonPhrase = Encoding.Latin1.GetString(response.Reason(head));
 
         var headers = context.Response.Headers;
+        var lines = new FieldLines(headers);
         foreach (ref readonly var field in fields)
         {
             if (field.Known == KnownHeader.Upgrade && response.Status == StatusCodes.Status426UpgradeRequired && HttpProtocol.IsHttp11(context.Request.Protocol))
-                AddUpgrade(headers, Encoding.Latin1.GetString(field.Value(head)));
+                AddUpgrade(headers, ref lines, Encoding.Latin1.GetString(field.Value(head)));
             if (HopByHop.IsDropped(field, response.Connection, head, fields)
                 || (field.Known == KnownHeader.PicoError && !ProxyErrors.IsKept(response.Status, field.Value(head))))
                 continue;
@@ -29,8 +30,10 @@ internal static class ResponseApplier
             if (field.Known == KnownHeader.ContentLength)
                 headers.ContentLength = response.PassesLength ? long.Parse(value) : null;
             else
-                headers.AddLine(Encoding.ASCII.GetString(field.Name(head)), value);
+                lines.Add(Encoding.ASCII.GetString(field.Name(head)), value);
         }
+
+        lines.Complete();
     }
 
     /// <summary>Passes a trailer section on, if the client's protocol has a place for it.</summary>
@@ -40,17 +43,20 @@ internal static class ResponseApplier
         if (trailers is null or { IsReadOnly: true } || !TrailerSection.TryParse(ref section, fields))
             return;
 
+        var lines = new FieldLines(trailers);
         foreach (ref readonly var field in fields.Fields)
         {
             if (TrailerSection.Passes(field))
-                trailers.AddLine(Encoding.ASCII.GetString(field.Name(section)), Encoding.Latin1.GetString(field.Value(section)));
+                lines.Add(Encoding.ASCII.GetString(field.Name(section)), Encoding.Latin1.GetString(field.Value(section)));
         }
+
+        lines.Complete();
     }
 
     /// <summary>Says what a client of HTTP/1.1 is to upgrade to (RFC 9110 7.8). Kestrel would close a connection whose Connection field lacks <c>keep-alive</c>.</summary>
-    private static void AddUpgrade(IHeaderDictionary headers, string protocols)
+    private static void AddUpgrade(IHeaderDictionary headers, ref FieldLines lines, string protocols)
     {
         headers.Connection = "Upgrade, keep-alive";
-        headers.AddLine("Upgrade", protocols);
+        lines.Add("Upgrade", protocols);
     }
 }

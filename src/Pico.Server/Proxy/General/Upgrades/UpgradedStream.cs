@@ -18,6 +18,7 @@ internal static class UpgradedStream
     public static void Apply(HttpContext context, UpgradeRequest upgrade, in ResponseHead response, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields)
     {
         context.Response.StatusCode = upgrade.IsExtendedConnect ? StatusCodes.Status200OK : StatusCodes.Status101SwitchingProtocols;
+        var lines = new FieldLines(context.Response.Headers);
         foreach (ref readonly var field in fields)
         {
             var name = Encoding.ASCII.GetString(field.Name(head));
@@ -26,8 +27,10 @@ internal static class UpgradedStream
                     && field.Known is not (KnownHeader.ContentLength or KnownHeader.PicoError)
                     && !(upgrade.IsExtendedConnect && name.Equals("Sec-WebSocket-Accept", StringComparison.OrdinalIgnoreCase));
             if (forClient)
-                context.Response.Headers.AddLine(name, Encoding.Latin1.GetString(field.Value(head)));
+                lines.Add(name, Encoding.Latin1.GetString(field.Value(head)));
         }
+
+        lines.Complete();
     }
 
     /// <summary>Runs the stream to its end, with the service's side in <paramref name="stream"/>.</summary>

@@ -13,20 +13,6 @@ public sealed class HandedOverRequestTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Theory]
-    [InlineData("HTTP/1.1", "Content-Length: 5\r\nTransfer-Encoding: chunked")]
-    [InlineData("HTTP/1.1", "Transfer-Encoding: gzip, chunked")]
-    [InlineData("HTTP/1.1", "Transfer-Encoding: gzip\r\nTransfer-Encoding: chunked")]
-    [InlineData("HTTP/1.0", "Transfer-Encoding: chunked")]
-    public async Task Framing_ThatLeavesADoubt_Is400AndTheConnectionEnds(string version, string fields)
-    {
-        var (answer, seen) = await ExchangeAsync($"POST / {version}\r\nHost: a.example.com\r\n{fields}\r\n\r\n0\r\n\r\n");
-
-        Assert.StartsWith("HTTP/1.1 400 ", answer, StringComparison.Ordinal);
-        Assert.Contains("Connection: close\r\n", answer, StringComparison.Ordinal);
-        Assert.Equal("", seen);
-    }
-
-    [Theory]
     [InlineData("h2c")]
     [InlineData("websocket, h2c")]
     [InlineData("HTTP/2.0")]

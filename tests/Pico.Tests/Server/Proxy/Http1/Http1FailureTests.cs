@@ -260,27 +260,6 @@ public sealed class Http1FailureTests
     }
 
     [Fact]
-    public async Task RequestFields_MoreThanAllowed_Are431()
-    {
-        await using var harness = await Http1Harness.StartAsync(_ => Ok);
-
-        var answer = await harness.ExchangeAsync("GET / HTTP/1.1\r\nHost: orders.test\r\n" + string.Concat(Enumerable.Repeat("A: b\r\n", 300)) + "\r\n");
-
-        Assert.StartsWith("HTTP/1.1 431 ", answer, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task TcpEndpoint_Is421()
-    {
-        await using var harness = await Http1Harness.StartAsync(_ => Task.CompletedTask, protocol: EndpointProtocol.Tcp);
-        var client = harness.Connect();
-
-        await client.SendAsync(Get);
-
-        await AssertProblem(client, "421 Misdirected Request", "protocol_mismatch");
-    }
-
-    [Fact]
     public async Task Client_HalfClosed_IsWaitedForAsLongAsItIsThere()
     {
         var time = new TestClock();

@@ -125,10 +125,10 @@ public sealed class ResponseHeadTests
     public void Response_Invalid_IsRefused(string head) => Assert.Equal(HeadStatus.Malformed, Parse(head, out _));
 
     [Fact]
-    public void Response_WithTooManyFields_IsRefused()
+    public void Response_WithMoreFieldsThanARequestMayHave_IsTaken()
     {
         var head = "HTTP/1.1 200 OK\r\n" + string.Concat(Enumerable.Repeat("A: b\r\n", HeaderList.MaxFields + 1)) + "\r\n";
-        Assert.Equal(HeadStatus.TooLarge, Parse(head, out _));
+        Assert.Equal(HeadStatus.Complete, Parse(head, out _));
     }
 
     [Fact]

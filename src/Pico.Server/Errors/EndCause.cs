@@ -1,0 +1,59 @@
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Server.Errors;
+
+/// <summary>
+/// Why Pico has ended or refused a connection, where the client's answer does not tell. A client that is cut gets no answer, and a stranger
+/// must not learn of a private endpoint or a suspension. The access log has the cause in the place of the <see cref="ProxyError"/>.
+/// </summary>
+internal enum EndCause : byte
+{
+    /// <summary>The error tells it.</summary>
+    None,
+
+    /// <summary>The client's token was revoked.</summary>
+    TokenRevoked,
+
+    /// <summary>The client's token has expired, and has the claim <c>pico.cutOff</c>.</summary>
+    TokenCutOff,
+
+    /// <summary>The endpoint's customer is suspended.</summary>
+    CustomerSuspended,
+
+    /// <summary>The record, the entry, the agent's credential or the port is gone, or the endpoint's rule now refuses the client.</summary>
+    AccessWithdrawn,
+
+    /// <summary>The endpoint is private, and the client has no token that names it in full.</summary>
+    EndpointPrivate,
+
+    /// <summary>The node stops, and cannot wait for the connection any longer.</summary>
+    NodeStopped,
+}
+
+/// <summary>What each <see cref="EndCause"/> is called in the access log, and between nodes.</summary>
+internal static class EndCauses
+{
+    /// <summary>The value of the access log's field <c>error</c>.</summary>
+    public static string Code(EndCause cause) => cause switch
+    {
+        EndCause.TokenRevoked => "token_revoked",
+        EndCause.TokenCutOff => "token_cut_off",
+        EndCause.CustomerSuspended => "customer_suspended",
+        EndCause.AccessWithdrawn => "access_withdrawn",
+        EndCause.EndpointPrivate => "endpoint_private",
+        EndCause.NodeStopped => "node_stopped",
+        _ => throw new ArgumentOutOfRangeException(nameof(cause), cause, null),
+    };
+
+    /// <summary>The cause that a stream has broken with. A tunnel's node tells it to the client's node in this way.</summary>
+    public static EndCause Of(StreamError error) => error switch
+    {
+        StreamError.CustomerSuspended => EndCause.CustomerSuspended,
+        StreamError.AccessWithdrawn => EndCause.AccessWithdrawn,
+        _ => EndCause.None,
+    };
+
+    /// <summary>The code with which a stream is reset when its permission is withdrawn.</summary>
+    public static StreamError ToStreamError(EndCause cause) =>
+        cause == EndCause.CustomerSuspended ? StreamError.CustomerSuspended : StreamError.AccessWithdrawn;
+}

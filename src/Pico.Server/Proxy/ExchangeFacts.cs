@@ -1,0 +1,50 @@
+using Pico.Server.Errors;
+using Pico.Server.Upstreams;
+
+namespace Pico.Server.Proxy;
+
+/// <summary>What <see cref="ExchangeRules"/> need to know of a request.</summary>
+/// <param name="IsIdempotent">Doing it twice is the same as doing it once.</param>
+/// <param name="IsLong">It has no end of its own: an upgrade or an event stream.</param>
+/// <param name="Authenticates">It has credentials that authenticate the connection to the service.</param>
+/// <param name="HasLongBody">Its body may be more than <see cref="SentBody"/> can keep.</param>
+internal readonly record struct RequestKind(bool IsIdempotent, bool IsLong = false, bool Authenticates = false, bool HasLongBody = false);
+
+/// <summary>What <see cref="ExchangeRules"/> need to know of one try of a request, when that has ended. Each forwarder only collects it.</summary>
+/// <param name="Request">The request.</param>
+/// <param name="Fault">What the forwarder has seen go wrong; <see cref="ProxyError.None"/> if the response was passed on whole.</param>
+internal readonly record struct ExchangeFacts(RequestKind Request, ProxyError Fault)
+{
+    /// <summary>The stream was idle before, so the service may have closed it at that very moment.</summary>
+    public bool IsReused { get; init; }
+
+    /// <summary>The stream belongs to this client (<see cref="ClientStreams"/>).</summary>
+    public bool IsOwn { get; init; }
+
+    /// <summary>The request continues the login by which the service authenticates the stream.</summary>
+    public bool IsInHandshake { get; init; }
+
+    /// <summary>The service has sent a byte of its answer.</summary>
+    public bool HasAnswerBegun { get; init; }
+
+    /// <summary>It is certain that the service has received nothing of the request.</summary>
+    public bool IsUndelivered { get; init; }
+
+    /// <summary>The service has said that it did nothing with the request (RFC 9113 8.7).</summary>
+    public bool IsRefused { get; init; }
+
+    /// <summary>The client has closed its side long after its request, and the service was told (<see cref="Connections.ClientFin"/>).</summary>
+    public bool HasClientLeft { get; init; }
+
+    /// <summary>Request and response have passed whole, nothing follows them, and the service keeps its connection.</summary>
+    public bool IsStreamClean { get; init; }
+
+    /// <summary>What the response offers to a client that is to authenticate its connection.</summary>
+    public AuthenticationOffer Offer { get; init; }
+
+    /// <summary>The response's head is larger than allowed.</summary>
+    public bool IsHeadTooLarge { get; init; }
+
+    /// <summary>The line to the agent is interrupted, silent or overloaded.</summary>
+    public bool IsLineInTrouble { get; init; }
+}

@@ -1,0 +1,39 @@
+using Pico.Server.Errors;
+
+namespace Pico.Server.Upstreams.Access;
+
+/// <summary>Why an open stream must end.</summary>
+/// <param name="Cause">For the access log.</param>
+/// <param name="Reason">For the server's log.</param>
+internal sealed record Withdrawal(EndCause Cause, string Reason)
+{
+    /// <summary>The client's token is on the revoked list.</summary>
+    public static readonly Withdrawal Revoked = new(EndCause.TokenRevoked, "the client's token was revoked");
+
+    /// <summary>The client's token ends its streams when it expires.</summary>
+    public static readonly Withdrawal CutOff = new(EndCause.TokenCutOff, "the client's token expired, and has the claim pico.cutOff");
+
+    /// <summary>The endpoint's customer is suspended.</summary>
+    public static readonly Withdrawal Suspended = new(EndCause.CustomerSuspended, "its customer is suspended");
+
+    /// <summary>The endpoint's entry has a mistake.</summary>
+    public static readonly Withdrawal WrongEntry = new(EndCause.AccessWithdrawn, "its entry has a mistake");
+
+    /// <summary>The endpoint's entry is gone, or has another protocol.</summary>
+    public static readonly Withdrawal NoEntry = new(EndCause.AccessWithdrawn, "the customer's record does not permit it any more");
+
+    private static readonly Withdrawal Private = new(EndCause.AccessWithdrawn, "the endpoint is private");
+    private static readonly Withdrawal NoToken = new(EndCause.AccessWithdrawn, "its access rule asks for a token");
+    private static readonly Withdrawal Address = new(EndCause.AccessWithdrawn, "its access rule does not admit the client's address");
+    private static readonly Withdrawal ByRule = new(EndCause.AccessWithdrawn, "its access rule does not admit the client");
+
+    /// <summary>The withdrawal for what the endpoint now has against a client; null if that is nothing.</summary>
+    public static Withdrawal? Of(AccessRefusal? refusal) => refusal switch
+    {
+        null or AccessRefusal.None => null,
+        AccessRefusal.Private => Private,
+        AccessRefusal.Token => NoToken,
+        AccessRefusal.Address => Address,
+        _ => ByRule,
+    };
+}

@@ -1,0 +1,80 @@
+using Pico.Server.Errors;
+using Pico.Server.Proxy;
+using Pico.Server.Upstreams;
+
+namespace Pico.Tests.Server.Proxy;
+
+/// <summary>What all forwarders decide around an exchange.</summary>
+public sealed class ExchangeRulesTests
+{
+    [Theory]
+    [InlineData("", "Any")]
+    [InlineData("long-body", "Recent")]
+    [InlineData("long", "None")]
+    [InlineData("authenticates long-body", "None")]
+    [InlineData("repetition", "None")]
+    public void Request_OfThisKind_MayTakeTheseIdleStreams(string words, string reuse) =>
+        Assert.Equal(reuse, $"{ExchangeRules.ReuseFor(Facts(words).Request, words.Contains("repetition", StringComparison.Ordinal))}");
+
+    [Theory]
+    // facts, whether it is repeated, the stream's fate, the error, its wording
+    [InlineData("clean", false, "Share None Usual")]
+    [InlineData("", false, "Close None Usual")]
+    [InlineData("clean long", false, "Close None Usual")]
+    [InlineData("clean own", false, "KeepForClient None Usual")]
+    [InlineData("clean authenticates", false, "KeepForClient None Usual")]
+    [InlineData("clean step", false, "KeepForClient None Usual")]
+    [InlineData("step", false, "LoseHandshake None Usual")]
+    [InlineData("closed reused idempotent", true, "Close UpstreamUnreachable Unanswered")]
+    [InlineData("closed reused undelivered", true, "Close UpstreamUnreachable Unanswered")]
+    [InlineData("closed reused", false, "Close UpstreamUnreachable Unanswered")]
+    [InlineData("closed idempotent", false, "Close UpstreamUnreachable Unanswered")]
+    [InlineData("closed reused idempotent begun", false, "Close UpstreamUnreachable Usual")]
+    [InlineData("closed reused idempotent handshake", false, "Close UpstreamUnreachable Unanswered lost")]
+    [InlineData("refused", true, "Close Overloaded Usual")]
+    [InlineData("late reused idempotent", false, "Close UpstreamTimeout Usual")]
+    [InlineData("late line", false, "Close UpstreamTimeout LateLine")]
+    [InlineData("malformed begun", false, "Close UpstreamProtocolError Usual")]
+    [InlineData("malformed begun large-head", false, "Close UpstreamProtocolError LargeHead")]
+
+    // The service was told that its client has left.
+    [InlineData("left clean", false, "Close None Usual")]
+    [InlineData("left closed reused idempotent", false, "Close ClientGone Usual")]
+    [InlineData("left closed reused undelivered", false, "Close ClientGone Usual")]
+    [InlineData("left closed begun", false, "Close ClientGone Usual")]
+    [InlineData("left late", false, "Close UpstreamTimeout Usual")]
+    public void Try_WithTheseFacts_EndsSo(string words, bool isRepeated, string end)
+    {
+        var facts = Facts(words);
+
+        var outcome = ExchangeRules.Judge(facts);
+
+        Assert.Equal(isRepeated, ExchangeRules.MayRepeat(facts));
+        Assert.Equal(end, $"{ExchangeRules.FateOf(facts)} {outcome.Error} {outcome.Case}{(outcome.IsHandshakeLost ? " lost" : "")}");
+    }
+
+    private static ExchangeFacts Facts(string words)
+    {
+        var fault = Has("closed") ? ProxyError.UpstreamUnreachable
+            : Has("late") ? ProxyError.UpstreamTimeout
+            : Has("malformed") ? ProxyError.UpstreamProtocolError
+            : Has("refused") ? ProxyError.Overloaded
+            : ProxyError.None;
+        return new(new(Has("idempotent"), Has("long"), Has("authenticates"), Has("long-body")), fault)
+        {
+            IsReused = Has("reused"),
+            IsOwn = Has("own"),
+            IsInHandshake = Has("handshake"),
+            HasAnswerBegun = Has("begun") || fault == ProxyError.None,
+            IsUndelivered = Has("undelivered"),
+            IsRefused = Has("refused"),
+            HasClientLeft = Has("left"),
+            IsStreamClean = Has("clean"),
+            Offer = Has("step") ? AuthenticationOffer.Step : AuthenticationOffer.None,
+            IsHeadTooLarge = Has("large-head"),
+            IsLineInTrouble = Has("line"),
+        };
+
+        bool Has(string word) => words.Split(' ').Contains(word);
+    }
+}
