@@ -16,7 +16,7 @@ internal sealed partial class TunnelSet(
     private static readonly TimeSpan LongestPatience = TimeSpan.FromDays(1);
 
     private readonly string _agentId = Guid.NewGuid().ToString("N");
-    private readonly TunnelOptions _tunnelOptions = DialedTunnels.CreateOptions() with { Timers = TimerThread.For(time) };
+    private readonly TunnelOptions _tunnelOptions = DialedTunnels.CreateOptions(options) with { Timers = TimerThread.For(time) };
     private readonly HeldNodes _nodes = new();
     private readonly Lock _lock = new();
     private readonly List<TunnelSession> _sessions = [];
