@@ -168,7 +168,8 @@ internal static class InviteVerb
     {
         var path = settings.Out.Length > 0 ? settings.Out : $"{settings.Customer}.{(settings.WritesInvitation ? "yaml" : "token")}";
         var invitation = new Invitation(
-            settings.Customer, settings.Servers, settings.AgentEndpoints, secret, path, settings.Image.Length > 0 ? settings.Image : InviteSettings.DefaultImage)
+            settings.Customer, settings.Servers, settings.AgentEndpoints, secret, path,
+            settings.Image.Length > 0 ? settings.Image : InviteSettings.DefaultImage)
         {
             Authorities = settings.CaFile.Length > 0 ? ReadAuthorities(settings.CaFile) : null,
         };
