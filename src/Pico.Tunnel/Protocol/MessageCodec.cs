@@ -38,6 +38,7 @@ internal static class MessageCodec
         public const byte Id = 1, Name = 2, Software = 3, Zone = 4, HeldNode = 5, AcceptsDuplicate = 6, IsMoving = 7, KnowsPolicies = 8;
         public const byte KnowsPrivacy = 9, IsDry = 10, KnowsDry = 11, ReturnsCredit = 12, CanResume = 13, Resumption = 14;
         public const byte ProbeInterval = 15, KnowsReclaim = 16, AcceptsLoneNode = 17, IsAlone = 18, AcceptsNewTunnel = 19, NotResumed = 20;
+        public const byte TakesDestinations = 21;
     }
 
     private static class ResumptionField
@@ -92,6 +93,7 @@ internal static class MessageCodec
         fields.Flag(HelloField.AcceptsLoneNode, hello.AcceptsLoneNode);
         fields.Flag(HelloField.IsAlone, hello.IsAlone);
         fields.Flag(HelloField.AcceptsNewTunnel, hello.AcceptsNewTunnel);
+        fields.Flag(HelloField.TakesDestinations, hello.TakesDestinations);
         Span<byte> inner = stackalloc byte[MaxNested];
         if (hello.Resumption is { } resumption)
             fields.Bytes(HelloField.Resumption, inner[..WriteResumption(inner, resumption)]);
@@ -134,6 +136,7 @@ internal static class MessageCodec
                 HelloField.Resumption => hello with { Resumption = ReadResumption(fields.Bytes(MaxNested)) },
                 HelloField.AcceptsNewTunnel => hello with { AcceptsNewTunnel = fields.Flag() },
                 HelloField.NotResumed => hello with { NotResumed = ReadEnd(fields.Bytes(MaxNested)) },
+                HelloField.TakesDestinations => hello with { TakesDestinations = fields.Flag() },
                 _ => hello,
             };
         }

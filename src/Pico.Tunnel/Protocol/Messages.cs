@@ -68,6 +68,9 @@ public sealed record TunnelHello
 
     /// <summary>From a node that answers <see cref="AcceptsNewTunnel"/> with a new tunnel: why it has not resumed the old one. Else null.</summary>
     public TunnelEnd? NotResumed { get; init; }
+
+    /// <summary>From a node, to a forward client: it heeds <see cref="StreamOpen.Destination"/>. An older node would connect without it.</summary>
+    public bool TakesDestinations { get; init; }
 }
 
 /// <summary>One endpoint that an agent offers on a tunnel (REGISTER).</summary>
