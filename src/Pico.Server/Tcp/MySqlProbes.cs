@@ -1,13 +1,15 @@
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
+using Pico.Options;
 using Pico.Server.Upstreams;
 using Pico.Tunnel.Splicing;
 
 namespace Pico.Server.Tcp;
 
 /// <summary>
-/// Warns, once for each endpoint, about clients that connect to MySQL or VNC and leave without a byte, as health checks do.
+/// Warns, once for each service, about clients that connect to MySQL or VNC and leave without a byte, as health checks do.
 /// These services count such connections against the agent's address, which all clients share.
 /// </summary>
 internal sealed partial class MySqlProbes(ILogger logger)
@@ -17,21 +19,38 @@ internal sealed partial class MySqlProbes(ILogger logger)
 
     private const int ProtocolVersion = 10;
 
-    private readonly ConditionalWeakTable<EndpointUpstreams, Probes> _probes = []; // of the endpoints that have greeted like one of the two
+    /// <summary>Clients choose the destinations, so only so many of an endpoint are watched.</summary>
+    private const int MaxServices = 16;
 
-    /// <summary>Records a connection that has ended.</summary>
-    public void Record(EndpointUpstreams endpoint, SpliceBytes bytes)
+    // The services that have greeted like one of the two, by endpoint and destination.
+    private readonly ConditionalWeakTable<EndpointUpstreams, ConcurrentDictionary<string, Probes>> _probes = [];
+
+    /// <summary>Records a connection that has ended. <paramref name="isProxy"/> is true if it is <paramref name="destination"/> that chose the service.</summary>
+    public void Record(EndpointUpstreams endpoint, bool isProxy, string? destination, SpliceBytes bytes)
     {
+        if ((isProxy ? destination : "") is not { } service)
+            return; // only the agent has read where this client went
+
         // A probe may reset before the greeting comes, so the greetings to other clients count too.
         var isVnc = IsVncGreeting(bytes.FirstBack);
         if (isVnc || IsMySqlGreeting(bytes.FirstBack))
-            _probes.GetOrCreateValue(endpoint).IsVnc = isVnc;
-        if (bytes.There != 0 || !_probes.TryGetValue(endpoint, out var probes) || Interlocked.Increment(ref probes.Count) != ProbesBeforeWarning)
+            Watch(endpoint, service, isVnc);
+        if (bytes.There != 0 || !_probes.TryGetValue(endpoint, out var services) || !services.TryGetValue(service, out var probes))
             return;
+        if (Interlocked.Increment(ref probes.Count) != ProbesBeforeWarning)
+            return;
+        var name = isProxy ? $"{endpoint.EndpointId}/{PrintableText.Of(service)}" : endpoint.EndpointId;
         if (probes.IsVnc)
-            LogVncProbed(endpoint.EndpointId);
+            LogVncProbed(name);
         else
-            LogProbed(endpoint.EndpointId);
+            LogProbed(name);
+    }
+
+    private void Watch(EndpointUpstreams endpoint, string service, bool isVnc)
+    {
+        var services = _probes.GetValue(endpoint, static _ => new(StringComparer.OrdinalIgnoreCase));
+        if (!services.ContainsKey(service) && services.Count < MaxServices)
+            services.TryAdd(service, new Probes { IsVnc = isVnc });
     }
 
     // length (3, little-endian, under 256) │ sequence number 0 │ protocol version │ the server's version, which begins with a digit
@@ -54,6 +73,6 @@ internal sealed partial class MySqlProbes(ILogger logger)
     {
         public long Count;
 
-        public bool IsVnc { get; set; }
+        public bool IsVnc { get; init; }
     }
 }

@@ -19,7 +19,7 @@ namespace Pico.Server.Tcp;
 /// <summary>A client's way to a TCP endpoint: the stream and what was counted in for it, or why there is none.</summary>
 internal readonly record struct RelayedStream(
     ConnectResult Connected, RequestPermit Permit, ProxyError Error, string Detail, EndpointUpstreams? Endpoint = null, RequestWatch? Watch = null,
-    TimeSpan IdleTimeout = default, AdmittedClient Client = default, ConnectionWork? Work = null)
+    TimeSpan IdleTimeout = default, AdmittedClient Client = default, TcpCaller Caller = default)
 {
     /// <summary>What a client of SOCKS5 or HTTP CONNECT is told.</summary>
     public ProxyReply Reply => (Error, Connected.DestinationError) switch
@@ -45,6 +45,9 @@ internal sealed partial class TcpRelay(
 {
     private readonly MySqlProbes _probes = new(logger);
 
+    /// <summary>Who is connected now.</summary>
+    public OpenConnections Connections { get; } = new(time);
+
     /// <summary>
     /// Gives a stream to a service of <paramref name="endpointId"/>, or what to refuse the client with. The caller then owes <see cref="RunAsync"/>.
     /// <paramref name="waitOver"/> ends the wait for a restart, and must also fire with <paramref name="cancellationToken"/>.
@@ -54,7 +57,7 @@ internal sealed partial class TcpRelay(
         var watch = Observe(caller);
         var relayed = Admit(endpointId, caller, watch, out var verdict);
         if (relayed.Error == ProxyError.None)
-            relayed = await OpenAsync(relayed with { Watch = watch, Work = caller.Work }, verdict.Policy, caller, waitOver, cancellationToken);
+            relayed = await OpenAsync(relayed with { Watch = watch, Caller = caller }, verdict.Policy, caller, waitOver, cancellationToken);
         verdict.Offline?.Traffic.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, status: 0, relayed.Error);
         var knownId = verdict.Endpoint?.EndpointId ?? verdict.Offline?.Id ?? "";
         observer.Metrics.TcpConnected(knownId, relayed.Error);
@@ -90,19 +93,20 @@ internal sealed partial class TcpRelay(
             await using (stream)
             {
                 var service = new TunnelStreamEnd(stream);
+                using var listed = Connections.Add(upstream.EndpointId, relayed.Caller, () => (bytes.There, bytes.Back));
                 using var permission = access.Streams.Watch(client, service, upstream, relayed.Client);
                 end = await raw.SpliceAsync(client, service, relayed.IdleTimeout, bytes, cancellationToken);
                 if (end == StreamError.None)
                     return;
                 LogBroken(upstream.EndpointId, end);
-                relayed.Watch?.Explain(end == StreamError.Draining ? EndCause.NodeStopped : ExchangeRules.FindCause(permission, stream.Error, relayed.Work));
+                relayed.Watch?.Explain(end == StreamError.Draining ? EndCause.NodeStopped : ExchangeRules.FindCause(permission, stream.Error, relayed.Caller.Work));
             }
         }
         finally
         {
             upstream.EndRequest();
             permit.Exit();
-            _probes.Record(relayed.Endpoint!, bytes);
+            _probes.Record(relayed.Endpoint!, upstream.TakesDestinations, relayed.Caller.Destination, bytes);
             if (relayed.Watch is { } watch)
             {
                 watch.AddIn(bytes.There);
