@@ -48,10 +48,11 @@ internal sealed partial class ForwardAcceptor(ClientAccess access, TcpRelay rela
         using var over = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         context.Features.Get<ConnectionWork>()?.Begin(isLong: true);
         var handler = new ForwardTunnelHandler(relay, CallerOf(context, admitted.Token), loggers.CreateLogger<ForwardTunnelHandler>(), over.Token);
+        var hello = node.Hello() with { TakesDestinations = true };
         try
         {
             await using var tunnel = await TunnelConnection.AcceptAsync( // 3
-                transport, node.Hello(), Admit, handler, TunnelOptions.Default, time, _logger, context.RequestAborted);
+                transport, hello, Admit, handler, TunnelOptions.Default, time, _logger, context.RequestAborted);
             LogConnected(tunnel.RemoteAddress, tunnel.Remote.Software);
             _tunnels.TryAdd(tunnel, 0);
             try

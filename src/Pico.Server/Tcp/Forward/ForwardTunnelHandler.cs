@@ -46,7 +46,8 @@ internal sealed partial class ForwardTunnelHandler(TcpRelay relay, TcpCaller cal
                     return;
                 }
 
-                var relayed = await relay.ConnectAsync(open.EndpointId, caller, over, over);
+                var asking = caller with { Destination = open.Destination is "" ? null : open.Destination };
+                var relayed = await relay.ConnectAsync(open.EndpointId, asking, over, over);
                 if (relayed.Error != ProxyError.None)
                 {
                     stream.Refuse(StreamErrors.Of(relayed.Error), relayed.Detail);
