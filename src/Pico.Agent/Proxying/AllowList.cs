@@ -37,6 +37,16 @@ internal sealed class AllowList : IEquatable<AllowList>
     public bool MayResolve(string name, int port) =>
         Array.Exists(_rules, rule => rule.Ports.Contains(port) && (rule.Network is not null || rule.HasName(name)));
 
+    /// <summary>
+    /// The spelling of a destination's name for the resolver. It has a final dot if the client has written one, or if every rule for that name has.
+    /// </summary>
+    public string NameToResolve(Destination destination)
+    {
+        var rules = Array.FindAll(_rules, rule => rule.Ports.Contains(destination.Port) && rule.HasName(destination.Name));
+        var isAbsolute = destination.IsAbsolute || (rules.Length > 0 && Array.TrueForAll(rules, rule => rule.IsAbsolute));
+        return isAbsolute ? $"{destination.Name}." : destination.Name!;
+    }
+
     /// <summary>True if a rule has <paramref name="name"/> in full, not by a wildcard, and <paramref name="port"/>.</summary>
     public bool HasExactName(string name, int port) => Array.Exists(_rules, rule => rule.Ports.Contains(port) && rule.Name == name);
 

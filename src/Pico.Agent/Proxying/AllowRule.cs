@@ -16,6 +16,9 @@ internal sealed record AllowRule(string? Name, IPNetwork? Network, PortRange Por
 
     private const string Wildcard = "*.";
 
+    /// <summary>True if <see cref="Name"/> was written with a final dot. It then permits no host that a search domain of the resolver leads to.</summary>
+    public bool IsAbsolute { get; private init; }
+
     /// <summary>True if it names exactly one address.</summary>
     public bool IsOneAddress => Network is { } network && network.PrefixLength == (IsIpv6(network) ? 128 : 32);
 
@@ -53,7 +56,7 @@ internal sealed record AllowRule(string? Name, IPNetwork? Network, PortRange Por
         if (!Ports.Contains(other.Ports.First) || !Ports.Contains(other.Ports.Last))
             return false;
         if (other.Network is not { } network)
-            return Name == other.Name || HasName(other.Name);
+            return (Name == other.Name || HasName(other.Name)) && (other.IsAbsolute || !IsAbsolute);
         var needsOwnRule = other.IsOneAddress && GuardedAddresses.Contains(network.BaseAddress);
         return HasAddress(network.BaseAddress) && (needsOwnRule ? IsOneAddress : Network!.Value.PrefixLength <= network.PrefixLength);
     }
@@ -63,7 +66,7 @@ internal sealed record AllowRule(string? Name, IPNetwork? Network, PortRange Por
     {
         var ports = Ports.First == Ports.Last ? $"{Ports.First}" : Ports.ToString();
         if (Network is not { } network)
-            return $"{Name}:{ports}";
+            return $"{Name}{(IsAbsolute ? "." : "")}:{ports}";
         var addresses = IsOneAddress ? network.BaseAddress.ToString() : network.ToString();
         return IsIpv6(network) ? $"[{addresses}]:{ports}" : $"{addresses}:{ports}";
     }
@@ -95,7 +98,7 @@ internal sealed record AllowRule(string? Name, IPNetwork? Network, PortRange Por
             "localhost" => "no name leads to loopback: give the address itself, such as 127.0.0.1:5432",
             _ => null,
         };
-        return error is null ? new AllowRule(prefix + name, null, ports) : null;
+        return error is null ? new AllowRule(prefix + name, null, ports) { IsAbsolute = host.EndsWith('.') } : null;
     }
 
     private static bool IsIpv6(IPNetwork network) => network.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6;

@@ -19,6 +19,9 @@ internal sealed record Destination
     /// <summary>The name in lower case, without a final dot; null if the client gave an address.</summary>
     public string? Name { get; }
 
+    /// <summary>True if the client has ended the name with a dot, so that no search domain of the resolver applies.</summary>
+    public bool IsAbsolute { get; private init; }
+
     /// <summary>The address, never IPv4 mapped into IPv6; null if the client gave a name.</summary>
     public IPAddress? Address { get; }
 
@@ -52,7 +55,7 @@ internal sealed record Destination
 
         if (IPAddress.TryParse(host, out var v4))
             return v4.ToString() == host ? Of(v4, port) : null;
-        return NormalizeName(host) is { } name ? new(name, null, port) : null;
+        return NormalizeName(host) is { } name ? new(name, null, port) { IsAbsolute = host.EndsWith('.') } : null;
     }
 
     /// <summary>The one spelling of a host name; null if <paramref name="text"/> is none, or a resolver could take it for an address.</summary>

@@ -33,8 +33,8 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
     {
         var found = destination.Address is { } given ? [given] : await ResolveAsync(allow, destination, timeout, cancellationToken);
         var allowed = Array.FindAll(found, address => allow.Allows(destination, address, IsOwnPort(address, destination.Port)));
-        if (destination.Name is { } name)
-            _names.RecordVerdict(name, isAllowed: allowed.Length > 0);
+        if (destination.Name is not null)
+            _names.RecordVerdict(allow.NameToResolve(destination), isAllowed: allowed.Length > 0);
         if (allowed.Length == 0)
             throw new ForbiddenDestinationException($"no rule allows port {destination.Port} of {string.Join(" or ", found.AsEnumerable())}");
 
@@ -72,7 +72,7 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
             throw new ForbiddenDestinationException("no rule allows this name with this port");
         try
         {
-            return await _names.GetAsync(name, timeout, cancellationToken);
+            return await _names.GetAsync(allow.NameToResolve(destination), timeout, cancellationToken);
         }
         catch (SocketException e) when (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData || !allow.HasExactName(name, port))
         {

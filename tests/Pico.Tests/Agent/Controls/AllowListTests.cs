@@ -138,8 +138,15 @@ public sealed class AllowListTests
     {
         var list = Parse($"{Usual} DB2.corp.:1 [::1]:2 10.0.0.1/32:3");
 
-        Assert.Equal("db.corp:5432+*.mongo.corp:27017+10.2.0.0/24:443+[fd00:2::/64]:8000-8099+db2.corp:1+[::1]:2+10.0.0.1:3", list.ToString());
+        Assert.Equal("db.corp:5432+*.mongo.corp:27017+10.2.0.0/24:443+[fd00:2::/64]:8000-8099+db2.corp.:1+[::1]:2+10.0.0.1:3", list.ToString());
         Assert.Equal(list, Parse(list.ToString()));
+    }
+
+    [Fact]
+    public void List_WhoseRuleGetsAFinalDot_IsNarrowed_AndNotTheOtherWayRound()
+    {
+        Assert.True(Parse("db.corp:443").IsNarrowedBy(Parse("db.corp.:443")));
+        Assert.False(Parse("db.corp.:443").IsNarrowedBy(Parse("*.corp:443")));
     }
 
     private static AllowList Parse(string rules) => AllowList.Parse(rules, out var error) ?? throw new FormatException(error);

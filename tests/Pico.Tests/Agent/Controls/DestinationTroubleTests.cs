@@ -24,6 +24,29 @@ public sealed class DestinationTroubleTests : IDisposable
         _service.Dispose();
     }
 
+    [Theory]
+    [InlineData("db.corp.:PORT", "db.corp.", "db.corp.")]
+    [InlineData("db.corp.:PORT", "DB.corp", "db.corp.")]
+    [InlineData("*.corp.:PORT", "db.corp", "db.corp.")]
+    [InlineData("db.corp:PORT", "db.corp.", "db.corp.")]
+    [InlineData("db.corp:PORT", "db.corp", "db.corp")]
+    [InlineData("db.corp.:PORT+*.corp:PORT", "db.corp", "db.corp")]
+    [InlineData("db.corp.:PORT+db.corp:1", "db.corp", "db.corp.")]
+    [InlineData("other.corp.:PORT", "db.corp", "db.corp")]
+    public async Task Name_WithAFinalDotInTheRuleOrTheRequest_IsLookedUpWithoutSearchDomains(string rules, string name, string expected)
+    {
+        var asked = new List<string>();
+        _resolve = written =>
+        {
+            asked.Add(written);
+            return [IPAddress.Loopback];
+        };
+
+        await ConnectAsync(name, $"{rules}+127.0.0.1:PORT".Replace("PORT", $"{_service.Port}", StringComparison.Ordinal));
+
+        Assert.Equal([expected], asked);
+    }
+
     [Fact]
     public async Task Name_ThatHasWorked_WorksWhileTheResolverFails_AndItsAddressIsStillJudged()
     {

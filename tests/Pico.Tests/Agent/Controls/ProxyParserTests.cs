@@ -75,7 +75,8 @@ public sealed class ProxyParserTests
             Assert.NotEqual(request.Target is null, request.Refusal is null);
             if (Destination.Parse(request.Target ?? "") is not { } destination)
                 continue;
-            Assert.Equal(destination, Destination.Parse(destination.Name ?? destination.Address!.ToString(), destination.Port));
+            var host = destination.IsAbsolute ? $"{destination.Name}." : destination.Name ?? destination.Address!.ToString();
+            Assert.Equal(destination, Destination.Parse(host, destination.Port));
             Assert.False(IPAddress.TryParse(destination.Name, out _), destination.Name);
             Assert.Matches("^[a-z0-9_.-]*$", destination.Name ?? "");
         }
