@@ -11,7 +11,7 @@ internal sealed class PolicyWarnings(AuthGates gates, EndpointDefaults defaults)
     public string? Of(string endpointId, EndpointPolicy policy)
     {
         List<string> warnings = [];
-        if (gates.AsksClientsOf(endpointId) && policy.Access is { ExpectsOpen: true } or { NeedsToken: false, Networks: not null })
+        if (gates.AsksClientsOf(endpointId) && policy.Access.ExpectsOpen)
             warnings.Add($"'{endpointId}' asks for access={policy.Access}, but its clients need a token: only proxy.open-endpoints of the server opens an endpoint.");
         if (policy.Access.PassesPreflights && !defaults.AllowsPreflights && gates.AsksClientsOf(endpointId))
             warnings.Add($"'{endpointId}' asks for access=preflight, but preflights need a token too: the server has proxy.allow-preflights off.");

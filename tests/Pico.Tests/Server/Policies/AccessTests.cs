@@ -38,6 +38,20 @@ public sealed class AccessTests
         Assert.Equal("403 endpoint_not_permitted", (await site.AskAsync("GET open-other", Bearer)).Outcome);
     }
 
+    [Fact]
+    public async Task Endpoint_WithNetworksAtAPortWithKeys_NeedsBoth_AndNobodyIsAdvisedToOpenIt()
+    {
+        await using var site = await Site.StartAsync(configure: WithKeys);
+        var port = await site.AddServiceAsync();
+        await site.AddAgentAsync("web?access=127.0.0.0/8", port);
+        await site.AddAgentAsync("other?access=open", port);
+
+        Assert.Equal("401 unauthorized", (await site.AskAsync("GET web")).Outcome);
+        Assert.Equal("200", (await site.AskAsync("GET web", Bearer)).Outcome);
+        await site.AgentLog.WaitForAsync("'other' asks for access=open", Site.Patience);
+        Assert.DoesNotContain(site.AgentLog.Messages, logged => logged.Message.Contains("'web' asks for", StringComparison.Ordinal));
+    }
+
     [Theory]
     [MemberData(nameof(Site.Ways), MemberType = typeof(Site))]
     public async Task Browser_GetsInByPasswordAndPreflight(string way)
