@@ -67,7 +67,18 @@ internal static class TokenMintVerb
         else
             context.Out.WriteLine(settings.Out.Length > 0 ? settings.Out : minted.Token);
         context.Error.WriteLine($"{minted.Algorithm}, {(expires is null ? "never expires" : $"valid until {expires}")}, permits {minted.Permits}");
+        if (settings.IsShort && FindRefusalAtDoor(settings.Endpoints) is { } refusal)
+            context.Warn(refusal);
         return ExitCode.Clean;
+    }
+
+    private static string? FindRefusalAtDoor(IReadOnlyList<string> endpoints)
+    {
+        const string Rule = "it admits a token only to the endpoints that --endpoints names in full, such as acme-net";
+        var prefixes = endpoints.Where(pattern => pattern.EndsWith('*')).ToArray();
+        return prefixes.Length == endpoints.Count ? $"the door will refuse this token: {Rule}"
+            : prefixes.Length > 0 ? $"{string.Join(", ", prefixes)} opens nothing at the door: {Rule}"
+            : null;
     }
 
     private static string DoesNotFit(MintedToken minted) =>

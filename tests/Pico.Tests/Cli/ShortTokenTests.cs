@@ -56,6 +56,21 @@ public sealed class ShortTokenTests : IDisposable
         Assert.DoesNotContain("eyJ", error, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(null, "the door will refuse this token")]
+    [InlineData("acme-*", "the door will refuse this token")]
+    [InlineData("acme-net,globex-*", "globex-* opens nothing at the door")]
+    [InlineData("acme-net", null)]
+    public async Task ShortToken_ThatDoesNotNameItsEndpointsInFull_IsMadeWithAWarning(string? endpoints, string? warning)
+    {
+        string[] options = endpoints is null ? [] : ["--endpoints", endpoints];
+
+        var (exitCode, token, error) = await CommandLine.RunAsync(["token", "mint", "--key", await MakeKeyAsync("ES256"), "--short", .. options]);
+
+        Assert.Equal((0, 3), (exitCode, token.Split('.').Length));
+        Assert.Equal(warning is not null, error.Contains(warning ?? "door", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task CutOff_WithoutAnExpiry_IsRefused()
     {
