@@ -24,4 +24,9 @@ internal static partial class Log
         "The web server logs clients in with Windows, but requests from Pico's tunnel do not pass it, and arrive as anonymous. "
         + "Close what they must not reach with RequireAuthorization, RefusePico or PathPrefixes")]
     public static partial void TunnelSkipsServerLogin(ILogger logger);
+
+    [LoggerMessage(4006, LogLevel.Warning,
+        "The configuration key {Key} restricts nothing, since it is outside the section Pico. "
+        + "Write such keys as Pico:PathPrefixes, or as PICO__PATHPREFIXES with two underscores in a variable")]
+    public static partial void StrayKey(ILogger logger, string key);
 }

@@ -2,8 +2,10 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Pico.AspNetCore.Configuration;
 using Pico.AspNetCore.Requests;
 
 namespace Pico.AspNetCore.Hosting;
@@ -18,6 +20,8 @@ internal sealed class PicoStartupFilter(IServer server, ILoggerFactory loggers) 
         IisBypass.RequireUsable(application.ApplicationServices.GetServices<IStartupFilter>());
         if (application.ApplicationServices.GetService<IServerIntegratedAuth>() is { IsEnabled: true })
             Log.TunnelSkipsServerLogin(loggers.CreateLogger(Log.Category));
+        foreach (var key in StrayKeys.Find(application.ApplicationServices.GetRequiredService<IConfiguration>()))
+            Log.StrayKey(loggers.CreateLogger(Log.Category), key);
         application.Use(rest => context => context.Features.Get<IPicoFeature>() is PicoFeature tunnel && !tunnel.Reaches(context.Request.Path)
             ? AnswerNotFound(context)
             : rest(context));

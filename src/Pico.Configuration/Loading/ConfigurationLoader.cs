@@ -57,6 +57,9 @@ internal static class ConfigurationLoader
             var value = option.Read(target);
             if (option.Definition.IsSecret && Secrets.IsPlaceholder(value))
                 problems.Add(new(name, source, Secrets.PlaceholderProblem));
+            // An unset variable of a script or a template leaves such a value, and the port then asks for less, or for no token at all.
+            if (source.Length > 0 && value.Length == 0 && name.Contains(".auth.", StringComparison.Ordinal))
+                warnings.Add(new(name, source, "is empty, so it restricts nothing; give a value, or leave it out"));
             effective.Add(new(name, option.Definition.Show(value), source));
         }
 

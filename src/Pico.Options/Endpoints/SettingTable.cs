@@ -87,7 +87,7 @@ internal static class SettingTable
         new("max-streams", "maxStreams", $"a number from 1 to {MostStreams}")
         {
             Get = p => p.MaxStreams?.ToString(CultureInfo.InvariantCulture),
-            Set = (p, v) => ParseStreams(v) is { } most ? p with { MaxStreams = most } : null,
+            Set = (p, v) => ParseStreams(v) is { } most ? p with { MaxStreams = Less(p.MaxStreams, most) } : null,
             Merge = (a, b, _) => a with { MaxStreams = Less(a.MaxStreams, b.MaxStreams) },
             Override = (agents, declared) => agents with { MaxStreams = Less(declared.MaxStreams, agents.MaxStreams) },
         },

@@ -39,6 +39,23 @@ public sealed class OptionsTests(SharedServer shared)
         Assert.DoesNotContain("secret", failure.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("PICO_PATHPREFIXES", true)]
+    [InlineData("Pico.PathPrefixes:0", true)]
+    [InlineData("Piko:Settings:access", true)]
+    [InlineData("Pico:PathPrefixes:0", false)]
+    [InlineData("PICO_SERVER", false)]
+    [InlineData("Other:PathPrefixes", false)]
+    public async Task Start_WithARestrictionOutsideItsSection_Warns(string key, bool warns)
+    {
+        await using var app = new TunneledApp(ServerAddresses.Free([]).Upstream, o => o.AutoStart = false);
+        app.Builder.Configuration[key] = "/api";
+
+        await app.StartAsync(_ => { });
+
+        Assert.Equal(warns, app.Warnings.Any(warning => warning.Contains($"{key.Split(':')[0]} restricts nothing", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public async Task Start_WithAServerChosenAfterwards_SaysTheRightOrder()
     {

@@ -42,7 +42,9 @@
 {{- end -}}
 {{- with $issuers }}{{- $_ := set $upstream.auth "issuers" . }}{{- end -}}
 {{- if include "pico.server.hasAccounts" . -}}
-{{- $_ := set $upstream.auth "unclaimed" .Values.auth.serviceAccounts.policy -}}
+{{- /* The chart's default must not undo the stricter rule in server.config. */ -}}
+{{- $isPrefix := eq (dig "upstream" "auth" "unclaimed" "" $server.config | toString | lower) "prefix" -}}
+{{- $_ := set $upstream.auth "unclaimed" (ternary "prefix" .Values.auth.serviceAccounts.policy $isPrefix) -}}
 {{- end -}}
 {{- $keys := list -}}
 {{- range .Values.cluster.gossipKey.entries }}{{- $keys = append $keys (printf "/etc/pico/gossip/%s" .) }}{{- end -}}

@@ -1,0 +1,23 @@
+using Microsoft.Extensions.Configuration;
+
+namespace Pico.AspNetCore.Configuration;
+
+/// <summary>
+/// Finds restrictions that stand just outside the section <c>Pico</c>, such as the variable <c>PICO_PATHPREFIXES</c> with one underscore.
+/// <see cref="OptionsBinder"/> never sees them, so every path would be open. They may belong to another library, so they do not stop the start.
+/// </summary>
+internal static class StrayKeys
+{
+    private static readonly string[] Restrictions = ["pathprefix", "openports", "settingsaccess", "settingsmaxstreams"];
+
+    /// <summary>The top-level keys of <paramref name="configuration"/> that have such a restriction.</summary>
+    public static IEnumerable<string> Find(IConfiguration configuration) =>
+        from section in configuration.GetChildren()
+        let name = Fold(section.Key)
+        where !section.Key.Equals(OptionsBinder.Section, StringComparison.OrdinalIgnoreCase)
+        where name.StartsWith("pico", StringComparison.Ordinal) || name.StartsWith("piko", StringComparison.Ordinal)
+        where section.AsEnumerable().Any(key => Array.Exists(Restrictions, word => Fold(key.Key).Contains(word, StringComparison.Ordinal)))
+        select section.Key;
+
+    private static string Fold(string key) => string.Concat(key.Where(char.IsAsciiLetter)).ToLowerInvariant();
+}

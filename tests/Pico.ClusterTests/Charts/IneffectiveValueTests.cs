@@ -1,0 +1,28 @@
+namespace Pico.ClusterTests.Charts;
+
+/// <summary>A value that was meant to restrict is obeyed, or the notes of the installation say that it is not.</summary>
+public sealed class IneffectiveValueTests
+{
+    [Theory]
+    [InlineData("auth: {clients: {publicKeyEntries: [clients.pub]}}", "auth.clients names entries, but no keysSecret")]
+    [InlineData("networkPolicy: {proxyFrom: [{podSelector: {}}]}", "networkPolicy.proxyFrom keeps nobody out")]
+    [InlineData("networkPolicy: {enabled: true, adminFrom: [{namespaceSelector: {matchLabel: {a: b}}, podselector: {}}]}", "key matchLabel, podselector.")]
+    [InlineData("networkPolicy: {enabled: true, upstreamFrom: [{ipBlock: {cidr: 10.0.0.0/8, exept: [10.1.0.0/16]}}]}", "unknown key exept.")]
+    [InlineData("networkPolicy: {enabled: true, proxyFrom: [{podSelector: {matchLabels: {a: b}}}, {ipBlock: {cidr: 10.0.0.0/8}}]}", null)]
+    public async Task Notes_WarnOfARestrictionWithoutEffect(string values, string? warning)
+    {
+        using var folder = new IntegrationTests.Fixtures.TempFolder();
+
+        var notes = (await Helm.RunAsync("install", Helm.Release, Helm.Chart, "--dry-run=client", "--values", folder.Write("values.yaml", values))).Succeeded();
+
+        Assert.Equal(warning is not null, notes.Text.Contains(warning ?? "WARNING:", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Unclaimed_InTheServersOptions_IsNotUndoneByTheDefaultPolicy()
+    {
+        var rendering = (await Helm.TryAsync("server: {config: {upstream: {auth: {unclaimed: prefix}}}}")).Succeeded();
+
+        Assert.Contains("unclaimed: prefix", rendering.Text, StringComparison.Ordinal);
+    }
+}

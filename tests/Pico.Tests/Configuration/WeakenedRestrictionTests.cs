@@ -1,0 +1,31 @@
+using Pico.Agent.Endpoints;
+using Pico.Cli.Settings;
+using Pico.Configuration.Loading;
+
+namespace Pico.Tests.Configuration;
+
+/// <summary>A restriction that is left empty, or given twice, does not vanish in silence.</summary>
+public sealed class WeakenedRestrictionTests
+{
+    [Theory]
+    [InlineData("PICO_PROXY_AUTH_SECRET", "", true)]
+    [InlineData("PICO_ADMIN_AUTH_PUBLIC_KEY_FILES", "", true)]
+    [InlineData("PICO_UPSTREAM_AUTH_AUDIENCE", "", true)]
+    [InlineData("PICO_PROXY_AUTH_REQUIRE_ENDPOINTS", "false", false)]
+    [InlineData("PICO_PROXY_OPEN_ENDPOINTS", "", false)]
+    public void OptionForTokens_ThatIsEmpty_IsWarnedOf(string variable, string value, bool warns)
+    {
+        var environment = new Dictionary<string, string> { [variable] = value };
+
+        var loaded = ConfigurationLoader.Load(ServerSettings.Definitions, new Dictionary<string, RawValue>(), environment, []);
+
+        Assert.Empty(loaded.Problems);
+        Assert.Equal(warns, loaded.Warnings.Any(warning => warning.Source == variable && warning.Message.StartsWith("is empty", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData("web/80?max-streams=1&max-streams=9")]
+    [InlineData("web/80?max-streams=9&max-streams=1")]
+    public void MaxStreams_GivenTwice_IsTheLesser(string endpoint) =>
+        Assert.Equal(1, Assert.Single(EndpointSpecParser.Parse([endpoint], [])).Policy.MaxStreams);
+}
