@@ -39,6 +39,8 @@ internal static class TokenText
         Line(output, "streams", report.MaxStreams is { } streams ? $"at most {streams} at once" : null);
         Line(output, "rate", report.RateLimit is { } rate ? $"at most {rate} requests per second to each endpoint" : null);
         Line(output, "other claims", report.OtherClaims.Count > 0 ? $"{string.Join(", ", report.OtherClaims)} (values not shown)" : null);
+        foreach (var warning in report.Warnings)
+            Line(output, "warning", warning);
     }
 
     private static string Signature(TokenReport report) =>

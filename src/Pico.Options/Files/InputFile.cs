@@ -57,6 +57,10 @@ public static class InputFile
         return reader.ReadToEnd();
     }
 
+    /// <summary>True if <see cref="Decode(byte[])"/> reads <paramref name="bytes"/> as UTF-16.</summary>
+    public static bool IsUtf16(byte[] bytes) =>
+        bytes is ([0xFF, 0xFE, ..] and not [_, _, 0, 0, ..]) or [0xFE, 0xFF, ..] or [> 0, 0, > 0, 0, ..] or [0, > 0, 0, > 0, ..];
+
     /// <summary>True if <paramref name="text"/> has only white space and comments, which are lines that begin with <c>#</c>.</summary>
     public static bool IsBlank(string text)
     {

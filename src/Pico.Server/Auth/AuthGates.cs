@@ -44,6 +44,7 @@ internal sealed class AuthGates(AuthSettings settings, TimeProvider time, ILogge
 
         if (!Upstream.IsEnabled)
             AuthLog.NoAgentKeys(logger);
+        new SharedKeys([Upstream.Issuers, Proxy.Issuers, Admin.Issuers], logger).Start();
     }
 
     /// <inheritdoc/>

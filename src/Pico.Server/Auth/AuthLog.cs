@@ -21,6 +21,12 @@ internal static partial class AuthLog
     [LoggerMessage(2705, LogLevel.Warning, "A token for the audience '{Audience}' is accepted although --{Option} is '{Expected}'. They differ by a trailing slash; use the same value in the issuer and the option")]
     public static partial void AudienceDiffers(ILogger logger, string audience, string expected, string option);
 
+    [LoggerMessage(2713, LogLevel.Warning, "--{Issuer}: no namespace can be called '{Name}'. Give each in full and in lower case, or * for all others")]
+    public static partial void NoNamespace(ILogger logger, string issuer, string name);
+
+    [LoggerMessage(2714, LogLevel.Warning, "{Port}: the revoked list keeps nobody out, since this port asks for no token. Give the port a key")]
+    public static partial void RevokedWithoutKeys(ILogger logger, string port);
+
     [LoggerMessage(2767, LogLevel.Error, "Internal error while ending what a withdrawn token has open.")]
     public static partial void NotEnded(ILogger logger, Exception exception);
 

@@ -9,12 +9,14 @@ namespace Pico.Server.Auth;
 internal sealed class EndpointPatterns
 {
     private readonly HashSet<string>.AlternateLookup<ReadOnlySpan<char>> _exact;
+    private readonly HashSet<string>.AlternateLookup<ReadOnlySpan<char>> _named;
     private readonly string[] _prefixes;
     private readonly bool _all;
 
-    private EndpointPatterns(IEnumerable<string> exact, string[] prefixes, bool all)
+    private EndpointPatterns(IEnumerable<string> exact, string[] prefixes, bool all, IEnumerable<string>? named = null)
     {
-        _exact = new HashSet<string>(exact, StringComparer.OrdinalIgnoreCase).GetAlternateLookup<ReadOnlySpan<char>>();
+        _exact = ToSet(exact);
+        _named = named is null ? _exact : ToSet(named);
         (_prefixes, _all) = (prefixes, all);
     }
 
@@ -64,11 +66,24 @@ internal sealed class EndpointPatterns
     }
 
     /// <summary>True if <paramref name="endpointId"/>, in either case, is named in full, not only by a prefix or by everything.</summary>
-    public bool Name(ReadOnlySpan<char> endpointId) => _exact.Contains(endpointId);
+    public bool Name(ReadOnlySpan<char> endpointId) => _named.Contains(endpointId);
+
+    /// <summary>The endpoints that both permit. The result names an ID only if this does, since a name opens what a prefix does not.</summary>
+    public EndpointPatterns NarrowedBy(EndpointPatterns other)
+    {
+        var exact = _exact.Set.Concat(other._exact.Set).Where(id => Permit(id) && other.Permit(id)).ToArray();
+        var prefixes = _prefixes.Concat(other._prefixes).Where(prefix => Covers(prefix) && other.Covers(prefix)).Distinct();
+        return new(exact, [.. prefixes], _all && other._all, exact.Where(id => Name(id)));
+    }
 
     /// <summary>The IDs and prefixes as a claim has them; <c>*</c> for every endpoint.</summary>
     public IEnumerable<string> Items => _all ? ["*"] : _exact.Set.Concat(_prefixes.Select(p => p + "*"));
 
     /// <summary>For people.</summary>
     public override string ToString() => _all ? "every endpoint" : string.Join(", ", Items.DefaultIfEmpty("no endpoint"));
+
+    private bool Covers(string prefix) => _all || Array.Exists(_prefixes, own => prefix.StartsWith(own, StringComparison.Ordinal));
+
+    private static HashSet<string>.AlternateLookup<ReadOnlySpan<char>> ToSet(IEnumerable<string> ids) =>
+        new HashSet<string>(ids, StringComparer.OrdinalIgnoreCase).GetAlternateLookup<ReadOnlySpan<char>>();
 }

@@ -32,12 +32,15 @@ internal sealed partial class ListFile(string name, WatchedFile file, Func<strin
     /// <summary>Why the file's content is not all in force; null if it is.</summary>
     public string? Error => _error;
 
+    /// <summary>True if the text that is being applied was decoded from UTF-16.</summary>
+    public bool IsUtf16 { get; private set; }
+
     /// <summary>Reads the file for the first time, and follows it. Throws <see cref="FormatException"/> that names the option if it is wrong.</summary>
     public void Start()
     {
         try
         {
-            _error = _contentError = apply(InputFile.Decode(_content = file.Read()));
+            _error = _contentError = Apply(_content = file.Read());
         }
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
         {
@@ -104,11 +107,17 @@ internal sealed partial class ListFile(string name, WatchedFile file, Func<strin
         return null;
     }
 
+    private string? Apply(byte[] content)
+    {
+        IsUtf16 = InputFile.IsUtf16(content);
+        return apply(InputFile.Decode(content));
+    }
+
     private string? TryApply(byte[] content)
     {
         try
         {
-            return apply(InputFile.Decode(content));
+            return Apply(content);
         }
         catch (FormatException e)
         {

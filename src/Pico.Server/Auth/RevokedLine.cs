@@ -29,6 +29,17 @@ internal readonly partial record struct RevokedLine(string[] Names, string? Doub
         return new([line], FindDoubt(line));
     }
 
+    /// <summary>The fingerprints of all secrets, tokens and hashes in <paramref name="line"/>. <see cref="Read"/> gives only the first.</summary>
+    public static IEnumerable<string> FindFingerprints(string line) =>
+        Secret().Matches(line).Concat(Jwt().Matches(line)).Concat(NamedClaim().IsMatch(line) ? [] : Hash().Matches(Secret().Replace(line, " ")))
+            .Select(item => Read(item.Value).Names[^1]);
+
+    /// <summary>The subject or token ID in a line that <c>pico token inspect</c> has printed; null for any other line.</summary>
+    public static string? FindClaim(string line) =>
+        NamedClaim().Match(line) is not { Success: true } claim ? null
+        : line.StartsWith('"') ? RevokedReader.Unescape(claim.Groups["name"].Value)
+        : claim.Groups["name"].Value;
+
     /// <summary>The hash in a line of <c>sha256sum</c>; null for any other line.</summary>
     public static string? FindChecksum(string line) => Checksum().Match(line) is { Success: true } sum ? sum.Value.ToLowerInvariant() : null;
 

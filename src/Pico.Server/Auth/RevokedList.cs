@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using Microsoft.Extensions.Logging;
+using Pico.Options;
 using Pico.Options.Customers;
 using Pico.Options.Files;
 using Pico.Server.Auth.Customers;
@@ -15,11 +16,13 @@ internal sealed partial class RevokedList : IDisposable
     private readonly string _prefix;
     private readonly ILogger _logger;
     private readonly Lock _lock = new();
-    private string _fileText = ""; // under _lock
-    private (int Number, string Text, RevokedLine Line)[] _lines = []; // under _lock
+    private RevokedEntry[] _ofFile = []; // under _lock
+    private RevokedEntry[] _lines = []; // under _lock
     private HashSet<string> _warnedOf = []; // under _lock
     private volatile FrozenSet<string> _names = FrozenSet<string>.Empty;
+    private volatile FrozenDictionary<string, Mention> _mentions = FrozenDictionary<string, Mention>.Empty;
     private volatile string _digest = ListDigest.Of([]);
+    private volatile string? _undecodable;
 
     /// <summary>Reads nothing yet; <paramref name="prefix"/> is the options' prefix, such as <c>upstream.auth</c>.</summary>
     public RevokedList(TokenAuthOptions options, string prefix, CustomerBook customers, TimeProvider time, ILogger logger)
@@ -42,8 +45,8 @@ internal sealed partial class RevokedList : IDisposable
     /// <summary>The same at all nodes that revoke the same tokens, also if one has an empty list and another has none.</summary>
     public string Digest => _digest;
 
-    /// <summary>Why the file's content is not in force; null if it is.</summary>
-    public string? FileError => _file?.Error;
+    /// <summary>Why the file's content is not all in force; null if it is.</summary>
+    public string? FileError => _file?.Error ?? _undecodable;
 
     /// <summary>Reads the list and follows it. Throws <see cref="FormatException"/> that names the option if the file cannot be read.</summary>
     public void Start()
@@ -54,10 +57,11 @@ internal sealed partial class RevokedList : IDisposable
         OnFeed();
     }
 
-    /// <summary>True if the list names <paramref name="token"/>. Allocates nothing.</summary>
+    /// <summary>True if the list names <paramref name="token"/>. It warns, once, if a line only nearly does. Allocates nothing otherwise.</summary>
     public bool Has(VerifiedToken token)
     {
-        var names = _names;
+        // Update writes the names first. So a token does not seem to pass a new line that revokes it.
+        var (mentions, names) = (_mentions, _names);
         if (names.Count == 0)
             return false;
         foreach (var name in token.Names)
@@ -66,7 +70,15 @@ internal sealed partial class RevokedList : IDisposable
                 return true;
         }
 
-        return names.Contains(token.Fingerprint);
+        if (names.Contains(token.Fingerprint))
+            return true;
+        foreach (var name in token.Names)
+        {
+            if (mentions.TryGetValue(name, out var mention) && mention.TryTake())
+                LogNearMiss(_logger, _prefix, token.Fingerprint, mention.Line, PrintableText.Of(TokenVerifier.Cut(name)));
+        }
+
+        return false;
     }
 
     /// <inheritdoc/>
@@ -77,32 +89,33 @@ internal sealed partial class RevokedList : IDisposable
         _file?.Dispose();
     }
 
-    private static IEnumerable<(int Number, string Text, RevokedLine Line)> ReadLines(string? list) =>
-        from line in (list ?? "").ReplaceLineEndings("\n").Split('\n').Index()
-        let text = $" {line.Item.Replace('\t', ' ')}".Split(" #")[0].Trim()
-        where text.Length > 0
-        select (line.Index + 1, text, RevokedLine.Read(text));
-
     private string? ApplyFile(string text)
     {
-        Update(text);
+        Update([.. RevokedReader.Read(text, _file!.IsUtf16)]);
         return null;
     }
 
-    private void OnFeed() => Update(fileText: null);
+    private void OnFeed() => Update(ofFile: null);
 
-    private void Update(string? fileText)
+    private void Update(RevokedEntry[]? ofFile)
     {
         lock (_lock)
         {
-            _fileText = fileText ?? _fileText;
-            _lines = [.. ReadLines(_fileText).Concat(ReadLines(_feed.Text)).DistinctBy(line => line.Text)];
+            _ofFile = ofFile ?? _ofFile;
+            _lines = [.. _ofFile, .. RevokedReader.Read(_feed.Text ?? "")];
+            _undecodable = Array.Find(_lines, line => line.IsUndecodable) is { } first ? $"line {first.Number} revokes nothing, since {first.Doubt}" : null;
             WarnOfDoubts();
-            var names = _lines.SelectMany(line => line.Line.Names).ToFrozenSet(StringComparer.Ordinal);
-            if (names.SetEquals(_names))
+            var digest = ListDigest.Of(_lines.SelectMany(line => line.DigestNames).Distinct());
+            var names = _lines.SelectMany(line => line.Names).ToFrozenSet(StringComparer.Ordinal);
+            var mentions = _lines.SelectMany(line => line.Words, (line, word) => (Word: word, line.Number))
+                .DistinctBy(each => each.Word, StringComparer.OrdinalIgnoreCase)
+                .ToFrozenDictionary(each => each.Word, each => new Mention(each.Number), StringComparer.OrdinalIgnoreCase);
+            var isSame = names.SetEquals(_names) && digest == _digest;
+            (_names, _digest) = (names, digest);
+            _mentions = mentions;
+            if (isSame)
                 return;
-            (_names, _digest) = (names, ListDigest.Of(names));
-            LogLoaded(_logger, _prefix, _lines.Where(line => line.Line.Doubt is null).DistinctBy(line => line.Line.Names[^1]).Count());
+            LogLoaded(_logger, _prefix, _lines.Where(line => line.Doubt is null).DistinctBy(line => line.Names[^1]).Count());
         }
 
         Changed?.Invoke();
@@ -114,11 +127,11 @@ internal sealed partial class RevokedList : IDisposable
         lock (_lock)
         {
             var warnedOf = new HashSet<string>(StringComparer.Ordinal);
-            foreach (var (number, text, line) in _lines)
+            foreach (var line in _lines)
             {
-                var doubt = line.Doubt ?? FindDoubtByRecords(text);
-                if (doubt is not null && warnedOf.Add(text) && !_warnedOf.Contains(text))
-                    LogDoubt(_logger, _prefix, number, doubt);
+                var doubt = line.Doubt ?? FindDoubtByRecords(line.Text);
+                if (doubt is not null && warnedOf.Add(line.Text) && !_warnedOf.Contains(line.Text))
+                    LogDoubt(_logger, _prefix, line.Number, doubt);
             }
 
             _warnedOf = warnedOf;
@@ -140,4 +153,18 @@ internal sealed partial class RevokedList : IDisposable
 
     [LoggerMessage(2769, LogLevel.Warning, "{Port}: line {Line} of the revoked list probably revokes nothing: {Doubt}")]
     private static partial void LogDoubt(ILogger logger, string port, int line, string doubt);
+
+    [LoggerMessage(2712, LogLevel.Warning, "{Port}: the token {Fingerprint} is not revoked, but line {Line} of the revoked list resembles its name. "
+        + "To revoke it, write exactly this on a line of its own, in the same letter case: {Name}")]
+    private static partial void LogNearMiss(ILogger logger, string port, string fingerprint, int line, string name);
+
+    // A word of a line. It causes at most one warning until the list changes.
+    private sealed class Mention(int line)
+    {
+        private int _isTaken;
+
+        public int Line => line;
+
+        public bool TryTake() => Volatile.Read(ref _isTaken) == 0 && Interlocked.Exchange(ref _isTaken, 1) == 0;
+    }
 }

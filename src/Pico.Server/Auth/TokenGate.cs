@@ -15,6 +15,7 @@ internal sealed class TokenGate : IAsyncDisposable
 
     private readonly IssuerSet _issuers;
     private readonly TokenCache _cache;
+    private readonly TokenWarnings _warnings;
     private readonly ILogger _logger;
     private readonly bool _takesJwts;
     private readonly ConcurrentDictionary<TokenWatch, byte> _watches = new();
@@ -31,7 +32,10 @@ internal sealed class TokenGate : IAsyncDisposable
         Revoked = new RevokedList(options, prefix, Customers, time, logger);
         Customers.Changed += Review;
         Revoked.Changed += Review;
+        if (!IsEnabled && !Customers.IsEnabled)
+            Revoked.Changed += () => AuthLog.RevokedWithoutKeys(logger, prefix);
         _issuers = new IssuerSet(options, issuers ?? [], platformKeys, prefix, time, logger);
+        _warnings = new TokenWarnings(prefix, time, logger);
         _cache = new TokenCache((issuers ?? []).Select(i => i.Tokens.ClockSkew).Append(options.ClockSkew).Min(), time);
     }
 
@@ -43,6 +47,9 @@ internal sealed class TokenGate : IAsyncDisposable
 
     /// <summary>The tokens that it refuses although they are valid.</summary>
     public RevokedList Revoked { get; }
+
+    /// <summary>Whose tokens it accepts.</summary>
+    public IssuerSet Issuers => _issuers;
 
     /// <summary>True if a token that was verified can be withdrawn.</summary>
     public bool CanWithdraw => Revoked.IsEnabled || Customers.IsEnabled;
@@ -159,8 +166,10 @@ internal sealed class TokenGate : IAsyncDisposable
 
         var keysVersion = _issuers.KeysVersion;
         var result = await _issuers.VerifyAsync(token, cancellationToken);
-        if (result.IsValid)
-            _cache.Add(Encoding.UTF8.GetBytes(token), result.Token, keysVersion);
+        if (!result.IsValid)
+            return result;
+        _cache.Add(Encoding.UTF8.GetBytes(token), result.Token, keysVersion);
+        _warnings.Look(result.Token);
         return result;
     }
 

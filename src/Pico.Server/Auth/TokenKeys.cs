@@ -60,6 +60,12 @@ internal sealed class TokenKeys : IAsyncDisposable
         _sources = [.. sources];
     }
 
+    /// <summary>Raised after the keys have changed, but not at the start.</summary>
+    public event Action? Changed;
+
+    /// <summary>The keys of all sources at this moment.</summary>
+    public IEnumerable<SecurityKey> All => _sources.SelectMany(static source => source.Keys);
+
     /// <summary>False if the keys come from <c>pico token inspect --key</c>, which has one option for all kinds of files.</summary>
     public bool IsOfPort { get; init; } = true;
 
@@ -167,6 +173,7 @@ internal sealed class TokenKeys : IAsyncDisposable
                 return;
             Interlocked.Increment(ref _version); // now that the keys are there
             LogLoaded(source);
+            Changed?.Invoke();
         }
         catch (Exception e) when (source.IsNews(e))
         {

@@ -20,9 +20,6 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     /// <summary>A longer token is refused unread.</summary>
     public const int MaxTokenLength = 16 * 1024;
 
-    /// <summary>9999-12-31T23:59:59Z, the last second that there is a date for.</summary>
-    private const double MaxTime = 253_402_300_799;
-
     private readonly JsonWebTokenHandler _handler = new() { MaximumTokenSizeInBytes = MaxTokenLength, MapInboundClaims = false };
     private readonly string[] _algorithms = [.. (options.Algorithms.Count == 0 ? TokenAlgorithm.All : options.Algorithms.Select(a => TokenAlgorithm.FromOption(a)!))];
 
@@ -102,7 +99,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         if (read.Token.CutOffAt is { } end && time.GetUtcNow() >= end)
             return Refusal(new SecurityTokenExpiredException { Expires = end.UtcDateTime }) with { Holder = read.Token };
         // The status shows a subject shortened, and a ServiceAccount's in another form.
-        string[] names = [.. new[] { token.Subject, token.Id, read.Token.Subject }.Where(name => !string.IsNullOrEmpty(name))];
+        string[] names = [.. new[] { token.Subject, token.Id, read.Token.Subject }.Concat(read.Token.Names).Where(name => !string.IsNullOrEmpty(name))];
         return TokenResult.Valid(read.Token with { ClockSkew = options.ClockSkew, Fingerprint = Fingerprint(token), Names = names });
     }
 
@@ -118,7 +115,10 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         signatureOnly.ValidateLifetime = signatureOnly.ValidateIssuer = signatureOnly.ValidateAudience = false;
 #pragma warning restore CA5404
         var signed = await _handler.ValidateTokenAsync(token, signatureOnly);
-        return signed.IsValid ? refusal with { Holder = Read(token).Token } : Refusal(signed.Exception);
+        if (!signed.IsValid)
+            return Refusal(signed.Exception);
+        var read = Read(token);
+        return refusal with { Holder = read.Token ?? read.Holder };
     }
 
     private TokenValidationParameters Parameters(IReadOnlyList<SecurityKey> candidates) => new()
@@ -130,21 +130,19 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         RequireSignedTokens = true,
         ValidAlgorithms = _algorithms,
         RequireExpirationTime = false,
-        LifetimeValidator = (notBefore, expires, _, _) => JudgeLifetime(notBefore, expires),
+        LifetimeValidator = (notBefore, expires, _, _) => FindUntimely(notBefore, expires) is { } untimely ? throw untimely : true,
         ValidateIssuer = options.Issuer.Length > 0,
         ValidIssuer = options.Issuer,
         ValidateAudience = options.Audience.Length > 0,
         ValidAudience = options.Audience,
     };
 
-    private bool JudgeLifetime(DateTime? notBefore, DateTime? expires)
+    private SecurityTokenException? FindUntimely(DateTime? notBefore, DateTime? expires)
     {
         var now = time.GetUtcNow().UtcDateTime;
-        if (expires is { } end && now >= end + options.ClockSkew)
-            throw new SecurityTokenExpiredException { Expires = end };
-        if (notBefore is { } begin && now < begin - options.ClockSkew)
-            throw new SecurityTokenNotYetValidException { NotBefore = begin };
-        return true;
+        if (expires is { } end && now - options.ClockSkew >= end)
+            return new SecurityTokenExpiredException { Expires = end };
+        return notBefore is { } begin && now + options.ClockSkew < begin ? new SecurityTokenNotYetValidException { NotBefore = begin } : null;
     }
 
     private TokenResult Refusal(Exception? exception) => exception switch
@@ -160,48 +158,32 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
 
     private TokenResult Read(JsonWebToken token)
     {
-        var endpoints = options.RequireEndpoints ? EndpointPatterns.None : EndpointPatterns.All;
-        int? maxStreams = null;
-        int? rateLimit = null;
-        var cutsOff = false;
         // Read from the payload itself: the handler's typed look-ups pass over a claim of another type, and that must not mean "no limits".
         if (!TryParse(token.EncodedPayload, out var payload))
             return TokenResult.Refused(TokenFailure.Malformed, "the token's claims cannot be read");
         using var _ = payload;
         if (issuer is { IsOfServiceAccounts: true })
             return ServiceAccountToken.Read(token, payload.RootElement, issuer);
-        if (payload.RootElement.TryGetProperty(TokenClaims.Pico, out var pico))
-        {
-            if (pico.ValueKind != JsonValueKind.Object)
-                return TokenResult.Refused(TokenFailure.Malformed, "the claim 'pico' is not an object");
-            if (pico.TryGetProperty(TokenClaims.Endpoints, out var claim))
-            {
-                if (claim.ValueKind != JsonValueKind.Array || claim.EnumerateArray().Any(e => e.ValueKind != JsonValueKind.String))
-                    return TokenResult.Refused(TokenFailure.Malformed, "the claim 'pico.endpoints' is not an array of strings");
-                if (!EndpointPatterns.TryParse([.. claim.EnumerateArray().Select(e => e.GetString()!)], out var patterns, out var wrong))
-                    return TokenResult.Refused(TokenFailure.Malformed, wrong);
-                endpoints = patterns;
-            }
+        var claims = ClaimReader.Read(payload.RootElement, options.RequireEndpoints);
+        if (claims.Refusal is { } wrong)
+            return TokenResult.Refused(TokenFailure.Malformed, wrong);
 
-            if (!TryReadLimit(pico, TokenClaims.MaxStreams, out maxStreams))
-                return TokenResult.Refused(TokenFailure.Malformed, "the claim 'pico.maxStreams' is not a positive whole number");
-            if (!TryReadLimit(pico, TokenClaims.RateLimit, out rateLimit))
-                return TokenResult.Refused(TokenFailure.Malformed, "the claim 'pico.rateLimit' is not a positive whole number");
-            if (pico.TryGetProperty(TokenClaims.CutOff, out var cutOff) && cutOff.ValueKind is not (JsonValueKind.True or JsonValueKind.False))
-                return TokenResult.Refused(TokenFailure.Malformed, "the claim 'pico.cutOff' is neither true nor false");
-            cutsOff = cutOff.ValueKind == JsonValueKind.True;
-        }
-
-        return TokenResult.Valid(new VerifiedToken
+        var verified = new VerifiedToken
         {
             Subject = Cut(token.Subject ?? ""),
             Identity = Identity(token),
-            Expires = Expires(token),
-            CutOffAt = cutsOff ? Expires(token) : null,
-            Endpoints = endpoints,
-            MaxStreams = maxStreams,
-            RateLimit = rateLimit,
-        });
+            Names = [.. claims.OtherNames],
+            Expires = claims.Expires,
+            CutOffAt = claims.CutsOff ? claims.Expires : null,
+            Endpoints = claims.Endpoints,
+            MaxStreams = claims.MaxStreams,
+            RateLimit = claims.RateLimit,
+            Warnings = claims.Warnings,
+        };
+        // The handler has judged only the times in their exact spelling.
+        return FindUntimely(claims.NotBefore?.UtcDateTime, claims.Expires?.UtcDateTime) is { } untimely
+            ? Refusal(untimely) with { Holder = verified }
+            : TokenResult.Valid(verified);
     }
 
     /// <summary>
@@ -219,7 +201,8 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         {
             var isRight = claim.Name switch
             {
-                "exp" or "nbf" or "iat" => claim.Value.ValueKind == JsonValueKind.Number && claim.Value.TryGetDouble(out var seconds) && seconds is >= 0 and <= MaxTime,
+                "exp" or "nbf" or "iat" => claim.Value.ValueKind == JsonValueKind.Number && claim.Value.TryGetDouble(out var seconds)
+                    && seconds is >= 0 and <= ClaimReader.MaxTime,
                 "iss" or "sub" or "jti" => claim.Value.ValueKind == JsonValueKind.String,
                 "aud" => claim.Value.ValueKind == JsonValueKind.String
                     || (claim.Value.ValueKind == JsonValueKind.Array && claim.Value.EnumerateArray().All(a => a.ValueKind == JsonValueKind.String)),
@@ -244,17 +227,6 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
             payload = null;
             return false;
         }
-    }
-
-    private static bool TryReadLimit(JsonElement pico, string name, out int? limit)
-    {
-        limit = null;
-        if (!pico.TryGetProperty(name, out var claim))
-            return true;
-        if (claim.ValueKind != JsonValueKind.Number || !claim.TryGetInt32(out var value) || value <= 0)
-            return false;
-        limit = value;
-        return true;
     }
 
     private static string Identity(JsonWebToken token)

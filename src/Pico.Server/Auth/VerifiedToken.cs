@@ -50,6 +50,9 @@ internal sealed record VerifiedToken
     /// <summary>The claim <c>pico.rateLimit</c> of an agent: requests and connections per second through one tunnel; null: no limit of the token's own.</summary>
     public int? RateLimit { get; init; }
 
+    /// <summary>What its author should change in its claims (<see cref="ClaimReading.Warnings"/>).</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
     /// <summary>
     /// The fingerprint of a JWT, which is that of what is signed. A signature can be written in several ways (ECDSA's s and n - s, unused bits of
     /// base64url), and each would count as a token of its own.

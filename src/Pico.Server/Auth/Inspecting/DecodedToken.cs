@@ -6,7 +6,7 @@ namespace Pico.Server.Auth.Inspecting;
 /// <summary>What a token says, unverified.</summary>
 internal sealed class DecodedToken
 {
-    private static readonly string[] KnownClaims = ["iss", "sub", "aud", "jti", "iat", "nbf", "exp", TokenClaims.Pico];
+    private static readonly string[] KnownClaims = ["iss", "aud", "iat"];
 
     private readonly JsonElement _header;
     private readonly JsonElement _claims;
@@ -23,7 +23,10 @@ internal sealed class DecodedToken
     public string? KeyId => Text(_header, "kid");
 
     /// <summary>The names of claims that mean nothing to Pico.</summary>
-    public IReadOnlyList<string> OtherClaims => [.. _claims.EnumerateObject().Select(c => c.Name).Except(KnownClaims)];
+    public IReadOnlyList<string> OtherClaims => [.. _claims.EnumerateObject().Select(c => c.Name).Except(KnownClaims).Where(name => !ClaimReader.Obeys(name))];
+
+    /// <summary>What the claims restrict, as a server reads them.</summary>
+    public ClaimReading Read(bool requiresEndpoints) => ClaimReader.Read(_claims, requiresEndpoints);
 
     /// <summary>The claim <c>aud</c>, one or several.</summary>
     public IReadOnlyList<string> Audience => _claims.TryGetProperty("aud", out var claim) && claim.ValueKind == JsonValueKind.Array

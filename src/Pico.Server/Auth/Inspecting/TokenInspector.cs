@@ -52,10 +52,14 @@ public static class TokenInspector
     private static async Task<TokenReport> DescribeAsync(
         DecodedToken decoded, SignatureCheck signature, TokenAuthOptions rules, TimeProvider time, CancellationToken cancellationToken)
     {
-        var (problems, permits) = await JudgeClaimsAsync(decoded, rules, time, cancellationToken);
+        var claims = decoded.Read(rules.RequireEndpoints);
+        var (notBefore, expires) = (claims.NotBefore ?? decoded.Time("nbf"), claims.Expires ?? decoded.Time("exp"));
+        var whileValid = new FixedTime(notBefore ?? expires?.AddSeconds(-1) ?? time.GetUtcNow());
+        var (problems, permits) = await JudgeClaimsAsync(decoded, rules, time, whileValid, cancellationToken);
         return new TokenReport
         {
             Problems = [.. signature.Problems.Concat(problems).Distinct()],
+            Warnings = claims.Warnings,
             SignatureChecked = signature.IsDone,
             VerifiedBy = signature.VerifiedBy,
             NotVerifiedBy = signature.NotVerifiedBy,
@@ -66,8 +70,8 @@ public static class TokenInspector
             Audience = decoded.Audience,
             TokenId = decoded.Claim("jti"),
             IssuedAt = decoded.Time("iat")?.UtcDateTime,
-            NotBefore = decoded.Time("nbf")?.UtcDateTime,
-            Expires = decoded.Time("exp")?.UtcDateTime,
+            NotBefore = notBefore?.UtcDateTime,
+            Expires = expires?.UtcDateTime,
             Permits = permits?.Endpoints.ToString(),
             MaxStreams = permits?.MaxStreams,
             RateLimit = permits?.RateLimit,
@@ -96,9 +100,8 @@ public static class TokenInspector
 
     /// <summary>Returns all errors in the claims, and the permissions that they grant if time, issuer and audience are ignored.</summary>
     private static async Task<(IReadOnlyList<string> Problems, VerifiedToken? Permits)> JudgeClaimsAsync(
-        DecodedToken decoded, TokenAuthOptions rules, TimeProvider time, CancellationToken cancellationToken)
+        DecodedToken decoded, TokenAuthOptions rules, TimeProvider time, TimeProvider whileValid, CancellationToken cancellationToken)
     {
-        var whileValid = new FixedTime(decoded.Time("nbf") ?? decoded.Time("exp")?.AddSeconds(-1) ?? time.GetUtcNow());
         // A verdict names the first thing that is wrong: each rule is asked by itself.
         TokenResult[] verdicts =
         [

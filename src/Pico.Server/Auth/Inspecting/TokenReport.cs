@@ -11,6 +11,9 @@ public sealed record TokenReport
     /// <summary>Everything that is wrong, in words for people.</summary>
     public required IReadOnlyList<string> Problems { get; init; }
 
+    /// <summary>What a server would warn of in the claims, although it accepts them.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
     /// <summary>True if there were keys to check the signature with.</summary>
     public bool SignatureChecked { get; init; }
 

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Auth.Issuers;
 
@@ -9,6 +10,7 @@ namespace Pico.Server.Auth.Issuers;
 internal sealed class IssuerSet : IAsyncDisposable
 {
     private readonly (TokenKeys Keys, TokenVerifier Verifier)[] _issuers;
+    private readonly List<(string Name, TokenAuthOptions Rules, TokenKeys Keys)> _described = [];
 
     /// <summary>Reads nothing yet; <paramref name="prefix"/> is the options' prefix, such as <c>upstream.auth</c>.</summary>
     public IssuerSet(
@@ -21,13 +23,23 @@ internal sealed class IssuerSet : IAsyncDisposable
             Add(issuer.Tokens, $"{prefix}.issuers[{issuer.Name}]", issuer, issuer.HasPlatformKeys ? platformKeys : null);
 
         _issuers = [.. issuers];
+        // Such a rule leaves its namespace to the rule for "*".
+        foreach (var issuer in named)
+        {
+            foreach (var name in issuer.Namespaces.Keys.Where(name => name != "*" && (!EndpointId.IsValid(name) || name.Any(char.IsUpper))))
+                AuthLog.NoNamespace(logger, $"{prefix}.issuers[{issuer.Name}]", name);
+        }
 
         void Add(TokenAuthOptions rules, string name, IssuerOptions? issuer, Func<CancellationToken, Task<string>>? otherKeys)
         {
             var keys = new TokenKeys(rules, name, time, logger, otherKeys);
+            _described.Add((name, rules, keys));
             issuers.Add((keys, new TokenVerifier(rules, keys, time, issuer, new AudienceCheck(rules.Audience, $"{name}.audience", logger))));
         }
     }
+
+    /// <summary>Each issuer: the prefix of its options, what it asks of a token, and its keys.</summary>
+    public IReadOnlyList<(string Name, TokenAuthOptions Rules, TokenKeys Keys)> Issuers => _described;
 
     /// <summary>Another number whenever an issuer has other keys.</summary>
     public int KeysVersion

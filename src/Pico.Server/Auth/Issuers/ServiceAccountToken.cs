@@ -30,11 +30,15 @@ internal static class ServiceAccountToken
         });
     }
 
-    private static EndpointPatterns EndpointsOf(IssuerOptions issuer, string @namespace) =>
-        (issuer.Namespaces.TryGetValue(@namespace, out var endpoints) || issuer.Namespaces.TryGetValue("*", out endpoints))
-        && EndpointPatterns.TryParse([.. endpoints], out var patterns, out _)
-            ? patterns
-            : EndpointPatterns.None;
+    // A rule for the namespace in another spelling only narrows, as a claim in another spelling does.
+    private static EndpointPatterns EndpointsOf(IssuerOptions issuer, string @namespace) => issuer.Namespaces
+        .Where(rule => rule.Key != @namespace && rule.Key.Trim().Equals(@namespace, StringComparison.OrdinalIgnoreCase))
+        .Aggregate(
+            Parse(issuer.Namespaces.GetValueOrDefault(@namespace) ?? issuer.Namespaces.GetValueOrDefault("*")),
+            (patterns, rule) => patterns.NarrowedBy(Parse(rule.Value)));
+
+    private static EndpointPatterns Parse(IReadOnlyList<string>? endpoints) =>
+        endpoints is not null && EndpointPatterns.TryParse([.. endpoints], out var patterns, out _) ? patterns : EndpointPatterns.None;
 
     private static string? Text(JsonElement element, string name) =>
         element.ValueKind == JsonValueKind.Object && element.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;

@@ -54,6 +54,18 @@ public sealed class IssuerSetTests : IDisposable
     }
 
     [Fact]
+    public async Task Rule_ForANamespaceInAnotherSpelling_OnlyNarrows_AndIsWarnedOf()
+    {
+        await using var issuers = await StartAsync(Abroad(new() { ["Shop"] = ["eu-shop", "orders"], ["team-*"] = ["eu-team"], ["*"] = ["eu-*"] }));
+
+        var token = (await issuers.VerifyAsync(_abroad.Token(Now, "shop"), Cancel)).Token!;
+
+        Assert.Equal(["eu-shop"], token.Endpoints.Items);
+        Assert.False(token.Endpoints.Name("eu-shop"));
+        Assert.Equal(2, _log.Messages.Count(logged => logged.Message.Contains("no namespace can be called", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public async Task Token_ForAnotherAudience_IsRefusedByName()
     {
         await using var issuers = await StartAsync(Local(), Abroad(new() { ["shop"] = ["orders"] }));

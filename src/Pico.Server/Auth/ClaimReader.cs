@@ -1,0 +1,244 @@
+using System.Globalization;
+using System.Text.Json;
+using Pico.Options;
+
+namespace Pico.Server.Auth;
+
+/// <summary>
+/// Reads what a token's claims restrict. It is pure, and the one reader for the server and for <c>pico token inspect</c>.
+/// (1) The exact spelling says what the token permits at most, and only a mistake in it refuses the token.
+/// (2) Each other spelling whose meaning is plain narrows that, and causes a warning. Serializers change the case of names, and people copy
+/// <c>pico.endpoints</c> from a manual as one name. (3) What looks like a restriction, and is none, causes a warning too.
+/// </summary>
+internal static class ClaimReader
+{
+    /// <summary>9999-12-31T23:59:59Z, the last second that there is a date for.</summary>
+    public const double MaxTime = 253_402_300_799;
+
+    /// <summary>A token can have thousands of keys, and its warnings share one line of the log.</summary>
+    private const int MaxWarnings = 8;
+
+    /// <summary>The tunnel whose tokens people bring along.</summary>
+    private const string Piko = "piko";
+
+    private static readonly string[] OwnClaims = [TokenClaims.Endpoints, TokenClaims.MaxStreams, TokenClaims.RateLimit, TokenClaims.CutOff];
+    private static readonly string[] RegisteredClaims = ["exp", "nbf", "sub", "jti"];
+    private static readonly string[] WordsForExpiry = ["expires", "expiresat", "expiry", "expiration"];
+
+    /// <summary>Reads <paramref name="claims"/>, a JSON object. Throws <see cref="InvalidOperationException"/> for text that is no valid Unicode.</summary>
+    /// <param name="claims">The token's payload.</param>
+    /// <param name="requiresEndpoints">True if a token without <c>pico.endpoints</c> permits nothing.</param>
+    public static ClaimReading Read(JsonElement claims, bool requiresEndpoints)
+    {
+        var reading = ReadExact(claims, requiresEndpoints); // 1
+        if (reading.Refusal is not null)
+            return reading;
+        foreach (var (claim, isLast) in Members(claims)) // 2
+            reading = NarrowByTopLevel(reading, claim, isLast);
+        foreach (var (claim, _) in Members(claims)) // 3
+            reading = FindStray(claim, reading) is { } stray ? Warn(reading, stray) : reading;
+        return reading is { CutsOff: true, Expires: null } ? Warn(reading, "'cutOff' ends nothing, since the token has no 'exp'") : reading;
+    }
+
+    /// <summary>True if the top-level claim <paramref name="name"/> is a spelling of one that Pico obeys.</summary>
+    public static bool Obeys(string name) =>
+        Fold(name) is var folded && (IsContainer(folded) || RegisteredClaims.Contains(folded) || FindJoined(folded) is not null);
+
+    private static ClaimReading ReadExact(JsonElement claims, bool requiresEndpoints)
+    {
+        var reading = new ClaimReading { Endpoints = requiresEndpoints ? EndpointPatterns.None : EndpointPatterns.All };
+        if (!claims.TryGetProperty(TokenClaims.Pico, out var pico))
+            return reading;
+        if (pico.ValueKind != JsonValueKind.Object)
+            return reading with { Refusal = "the claim 'pico' is not an object" };
+        if (pico.TryGetProperty(TokenClaims.Endpoints, out var list))
+        {
+            if (TextsOf(list) is not { } texts)
+                return reading with { Refusal = "the claim 'pico.endpoints' is not an array of strings" };
+            if (!EndpointPatterns.TryParse(texts, out var patterns, out var wrong))
+                return reading with { Refusal = wrong };
+            reading = reading with { Endpoints = patterns };
+        }
+
+        if (!TryReadExactLimit(pico, TokenClaims.MaxStreams, out var maxStreams))
+            return reading with { Refusal = "the claim 'pico.maxStreams' is not a positive whole number" };
+        if (!TryReadExactLimit(pico, TokenClaims.RateLimit, out var rateLimit))
+            return reading with { Refusal = "the claim 'pico.rateLimit' is not a positive whole number" };
+        if (pico.TryGetProperty(TokenClaims.CutOff, out var cutOff) && cutOff.ValueKind is not (JsonValueKind.True or JsonValueKind.False))
+            return reading with { Refusal = "the claim 'pico.cutOff' is neither true nor false" };
+        return reading with { MaxStreams = maxStreams, RateLimit = rateLimit, CutsOff = cutOff.ValueKind == JsonValueKind.True };
+    }
+
+    private static bool TryReadExactLimit(JsonElement pico, string name, out int? limit)
+    {
+        limit = null;
+        if (!pico.TryGetProperty(name, out var claim))
+            return true;
+        if (claim.ValueKind != JsonValueKind.Number || !claim.TryGetInt32(out var value) || value <= 0)
+            return false;
+        limit = value;
+        return true;
+    }
+
+    private static ClaimReading NarrowByTopLevel(ClaimReading reading, JsonProperty claim, bool isLast)
+    {
+        var folded = Fold(claim.Name);
+        var isPiko = folded.StartsWith(Piko, StringComparison.Ordinal);
+        if (RegisteredClaims.Contains(folded))
+            return NarrowByRegistered(reading, folded, claim, isExact: isLast && claim.Name == folded);
+        if (IsContainer(folded))
+            return NarrowByContainer(reading, claim, isExact: isLast && claim.Name == TokenClaims.Pico, isPiko);
+        if (FindJoined(folded) is { } meant)
+            return Narrow(reading, meant, Quote(claim.Name), claim.Value, isPiko);
+        return claim.Name.StartsWith($"{TokenClaims.Pico}.", StringComparison.OrdinalIgnoreCase) ? Warn(reading, Unknown(Quote(claim.Name))) : reading;
+    }
+
+    private static ClaimReading NarrowByContainer(ClaimReading reading, JsonProperty container, bool isExact, bool isPiko)
+    {
+        if (container.Value.ValueKind == JsonValueKind.Null)
+            return reading;
+        if (ObjectOf(container.Value) is not { } claims)
+            return Warn(reading, $"{Quote(container.Name)} is no object, and restricts nothing: write {Example(TokenClaims.Endpoints)}");
+        foreach (var (claim, isLast) in Members(claims))
+        {
+            var meant = FindOwn(Fold(claim.Name));
+            if (isExact && isLast && claim.Name == meant)
+                continue;
+            var isRepeated = container.Name == TokenClaims.Pico && claim.Name == meant;
+            var written = $"{(isRepeated ? "an earlier " : "")}{Quote(claim.Name)} in {Quote(container.Name)}";
+            reading = meant is null ? Warn(reading, Unknown(written)) : Narrow(reading, meant, written, claim.Value, isPiko);
+        }
+
+        return reading;
+    }
+
+    // A serializer writes null, 0 or false for a member that nobody has set. For Piko, an empty list permits every endpoint.
+    private static ClaimReading Narrow(ClaimReading reading, string meant, string written, JsonElement value, bool isPiko)
+    {
+        var isUnset = value.ValueKind == JsonValueKind.Null || (isPiko && value.ValueKind == JsonValueKind.Array && value.GetArrayLength() == 0);
+        var narrowed = isUnset ? reading : meant switch
+        {
+            TokenClaims.Endpoints => PatternsOf(value) is { } patterns ? reading with { Endpoints = reading.Endpoints.NarrowedBy(patterns) } : null,
+            TokenClaims.MaxStreams => LimitOf(value) is { } limit ? reading with { MaxStreams = Least(reading.MaxStreams, limit) } : null,
+            TokenClaims.RateLimit => LimitOf(value) is { } limit ? reading with { RateLimit = Least(reading.RateLimit, limit) } : null,
+            _ => SwitchOf(value) is { } isOn ? reading with { CutsOff = reading.CutsOff || isOn } : null,
+        };
+        var (result, effect) = (narrowed, meant) switch
+        {
+            (null, TokenClaims.Endpoints) => (reading with { Endpoints = EndpointPatterns.None }, "cannot be read, so the token permits no endpoint"),
+            (null, _) => (reading, "cannot be read, and restricts nothing"),
+            (_, TokenClaims.Endpoints) => (narrowed, "is another spelling, which only narrows and opens no private endpoint"),
+            _ => (narrowed, "is another spelling"),
+        };
+        return Warn(result, $"{written} {effect}: write {Example(meant)}");
+    }
+
+    private static ClaimReading NarrowByRegistered(ClaimReading reading, string meant, JsonProperty claim, bool isExact)
+    {
+        var isTime = meant is "exp" or "nbf";
+        if (claim.Value.ValueKind == JsonValueKind.Null || (isExact && !isTime))
+            return reading;
+        var narrowed = !isTime ? (TextOf(claim.Value) is { } name ? reading with { OtherNames = [.. reading.OtherNames, name] } : null)
+            : NumberOf(claim.Value) is not (>= 0 and <= MaxTime and var seconds) ? null
+            : seconds == 0 && !isExact ? reading
+            : NarrowByTime(reading, meant, DateTimeOffset.FromUnixTimeSeconds((long)seconds));
+        return isExact ? narrowed ?? reading
+            : narrowed is not null ? Warn(narrowed, $"{Quote(claim.Name)} is another spelling: write '{meant}', once")
+            : Warn(reading, $"{Quote(claim.Name)} cannot be read, and has no effect: write '{meant}' with {(isTime ? "seconds since 1970" : "a text")}");
+    }
+
+    private static ClaimReading NarrowByTime(ClaimReading reading, string claim, DateTimeOffset time) => claim == "exp"
+        ? reading with { Expires = reading.Expires < time ? reading.Expires : time }
+        : reading with { NotBefore = reading.NotBefore > time ? reading.NotBefore : time };
+
+    // Such a claim may be meant for another program. So it is not obeyed, and it is reported only if the token lacks that restriction.
+    private static string? FindStray(JsonProperty claim, ClaimReading reading)
+    {
+        var folded = Fold(claim.Name);
+        if (claim.Value.ValueKind == JsonValueKind.Null)
+            return null;
+        if (WordsForExpiry.Contains(folded) && reading.Expires is null)
+            return $"{Quote(claim.Name)} does not end the token: write 'exp' with a time in seconds since 1970";
+        var meant = FindOwn(folded);
+        var isLacking = meant switch
+        {
+            TokenClaims.Endpoints => reading.Endpoints == EndpointPatterns.All,
+            TokenClaims.MaxStreams => reading.MaxStreams is null,
+            TokenClaims.RateLimit => reading.RateLimit is null,
+            TokenClaims.CutOff => !reading.CutsOff,
+            _ => false,
+        };
+        return isLacking ? $"{Quote(claim.Name)} restricts nothing outside 'pico': write {Example(meant!)}" : null;
+    }
+
+    // JSON may have a key twice, and a look-up by name finds the last one.
+    private static IEnumerable<(JsonProperty Member, bool IsLast)> Members(JsonElement value)
+    {
+        var members = value.EnumerateObject().ToArray();
+        var last = new Dictionary<string, int>(StringComparer.Ordinal);
+        foreach (var (index, member) in members.Index())
+            last[member.Name] = index;
+        return members.Select((member, index) => (member, last[member.Name] == index));
+    }
+
+    private static string Fold(string name) => string.Concat(name.Where(c => c is not ('_' or '-' or '.' or ':' or ' '))).ToLowerInvariant();
+
+    private static bool IsContainer(string folded) => folded is TokenClaims.Pico or Piko;
+
+    private static string? FindOwn(string folded) =>
+        folded == "endpoint" ? TokenClaims.Endpoints : Array.Find(OwnClaims, claim => claim.Equals(folded, StringComparison.OrdinalIgnoreCase));
+
+    private static string? FindJoined(string folded) =>
+        folded.Length > Piko.Length && IsContainer(folded[..Piko.Length]) ? FindOwn(folded[Piko.Length..]) : null;
+
+    // Libraries that know only claims of text put an object into one.
+    private static JsonElement? ObjectOf(JsonElement value)
+    {
+        try
+        {
+            var parsed = value.ValueKind == JsonValueKind.String ? JsonElement.Parse(value.GetString()!) : value;
+            return parsed.ValueKind == JsonValueKind.Object ? parsed : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private static string[]? TextsOf(JsonElement list) =>
+        list.ValueKind == JsonValueKind.Array && list.EnumerateArray().All(item => item.ValueKind == JsonValueKind.String)
+            ? [.. list.EnumerateArray().Select(item => item.GetString()!)]
+            : null;
+
+    private static EndpointPatterns? PatternsOf(JsonElement value)
+    {
+        var texts = value.ValueKind == JsonValueKind.String ? [value.GetString()!] : TextsOf(value);
+        return texts is not null && EndpointPatterns.TryParse(texts, out var patterns, out _) ? patterns : null;
+    }
+
+    private static string? TextOf(JsonElement value) => value.ValueKind is JsonValueKind.String or JsonValueKind.Number ? value.ToString() : null;
+
+    private static double? NumberOf(JsonElement value) =>
+        double.TryParse(TextOf(value), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    private static int? LimitOf(JsonElement value) => NumberOf(value) is >= 0 and var limit ? (int)Math.Min(Math.Ceiling(limit), int.MaxValue) : null;
+
+    private static int? Least(int? known, int limit) => limit == 0 || known < limit ? known : limit;
+
+    private static bool? SwitchOf(JsonElement value) => bool.TryParse(value.ToString(), out var isOn) ? isOn : NumberOf(value) switch
+    {
+        0 => false,
+        1 => true,
+        _ => null,
+    };
+
+    private static ClaimReading Warn(ClaimReading reading, string warning) =>
+        reading.Warnings.Count < MaxWarnings ? reading with { Warnings = [.. reading.Warnings, warning] } : reading;
+
+    private static string Unknown(string written) => $"{written} is unknown, and restricts nothing: the keys of 'pico' are {string.Join(", ", OwnClaims)}";
+
+    private static string Example(string claim) =>
+        $"{{\"pico\": {{\"{claim}\": " + claim switch { TokenClaims.Endpoints => "[\"ID\"]", TokenClaims.CutOff => "true", _ => "NUMBER" } + "}}";
+
+    private static string Quote(string name) => $"'{PrintableText.Of(TokenVerifier.Cut(name))}'";
+}

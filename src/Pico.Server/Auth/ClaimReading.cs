@@ -1,0 +1,32 @@
+namespace Pico.Server.Auth;
+
+/// <summary>What the claims of a token restrict, in all of their spellings. <see cref="ClaimReader"/> makes it.</summary>
+internal sealed record ClaimReading
+{
+    /// <summary>Why the token is refused; null if it is not. Only the claim <c>pico</c> in its exact spelling can cause that.</summary>
+    public string? Refusal { get; init; }
+
+    /// <summary>The endpoints that every spelling permits.</summary>
+    public required EndpointPatterns Endpoints { get; init; }
+
+    /// <summary>The least <c>maxStreams</c>; null if there is none.</summary>
+    public int? MaxStreams { get; init; }
+
+    /// <summary>The least <c>rateLimit</c>; null if there is none.</summary>
+    public int? RateLimit { get; init; }
+
+    /// <summary>True if some spelling of <c>cutOff</c> is set.</summary>
+    public bool CutsOff { get; init; }
+
+    /// <summary>The earliest <c>exp</c>; null if there is none.</summary>
+    public DateTimeOffset? Expires { get; init; }
+
+    /// <summary>The latest <c>nbf</c>; null if there is none.</summary>
+    public DateTimeOffset? NotBefore { get; init; }
+
+    /// <summary>The values of <c>sub</c> and <c>jti</c> in other spellings, by which a revoked list finds the token too.</summary>
+    public IReadOnlyList<string> OtherNames { get; init; } = [];
+
+    /// <summary>What the token's author should change, each with the right spelling.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+}

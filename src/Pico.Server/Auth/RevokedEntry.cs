@@ -1,0 +1,22 @@
+namespace Pico.Server.Auth;
+
+/// <summary>One line of a revoked list, as <see cref="RevokedReader"/> has read it.</summary>
+/// <param name="Number">The line's number, from 1.</param>
+/// <param name="Text">The line without its comment, and without a list's dash, quotes and comma.</param>
+internal sealed record RevokedEntry(int Number, string Text)
+{
+    /// <summary>The subjects, token IDs and fingerprints that it revokes.</summary>
+    public required string[] Names { get; init; }
+
+    /// <summary>The names that go into the digest. They are those that every version revokes, so that nodes agree during an upgrade.</summary>
+    public required string[] DigestNames { get; init; }
+
+    /// <summary>The words that a token's subject or ID may equal, in any letter case, if the line was meant for it.</summary>
+    public required string[] Words { get; init; }
+
+    /// <summary>Why it probably revokes nothing; null if it can. It never repeats the line, which may be most of a secret.</summary>
+    public string? Doubt { get; init; }
+
+    /// <summary>True if its bytes are no text in the file's encoding.</summary>
+    public bool IsUndecodable { get; init; }
+}

@@ -1,0 +1,123 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Pico.Options;
+
+namespace Pico.Server.Auth;
+
+/// <summary>
+/// Reads the text of a revoked list. It is pure. Every text is a valid subject, so a line in an unexpected form would revoke nothing in silence.
+/// Therefore a line counts in each of these readings: (1) without its comment, (2) also without a list's dash, quotes, comma or byte-order mark,
+/// (3) with its <c>#</c>, but only as a literal subject or <c>jti</c>, so that a comment never revokes a hash that it mentions.
+/// </summary>
+internal static partial class RevokedReader
+{
+    /// <summary>What to do about a line that <see cref="RevokedEntry.IsUndecodable"/>.</summary>
+    public const string Undecodable = "it cannot be decoded: write it again, and save the whole file as UTF-8";
+
+    private const char ByteOrderMark = '\uFEFF';
+
+    /// <summary>What is left of UTF-16 that is read in another encoding: its zeros, and its line end and mark in the other byte order.</summary>
+    private const string SignsOfUtf16 = "\0\u0A00\uFFFE";
+
+    /// <summary>How often a subject may have <c> #</c> if a comment follows it. Each place costs a copy of the line.</summary>
+    private const int MaxCuts = 4;
+
+    private static readonly char[] Separators = [' ', ',', ';', '"', '\'', '`', '[', ']', '<', '>', '=', '#'];
+
+    /// <summary>The lines of <paramref name="list"/> that are neither empty nor comments.</summary>
+    /// <param name="list">The whole list.</param>
+    /// <param name="wasUtf16">True if it was decoded from UTF-16, in which any two bytes are a character.</param>
+    public static IEnumerable<RevokedEntry> Read(string list, bool wasUtf16 = false)
+    {
+        var lines = list.ReplaceLineEndings("\n").Split('\n');
+        foreach (var (index, line) in lines.Index())
+        {
+            var cut = Cut(line);
+            var isUndecodable = line.AsSpan().ContainsAny(SignsOfUtf16) || cut.Contains('\uFFFD', StringComparison.Ordinal)
+                || (wasUtf16 && HidesUtf8(line, isLast: index == lines.Length - 1));
+            string[] plain = cut.Length > 0 ? RevokedLine.Read(cut).Names : []; // 1
+            // Where two files were joined, the second one's mark begins a new line.
+            var parts = line.Split(ByteOrderMark).Where(part => Cut(part).Length > 0).ToArray();
+            var items = parts.Select(part => Unwrap(Cut(part))).Where(item => item.Length > 0).ToArray(); // 2
+            var literals = parts.SelectMany(Literals).ToArray(); // 3
+            if (plain.Length == 0 && literals.Length == 0 && !isUndecodable)
+                continue;
+            var names = items.SelectMany(item => RevokedLine.Read(item).Names.Concat(RevokedLine.FindFingerprints(item))).ToArray();
+            yield return new RevokedEntry(index + 1, string.Join(' ', items))
+            {
+                Names = [.. plain.Concat(literals).Concat(names).Distinct()],
+                DigestNames = plain,
+                Words = [.. literals.Concat(names).Concat(items.SelectMany(WordsOf)).Distinct()],
+                Doubt = isUndecodable ? Undecodable : items.Select(FindDoubt).FirstOrDefault(doubt => doubt is not null),
+                IsUndecodable = isUndecodable,
+            };
+        }
+    }
+
+    private static string Cut(string line) => $" {line.Replace('\t', ' ')}".Split(" #")[0].Trim();
+
+    private static IEnumerable<string> Literals(string line) =>
+        from end in CommentStart().Matches(line).Take(MaxCuts).Select(start => start.Index).Append(line.Length)
+        let text = line[..end].Trim()
+        from literal in new[] { text, Unwrap(text), RevokedLine.FindClaim(text) }
+        where !string.IsNullOrEmpty(literal)
+        select literal;
+
+    // An item of a list in YAML or JSON.
+    private static string Unwrap(string text)
+    {
+        var item = (text is ['-', ' ' or '\t', .. var rest] ? rest : text).TrimEnd(',').Trim();
+        return item switch
+        {
+            ['"', .. var inner, '"'] => Unescape(inner),
+            ['\'', .. var inner, '\''] => inner.Replace("''", "'", StringComparison.Ordinal),
+            ['“' or '„' or '‘', .. var inner, '”' or '“' or '’'] => inner,
+            _ => item,
+        };
+    }
+
+    /// <summary>The value of a JSON string whose content is <paramref name="text"/>; the text itself if it is none, as in <c>CORP\ann</c>.</summary>
+    public static string Unescape(string text)
+    {
+        try
+        {
+            return text.Contains('\\', StringComparison.Ordinal) ? JsonElement.Parse($"\"{text}\"").GetString()! : text;
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException or ArgumentException)
+        {
+            return text;
+        }
+    }
+
+    private static IEnumerable<string> WordsOf(string item) =>
+        item.Split(Separators, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(word => word.TrimStart('-').TrimEnd('.', ':'));
+
+    private static string? FindDoubt(string item) =>
+        RevokedLine.Read(item).Doubt is { } doubt ? doubt
+        : RevokedLine.FindFingerprints(item).Any() ? null
+        : item is ['[', _, .., ']'] ? "it is a list: give one subject, token ID or fingerprint in each line"
+        : item.EndsWith('*') ? "* stands for nothing else here: give each subject in full"
+        : PrintableText.Of(item) != item ? "it has a character that cannot be seen: type it again"
+        : SeparateAccent().IsMatch(item) ? "it has a letter whose accent is a character of its own, which tokens seldom have: type it again"
+        : null;
+
+    // UTF-8 that was added to UTF-16 reads as Chinese, and its line ends are lost. It is the file's last line, or it shows by such a line end.
+    private static bool HidesUtf8(string line, bool isLast) => new[] { Encoding.Unicode, Encoding.BigEndianUnicode }.Any(encoding =>
+    {
+        var text = Encoding.UTF8.GetString(encoding.GetBytes(line));
+        return isLast ? EndOfUtf8().IsMatch(text) : LineOfUtf8().IsMatch(text);
+    });
+
+    [GeneratedRegex("[ \t]#")]
+    private static partial Regex CommentStart();
+
+    [GeneratedRegex(@"[A-Za-z][\u0300-\u036F]")]
+    private static partial Regex SeparateAccent();
+
+    [GeneratedRegex(@"[^\x00-\x08\x0B\x0C\x0E-\x1F\uFFFD]{4}\z|\n\z")]
+    private static partial Regex EndOfUtf8();
+
+    [GeneratedRegex(@"[ -~]{5}\r?\n")]
+    private static partial Regex LineOfUtf8();
+}

@@ -1,0 +1,41 @@
+using Microsoft.Extensions.Logging;
+using Pico.Options;
+using Pico.Server.Limits;
+
+namespace Pico.Server.Auth;
+
+/// <summary>
+/// Logs the <see cref="VerifiedToken.Warnings"/> of one port's tokens. Each text is throttled by itself: a token that is in use is verified only once,
+/// so an application that makes many tokens would otherwise hide the mistake of another. Thread-safe.
+/// </summary>
+/// <param name="prefix">The options' prefix, such as <c>proxy.auth</c>.</param>
+/// <param name="time">The clock.</param>
+/// <param name="logger">The log.</param>
+internal sealed partial class TokenWarnings(string prefix, TimeProvider time, ILogger logger)
+{
+    /// <summary>The most lines in one <see cref="LogThrottle.Interval"/>.</summary>
+    public const int MaxLines = 8;
+
+    private readonly HashSet<string> _logged = []; // under its own lock
+    private LogThrottle _throttle;
+
+    /// <summary>Warns of <paramref name="token"/>, which was verified just now, if there is a reason.</summary>
+    public void Look(VerifiedToken token)
+    {
+        if (token.Warnings.Count == 0)
+            return;
+        var text = string.Join("; ", token.Warnings);
+        lock (_logged)
+        {
+            if (_throttle.TryTake(time))
+                _logged.Clear();
+            if (_logged.Count >= MaxLines || !_logged.Add(text))
+                return;
+        }
+
+        LogClaims(logger, prefix, token.Fingerprint, PrintableText.Of(token.Subject), text);
+    }
+
+    [LoggerMessage(2710, LogLevel.Warning, "{Port}: the claims of the token {Fingerprint} (subject '{Subject}') need a correction: {Warnings}")]
+    private static partial void LogClaims(ILogger logger, string port, string fingerprint, string subject, string warnings);
+}

@@ -1,0 +1,226 @@
+using System.Buffers.Text;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Microsoft.Extensions.Logging;
+using Microsoft.IdentityModel.Tokens;
+using Pico.Options.Customers;
+using Pico.Server.Auth;
+using Pico.Server.Hosting;
+using Pico.Tests.Agent;
+using Pico.Tests.Cli;
+using Pico.Tests.Server.Policies;
+
+namespace Pico.Tests.Server.Auth;
+
+/// <summary>What a port does with a token, a revoked list or a key that is not quite as it was meant.</summary>
+public sealed class MistakesAtGatesTests : IDisposable
+{
+    private readonly TestFolder _folder = new();
+    private readonly RecordingLogger _log = new();
+    private readonly TestClock _clock = new(DateTimeOffset.FromUnixTimeSeconds(1_800_000_000));
+
+    public static TheoryData<string> TokensForShop =>
+    [
+        JsonSerializer.Serialize(new { Sub = "job", Pico = new Restrictions(["shop"]) }),
+        JsonSerializer.Serialize(new { pico = new Restrictions(["shop"]) }),
+        """{"piko": {"endpoints": ["shop"]}}""",
+    ];
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    private string[] Warnings => [.. _log.Messages.Where(logged => logged.Level == LogLevel.Warning).Select(logged => logged.Message)];
+
+    public void Dispose()
+    {
+        _folder.Dispose();
+        _log.Dispose();
+    }
+
+    [Theory(Timeout = 120_000)]
+    [MemberData(nameof(TokensForShop))]
+    public async Task Client_WithATokenOfASerializerOrOfPiko_ReachesOnlyItsEndpoint(string claims)
+    {
+        await using var site = await Site.StartAsync(configure: o => o.Proxy.Auth.Secret = TokenMint.Secret);
+        var port = await site.AddServiceAsync();
+        await site.AddAgentAsync("shop", port);
+        await site.AddAgentAsync("bank", port);
+
+        Assert.Equal("200", (await site.AskAsync("GET shop", $"Authorization: Bearer {Sign(claims)}")).Outcome);
+        Assert.Equal("403 endpoint_not_permitted", (await site.AskAsync("GET bank", $"Authorization: Bearer {Sign(claims)}")).Outcome);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [MemberData(nameof(TokensForShop))]
+    public async Task Agent_WithATokenOfASerializerOrOfPiko_RegistersOnlyItsEndpoint_AndTheServerWarns(string claims)
+    {
+        await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.Secret = TokenMint.Secret, _log);
+        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: Sign(claims));
+
+        Assert.Null(await agent.RegisterAsync("shop"));
+        Assert.Contains("endpoint_not_permitted", await agent.RegisterAsync("bank"), StringComparison.Ordinal);
+        Assert.Contains(Warnings, warning => warning.Contains("""write {"pico": {"endpoints": ["ID"]}}""", StringComparison.Ordinal));
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Warning_OfManyTokens_IsThrottled_ButHidesNoOther_AndInspectSaysTheSame()
+    {
+        await using var gate = await StartAsync([]);
+
+        for (var job = 0; job < 20; job++)
+            await gate.VerifyAsync($"Bearer {Sign($$"""{"sub": "job-{{job}}", "pico.endpoints": ["shop"]}""")}", Stop);
+        await gate.VerifyAsync($"Bearer {Sign("""{"pico": {"cutOff": true}}""")}", Stop);
+        Assert.Equal(2, Warnings.Length);
+        _clock.Advance(TimeSpan.FromSeconds(10));
+        var token = Sign("""{"pico.endpoints": ["shop"]}""");
+        await gate.VerifyAsync($"Bearer {token}", Stop);
+
+        Assert.Equal(3, Warnings.Length);
+        var (exitCode, text, _) = await CommandLine.RunAsync("token", "inspect", token);
+        Assert.Equal(0, exitCode);
+        Assert.Matches("permits +shop\n", text);
+        Assert.DoesNotContain("other claims", text, StringComparison.Ordinal);
+        Assert.EndsWith(text.Split("warning")[1].Trim(), Warnings[^1], StringComparison.Ordinal);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("""{"Exp": 1799999000}""", TokenFailure.Expired)]
+    [InlineData("""{"exp": 1900000000, "Exp": 1799999000}""", TokenFailure.Expired)]
+    [InlineData("""{"Nbf": 1800001000}""", TokenFailure.NotYetValid)]
+    [InlineData("""{"Sub": "ann"}""", TokenFailure.Revoked)]
+    [InlineData("""{"Jti": "ann"}""", TokenFailure.Revoked)]
+    [InlineData("""{"Exp": 1800001000, "Nbf": 0, "Sub": null}""", null)]
+    internal async Task Token_WithRegisteredClaimsAsASerializerSpellsThem_EndsAndCanBeRevoked(string claims, TokenFailure? failure)
+    {
+        await using var gate = await StartAsync("ann"u8.ToArray());
+
+        var result = await gate.VerifyAsync($"Bearer {Sign(claims)}", Stop);
+
+        Assert.Equal(failure, result.IsValid ? null : result.Failure);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("ticket #4711", "ticket #4711", true)]
+    [InlineData("subject        ticket #4711", "ticket #4711", true)]
+    [InlineData("\"subject\": \"zo\\u00EB #1\",", "zoë #1", true)]
+    [InlineData("a\uFEFFjob-42", "job-42", true)]
+    [InlineData("\"#4711\"", "#4711", true)]
+    [InlineData("#4711", "#4711", false)]
+    [InlineData("a\n\uFEFF#4711", "#4711", false)]
+    [InlineData("- \"ticket #4711\"", "ticket", false)]
+    public async Task Line_RevokesTheSubjectThatItSpells(string line, string subject, bool isRevoked)
+    {
+        await using var gate = await StartAsync(Encoding.UTF8.GetBytes(line));
+
+        Assert.Equal(isRevoked, !(await gate.VerifyAsync($"Bearer {Sign(JsonSerializer.Serialize(new { sub = subject }))}", Stop)).IsValid);
+    }
+
+    [Fact]
+    public void Line_WithSeveralHashes_RevokesThemAll()
+    {
+        string[] fingerprints = [CustomerSecret.Fingerprint(CustomerSecret.Hash("one")), CustomerSecret.Fingerprint(CustomerSecret.Hash("two"))];
+
+        Assert.Superset(fingerprints.ToHashSet(), Assert.Single(RevokedReader.Read(string.Join(", ", fingerprints))).Names.ToHashSet());
+    }
+
+    [Theory]
+    [InlineData("[\"job-1\"]", "it is a list")]
+    [InlineData("job-*", "give each subject in full")]
+    [InlineData("job\u200B-42", "cannot be seen")]
+    [InlineData("jo\u0308rg", "accent")]
+    public void Line_ThatOnlyLooksLikeASubject_IsDoubted(string line, string doubt) =>
+        Assert.Contains(doubt, Assert.Single(RevokedReader.Read(line)).Doubt, StringComparison.Ordinal);
+
+    [Fact(Timeout = 120_000)]
+    public async Task Token_ThatDiffersFromALineInLetterCase_Passes_WithOneWarning()
+    {
+        await using var gate = await StartAsync("other\nAnn@example.com\n"u8.ToArray());
+        var credential = $"Bearer {Sign("""{"sub": "ann@example.com"}""")}";
+
+        Assert.True((await gate.VerifyAsync(credential, Stop)).IsValid);
+        Assert.NotNull(gate.Find(Encoding.ASCII.GetBytes(credential)));
+
+        Assert.Matches("is not revoked, but line 2 .*: ann@example.com$", Assert.Single(Warnings));
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("utf-8", "utf-16", "job-42\r\n", true)]
+    [InlineData("utf-16", "utf-8", "job-42", true)]
+    [InlineData("utf-16", "utf-8", "ann\n", true)]
+    [InlineData("utf-8", "latin1", "büro-7\n", true)]
+    [InlineData("utf-8", "latin1", "job-42 # Büro\n", false)]
+    [InlineData("utf-16", "utf-16", "村上さとう\r\nиван", false)]
+    public async Task List_WithALineThatCannotBeDecoded_WarnsAndIsAProblem_AndItsOtherLinesHold(string first, string second, string added, bool isBroken)
+    {
+        var encoding = Encoding.GetEncoding(first);
+        await using var gate = await StartAsync([.. encoding.Preamble, .. encoding.GetBytes("other\r\n"), .. Encoding.GetEncoding(second).GetBytes(added)]);
+
+        Assert.Equal(isBroken, gate.Revoked.FileError?.StartsWith("line 2 revokes nothing, since it cannot be decoded", StringComparison.Ordinal) == true);
+        Assert.Equal(isBroken, Warnings.Length > 0);
+        Assert.Equal(TokenFailure.Revoked, (await gate.VerifyAsync($"Bearer {Sign("""{"sub": "other"}""")}", Stop)).Failure);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("ann", true)]
+    [InlineData("# nobody", false)]
+    public async Task List_AtAPortWithoutKeys_IsWarnedOf(string list, bool warns)
+    {
+        await using var gate = new TokenGate(new TokenAuthOptions { RevokedFile = _folder.Write("revoked", list) }, "proxy.auth", _clock, _log);
+
+        await gate.StartAsync(Stop);
+
+        Assert.Equal(warns, Warnings.Any(warning => warning.Contains("keeps nobody out", StringComparison.Ordinal)));
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("", "", true)]
+    [InlineData("agents", "", true)]
+    [InlineData("pico", "pico/", true)]
+    [InlineData("agents", "clients", false)]
+    public async Task Key_ForAgentsAndClients_IsWarnedOf_UnlessAudiencesTellThemApart(string ofAgents, string ofClients, bool warns)
+    {
+        var key = TokenMint.Curves["ES256"].ExportParameters(includePrivateParameters: false).Q;
+        var jwks = $$"""{"kty": "EC", "crv": "P-256", "kid": "1", "x": "{{Base64UrlEncoder.Encode(key.X)}}", "y": "{{Base64UrlEncoder.Encode(key.Y)}}"}""";
+        await using var server = await TestServer.StartAsync(
+            o =>
+            {
+                (o.Upstream.Auth.PublicKey, o.Upstream.Auth.Audience) = (TokenMint.PublicKeys, ofAgents);
+                (o.Proxy.Auth.JwksFile, o.Proxy.Auth.Audience) = (_folder.Write("jwks", jwks), ofClients);
+            },
+            _log);
+
+        Assert.Equal(warns, Warnings.Any(warning => warning.StartsWith("--upstream.auth and --proxy.auth trust the same key", StringComparison.Ordinal)));
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Key_ThatBecomesThatOfAnotherPort_IsWarnedOfThen()
+    {
+        var options = new ServerOptions();
+        (options.Upstream.Auth.Secret, options.Admin.Auth.SecretFiles) = (TokenMint.Secret, [_folder.Write("secret", RandomNumberGenerator.GetHexString(64))]);
+        await using var gates = new AuthGates(options.Auth, _clock, new Logger<AuthGates>(_log));
+        await gates.StartAsync(Stop);
+        Assert.Empty(Warnings);
+
+        _folder.Write("secret", TokenMint.Secret);
+        _clock.Advance(TokenKeys.RefreshInterval);
+
+        await _log.WaitForAsync("--upstream.auth and --admin.auth trust the same key", Site.Patience);
+    }
+
+    private static string Sign(string claims)
+    {
+        var text = $"{Base64Url.EncodeToString("""{"alg":"HS256"}"""u8)}.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}";
+        return $"{text}.{Base64Url.EncodeToString(HMACSHA256.HashData(Encoding.UTF8.GetBytes(TokenMint.Secret), Encoding.ASCII.GetBytes(text)))}";
+    }
+
+    private async Task<TokenGate> StartAsync(byte[] revoked)
+    {
+        var options = new TokenAuthOptions { Secret = TokenMint.Secret, RevokedFile = _folder.File("revoked") };
+        await File.WriteAllBytesAsync(options.RevokedFile, revoked, Stop);
+        var gate = new TokenGate(options, "test.auth", _clock, _log);
+        await gate.StartAsync(Stop);
+        return gate;
+    }
+
+    private sealed record Restrictions(string[] Endpoints, int MaxStreams = 0, int? RateLimit = null, bool CutOff = false);
+}
