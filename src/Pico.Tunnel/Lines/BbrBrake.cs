@@ -1,41 +1,67 @@
 namespace Pico.Tunnel.Lines;
 
 /// <summary>
-/// The fastest that BBR may send on a wide line. Pure: it gets a sample about four times a second while the line is full.
-/// On a long, wide line the send buffer ends before the path does. BBR then takes the sender for idle, never leaves its start, and goes on
-/// with bursts at three times the line's rate, which overflow the router. So after much loss it may send only a little faster than the line
-/// has delivered lately. A BBR that has left its start does not send faster anyway.
+/// The fastest that BBR may send. Pure: <see cref="BbrChoice"/> tells it of each step.
+/// BBR does not slow down when a router's queue overflows, and everybody else does. So once segments are lost behind a queue, the brake (1) lowers
+/// the limit in each step until the queue is gone, (2) goes back to a little less than the rate that made the queue, and (3) lets go, faster and faster.
+/// If the queue stays, it is not the tunnel's own. Then the brake (4) keeps its low limit, until another algorithm can take over gently.
 /// </summary>
-internal struct BbrBrake
+internal struct BbrBrake()
 {
     /// <summary>The value of <see cref="Limit"/> that limits nothing.</summary>
     public const uint Off = uint.MaxValue;
 
-    private const int MinSegments = 200;
-    private const int SamplesInSpan = 4;
-    private const double MuchLoss = 0.03;
-    private const double Headway = 1.2;
+    /// <summary>Whatever the kernel has measured, the tunnel's own frames must get through in time.</summary>
+    private const uint MinLimit = 16 * 1024;
 
-    private uint _segments;
-    private uint _retransmissions;
-    private long _best;       // the best rate of this span of samples
-    private long _bestBefore; // and of the one before
-    private int _samples;
-    private bool _isOn;
+    /// <summary>A step is at least as long as the queue, so four steps hold back as much as the queue holds. The others are a margin.</summary>
+    private const int StepsToDrain = 8;
+
+    /// <summary>BBR sizes its window by its best rate of so many round trips. The next algorithm inherits that window, and sends it at once.</summary>
+    private const int StepsToForget = 10;
+
+    private const double Cut = 0.85;
+    private const double Resume = 0.92;
+    private const double Acceleration = 0.01;
+    private const double MaxGrowth = 0.25;
+
+    private uint _rateAtQueue;
+    private int _stepsWithQueue;
+    private int _stepsWithoutQueue;
 
     /// <summary>In bytes per second.</summary>
-    public readonly uint Limit => _isOn ? (uint)Math.Min(Off, Headway * Math.Max(_best, _bestBefore)) : Off;
+    public uint Limit { get; private set; } = Off;
 
-    /// <summary>Records a sample. <paramref name="isAfterPause"/>: the line was not full for a while, so its earlier rates say nothing.</summary>
-    public void Record(TcpSample sample, bool isAfterPause)
+    /// <summary>True if the queue has outlasted the brake, so other traffic keeps it full; and BBR has forgotten its former rate.</summary>
+    public readonly bool IsInVain => _stepsWithQueue >= StepsToDrain + StepsToForget;
+
+    /// <summary>A brake that begins to let go at <paramref name="limit"/>.</summary>
+    public static BbrBrake From(double limit) => new() { Limit = Bounded(limit) };
+
+    /// <summary>The nearest value that a socket may get as its limit.</summary>
+    public static uint Bounded(double limit) => (uint)Math.Clamp(limit, MinLimit, Off);
+
+    /// <summary>Records a step. <paramref name="rate"/> is the best that the line has delivered lately, in bytes per second.</summary>
+    public void Record(long rate, bool hasQueue, bool hasLoss)
     {
-        var segments = unchecked(sample.Segments - _segments);
-        var lost = unchecked(sample.Retransmissions - _retransmissions);
-        (_segments, _retransmissions) = (sample.Segments, sample.Retransmissions);
-        if (isAfterPause || ++_samples == SamplesInSpan)
-            (_bestBefore, _best, _samples) = (isAfterPause ? 0 : _best, 0, 0);
-        _best = Math.Max(_best, sample.BytesPerSecond);
-        var isWide = segments >= MinSegments;
-        _isOn = isWide && !isAfterPause && _best > 0 && (_isOn || lost > MuchLoss * segments);
+        var isHolding = Limit < 2.0 * rate || _stepsWithQueue > 0;
+        if (_stepsWithQueue >= StepsToDrain)
+        {
+            _stepsWithQueue++; // 4
+        }
+        else if (hasQueue && (hasLoss || isHolding))
+        {
+            if (_stepsWithQueue++ == 0)
+                Limit = _rateAtQueue = Bounded(Math.Min(Limit, rate));
+            (Limit, _stepsWithoutQueue) = (Bounded(Cut * Limit), 0); // 1
+        }
+        else if (_stepsWithQueue > 0)
+        {
+            (Limit, _stepsWithQueue) = (Bounded(Resume * _rateAtQueue), 0); // 2
+        }
+        else if (Limit != Off)
+        {
+            Limit = Bounded(Limit * (1 + Math.Min(MaxGrowth, Acceleration * ++_stepsWithoutQueue))); // 3
+        }
     }
 }

@@ -29,11 +29,8 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
 
     private TimeProvider? _time; // null until it is tuned
     private Pacing _pacing;
-    private BbrChoice _bbr;
+    private BbrChoice? _bbr; // null until a write has waited
     private bool _usesBbr; // the kernel has granted it
-    private BbrBrake _brake;
-    private long _sampledAt;
-    private long _chosenAt;
     private volatile bool _isFull;
 
     /// <inheritdoc/>
@@ -95,27 +92,21 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
         _isFull = false;
         var now = time.GetTimestamp();
         Record(bytes, now, now - began);
-        if (_usesBbr && now - _sampledAt >= time.TimestampFrequency / 4)
-            SteerBbr(now, time.TimestampFrequency);
+        if (_usesBbr)
+            SteerBbr(_bbr ??= new BbrChoice(time.TimestampFrequency), now);
     }
 
-    private void SteerBbr(long now, long second)
+    private void SteerBbr(BbrChoice bbr, long now)
     {
-        var isAfterPause = now - _sampledAt > 2 * second;
-        _sampledAt = now;
-        if (TcpState.Sample(Socket) is not { } sample)
+        if (!bbr.IsDue(now) || TcpState.Sample(Socket) is not { } sample)
             return;
-        var limit = _brake.Limit;
-        _brake.Record(sample, isAfterPause);
-        if (_brake.Limit != limit)
-            _ = TrySet(MaxPacingRate, _brake.Limit, SocketLevel);
-
-        if (now - _chosenAt < second)
-            return;
-        _chosenAt = now;
+        var (limit, hadLeft) = (bbr.Limit, bbr.HasLeft);
+        bbr.Record(sample, now);
+        if (bbr.Limit != limit)
+            _ = TrySet(MaxPacingRate, bbr.Limit, SocketLevel);
         // Every kernel permits Reno.
-        if (_bbr.Record(sample, _pacing.Allowance))
-            _ = _bbr.HasLeft ? TrySet(TcpCongestion, "cubic"u8) || TrySet(TcpCongestion, "reno"u8) : TrySet(TcpCongestion, "bbr"u8);
+        if (bbr.HasLeft != hadLeft)
+            _ = bbr.HasLeft ? TrySet(TcpCongestion, "cubic"u8) || TrySet(TcpCongestion, "reno"u8) : TrySet(TcpCongestion, "bbr"u8);
     }
 
     private void Record(int bytes, long now, long waited)

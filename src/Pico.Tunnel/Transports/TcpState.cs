@@ -22,6 +22,7 @@ public static class TcpState
     private const int SinceLastSentAt = 44;
     private const int SinceLastAcknowledgedAt = 56;
     private const int RoundTripAt = 68;
+    private const int JitterAt = 72;
     private const int RetransmissionsAt = 100;
     private const int AcknowledgedAt = 120;
     private const int ReceivedAt = 128;
@@ -136,7 +137,8 @@ public static class TcpState
             BinaryPrimitives.ReadUInt32LittleEndian(info[DataSegmentsAt..]),
             BinaryPrimitives.ReadUInt32LittleEndian(info[RetransmissionsAt..]),
             BinaryPrimitives.ReadUInt32LittleEndian(info[RoundTripAt..]),
-            BinaryPrimitives.ReadUInt32LittleEndian(info[PathRoundTripAt..]));
+            BinaryPrimitives.ReadUInt32LittleEndian(info[PathRoundTripAt..]),
+            BinaryPrimitives.ReadUInt32LittleEndian(info[JitterAt..]));
     }
 
     /// <summary>Null if the kernel does not tell.</summary>

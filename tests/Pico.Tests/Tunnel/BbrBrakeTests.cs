@@ -6,43 +6,72 @@ public sealed class BbrBrakeTests
 {
     private const long Rate = 10_000_000;
 
-    private BbrBrake _brake;
-    private uint _segments;
-    private uint _retransmissions;
+    private BbrBrake _brake = new();
 
     [Theory]
-    [InlineData(2000, 9, 12_000_000)]
-    [InlineData(2000, 1, BbrBrake.Off)]
-    [InlineData(100, 9, BbrBrake.Off)]
-    public void Limit_IsALittleAboveTheRate_OnlyAfterMuchLossOnAWideLine(uint segments, uint percentLost, uint limit)
+    [InlineData(true, true, 8_500_000)]
+    [InlineData(true, false, BbrBrake.Off)]
+    [InlineData(false, true, BbrBrake.Off)]
+    public void Limit_FallsBelowTheRate_OnlyForLossBehindAQueue(bool hasQueue, bool hasLoss, uint limit)
     {
-        Record(Rate, segments, percentLost);
-        Record(Rate / 2, segments);
+        _brake.Record(Rate, hasQueue, hasLoss);
 
         Assert.Equal(limit, _brake.Limit);
     }
 
     [Fact]
-    public void Limit_OfALineThatHasBecomeFaster_Follows()
+    public void Limit_WhenTheQueueIsGone_IsNearlyTheRateAgain()
     {
-        Record(Rate, percentLost: 9);
+        _brake.Record(Rate, hasQueue: true, hasLoss: true);
+        for (var i = 0; i < 4; i++)
+            _brake.Record(_brake.Limit, hasQueue: true, hasLoss: false);
+        Assert.InRange(_brake.Limit, 0, Rate / 2);
 
-        for (var i = 0; i < 8; i++)
-            Record(_brake.Limit);
+        _brake.Record(_brake.Limit, hasQueue: false, hasLoss: false);
 
-        Assert.InRange(_brake.Limit, 5 * Rate, 6 * Rate);
+        Assert.InRange(_brake.Limit, 0.9 * Rate, 0.95 * Rate);
+        Assert.False(_brake.IsInVain);
     }
 
     [Fact]
-    public void Limit_AfterAPause_IsLifted()
+    public void Brake_ThatAQueueOutlasts_StaysLowUntilBbrHasForgottenItsRate()
     {
-        Record(Rate, percentLost: 9);
+        for (var i = 0; i < 8; i++)
+            _brake.Record(Rate, hasQueue: true, hasLoss: true);
 
-        Record(Rate, isAfterPause: true);
+        for (var i = 0; i < 10; i++)
+        {
+            Assert.False(_brake.IsInVain);
+            _brake.Record(_brake.Limit, hasQueue: false, hasLoss: false);
+            Assert.InRange(_brake.Limit, Rate / 4, Rate / 3);
+        }
 
+        Assert.True(_brake.IsInVain);
+    }
+
+    [Fact]
+    public void Limit_OfALineThatHasBecomeFaster_FollowsAndEnds()
+    {
+        _brake.Record(Rate, hasQueue: true, hasLoss: true);
+
+        RunWithoutQueue(steps: 25);
+        Assert.InRange(_brake.Limit, 10 * Rate, 20 * Rate);
+
+        RunWithoutQueue(steps: 25);
         Assert.Equal(BbrBrake.Off, _brake.Limit);
     }
 
-    private void Record(long rate, uint segments = 2000, uint percentLost = 0, bool isAfterPause = false) =>
-        _brake.Record(new TcpSample(rate, _segments += segments, _retransmissions += segments * percentLost / 100, 180_000, 150_000), isAfterPause);
+    [Fact]
+    public void Limit_WhenTheKernelHasMeasuredNothing_StillLetsBytesThrough()
+    {
+        _brake.Record(rate: 0, hasQueue: true, hasLoss: true);
+
+        Assert.Equal(16 * 1024u, _brake.Limit);
+    }
+
+    private void RunWithoutQueue(int steps)
+    {
+        for (var i = 0; i < steps; i++)
+            _brake.Record(_brake.Limit, hasQueue: false, hasLoss: true);
+    }
 }

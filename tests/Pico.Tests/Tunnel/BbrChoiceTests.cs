@@ -2,59 +2,173 @@ using Pico.Tunnel.Lines;
 
 namespace Pico.Tests.Tunnel;
 
+/// <summary>On a path of 40 ms. A tick is a millisecond, and rates are in Mbit/s.</summary>
 public sealed class BbrChoiceTests
 {
-    private const int Thin = 4096;
-    private const int Wide = 128 * 1024;
+    private const int Path = 40;
+    private const int Tick = 10;
+    private const double BytesInMegabit = 125_000;
+    private const double SegmentBytes = 1448;
 
-    private BbrChoice _choice;
-    private uint _segments;
-    private uint _retransmissions;
+    private readonly BbrChoice _choice = new(second: 1000);
+    private long _now;
+    private double _segments = uint.MaxValue - 1000.0; // the kernel's counter wraps around in each test
+    private double _retransmissions;
+    private int _changes;
 
     [Theory]
-    [InlineData(Thin, 10, 145, true)]
-    [InlineData(Thin, 10, 55, false)]
-    [InlineData(Thin, 1, 145, false)]
-    [InlineData(Wide, 10, 145, false)]
-    public void Bbr_IsLeft_OnlyOnAThinLineWhoseQueueItOverflows(int allowance, uint percentLost, uint roundTrip, bool isLeft)
+    [InlineData(10, 20)]
+    [InlineData(10, 300)]
+    [InlineData(50, 20)]
+    [InlineData(50, 100)]
+    public void Bbr_AloneOnALossyLine_EmptiesItsQueueAndKeepsItsSpeed(double line, double longestQueue)
     {
-        Run(seconds: 1, allowance, percentLost, roundTrip);
-        Assert.False(_choice.HasLeft);
+        var (queue, carried) = (longestQueue, 0.0);
+        while (_now < 60_000)
+        {
+            // Unbraked, it would keep the queue full.
+            var sent = Math.Min(1.25 * line, _choice.Limit / BytesInMegabit);
+            var delivered = queue > 0 ? line : Math.Min(sent, line);
+            queue = Math.Clamp(queue + (Tick * (sent - line) / line), 0, longestQueue);
+            carried += delivered * Tick;
+            Step(Math.Min(sent, delivered), percentLost: 1, queue);
+        }
 
-        Run(seconds: 60, allowance, percentLost, roundTrip);
-
-        Assert.Equal(isLeft, _choice.HasLeft);
+        Assert.Equal(0, _changes);
+        Assert.InRange(carried / _now, 0.9 * line, line);
     }
 
     [Theory]
-    [InlineData(Thin, 1, 130, true)]
-    [InlineData(Thin, 0, 52, true)]
-    [InlineData(Thin, 1, 52, false)]
-    [InlineData(Wide, 0, 130, false)]
-    public void Bbr_ThatWasLeft_IsTakenAgainForRandomLossOrAWideLine(int allowance, uint percentLost, uint roundTrip, bool staysLeft)
+    [InlineData(10, 15, 20)]
+    [InlineData(50, 1, 20)]
+    [InlineData(10, 0.5, 300)]
+    public void Bbr_BehindAQueueThatOthersKeepFull_IsLeftForGood(double rate, double percentLost, double queue)
     {
-        Run(seconds: 2, Thin, percentLost: 10, roundTrip: 145);
+        Run(seconds: 8, rate, percentLost, queue);
+        Assert.True(_choice.HasLeft);
 
-        Run(seconds: 60, allowance, percentLost, roundTrip);
+        Run(seconds: 300, rate / 3, percentLost: 0.5, queue);
+
+        Assert.Equal(1, _changes);
+    }
+
+    [Theory]
+    [InlineData(0, 300, 0)]
+    [InlineData(1, 0, 0)]
+    [InlineData(1, 12, 4)]
+    public void Bbr_WithoutLossBehindAQueue_IsNeitherBrakedNorLeft(double percentLost, double delay, uint jitter)
+    {
+        Run(seconds: 60, rate: 50, percentLost, delay, jitter);
+
+        Assert.Equal((0, BbrBrake.Off), (_changes, _choice.Limit));
+    }
+
+    [Fact]
+    public void Bbr_AfterOneBurstOfLoss_IsKept()
+    {
+        Run(seconds: 0.4, rate: 50, percentLost: 50, queue: 100);
+        Run(seconds: 60, rate: 50, percentLost: 1, queue: 0);
+
+        Assert.Equal((0, BbrBrake.Off), (_changes, _choice.Limit));
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(0, true)]
+    public void Bbr_ThatWasLeft_IsTakenAgainOnlyForLossWithoutAQueue(double percentLost, bool staysLeft)
+    {
+        Run(seconds: 4, rate: 10, percentLost: 1, queue: 20);
+
+        Run(seconds: 4, rate: 2.5, percentLost, queue: 0);
 
         Assert.Equal(staysLeft, _choice.HasLeft);
+    }
+
+    [Theory]
+    [InlineData(20, 875_000)]
+    [InlineData(0, BbrBrake.Off)]
+    public void Cubic_AfterALoss_IsHeldOnlyIfAQueueHasOverflowed(double queue, uint limit)
+    {
+        Run(seconds: 4, rate: 10, percentLost: 1, queue: 20);
+        Run(seconds: 4, rate: 10, percentLost: 0, queue);
+
+        Run(seconds: 0.2, rate: 10, percentLost: 2, queue);
+
+        Assert.Equal((true, limit), (_choice.HasLeft, _choice.Limit));
     }
 
     [Fact]
     public void Bbr_OnALineWithMuchRandomLoss_IsNotLeftASecondTime()
     {
-        Run(seconds: 2, Thin, percentLost: 5, roundTrip: 100);
-        Run(seconds: 2, Thin, percentLost: 5, roundTrip: 52);
+        RunUntilChange(rate: 50, percentLost: 5);
+        RunUntilChange(rate: 1, percentLost: 5);
+        Assert.InRange(_now, 0, 5000);
+        Assert.InRange(_choice.Limit / BytesInMegabit, 1, 2);
 
-        Run(seconds: 60, Thin, percentLost: 5, roundTrip: 100);
+        Run(seconds: 300, rate: 50, percentLost: 5, queue: 0);
 
-        Assert.False(_choice.HasLeft);
+        Assert.Equal((2, BbrBrake.Off), (_changes, _choice.Limit));
     }
 
-    /// <summary>On a path of 50 ms, with 200 segments a second.</summary>
-    private void Run(int seconds, int allowance, uint percentLost, uint roundTrip)
+    [Fact]
+    public void Bbr_AtAProviderThatDropsWithoutAQueue_IsTriedOnlyBrieflyOnceAMinute()
     {
-        for (var i = 0; i < seconds; i++)
-            _choice.Record(new TcpSample(0, _segments += 200, _retransmissions += 2 * percentLost, roundTrip * 1000, 50_000), allowance);
+        for (var i = 0; i < 3; i++)
+        {
+            Assert.InRange(RunUntilChange(rate: 5, percentLost: 6), 0, 1500);
+            Assert.InRange(RunUntilChange(rate: 3, percentLost: 2), 60_000, 65_000);
+        }
+    }
+
+    [Theory]
+    [InlineData(10, true)]
+    [InlineData(61, false)]
+    public void Bbr_ThatWasLeft_IsTakenAgainAfterALongRest(int seconds, bool staysLeft)
+    {
+        Run(seconds: 4, rate: 10, percentLost: 1, queue: 20);
+
+        _now += seconds * 1000;
+        Step(rate: 10, percentLost: 0, queue: 0);
+
+        Assert.Equal(staysLeft, _choice.HasLeft);
+    }
+
+    [Theory]
+    [InlineData(0, 100)]
+    [InlineData(300, 340)]
+    public void IsDue_AfterARoundTrip_ButAtMostTenTimesASecond(double queue, long step)
+    {
+        Step(rate: 10, percentLost: 0, queue);
+
+        Assert.False(_choice.IsDue(_now + step - 1));
+        Assert.True(_choice.IsDue(_now + step + 1));
+    }
+
+    /// <summary>Gives the milliseconds until the algorithm changes on a line without a queue.</summary>
+    private long RunUntilChange(double rate, double percentLost)
+    {
+        var (start, changes) = (_now, _changes);
+        while (_changes == changes && _now - start < 300_000)
+            Step(rate, percentLost, queue: 0);
+        return _now - start;
+    }
+
+    private void Run(double seconds, double rate, double percentLost, double queue, uint jitter = 0)
+    {
+        for (var end = _now + (seconds * 1000); _now < end;)
+            Step(rate, percentLost, queue, jitter);
+    }
+
+    private void Step(double rate, double percentLost, double queue, uint jitter = 0)
+    {
+        var segments = rate * BytesInMegabit * Tick / 1000 / SegmentBytes;
+        (_now, _segments, _retransmissions) = (_now + Tick, _segments + segments, _retransmissions + (segments * percentLost / 100));
+        if (!_choice.IsDue(_now))
+            return;
+        var hadLeft = _choice.HasLeft;
+        var sample = new TcpSample(
+            (long)(rate * BytesInMegabit), unchecked((uint)(long)_segments), (uint)_retransmissions, (uint)((Path + queue) * 1000), Path * 1000, jitter * 1000);
+        _choice.Record(sample, _now);
+        _changes += hadLeft == _choice.HasLeft ? 0 : 1;
     }
 }
