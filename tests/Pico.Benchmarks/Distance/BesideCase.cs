@@ -77,7 +77,7 @@ internal sealed record BesideCase(double Megabits, Transfer Transfer, int Count)
         await EchoAsync(open, cancellationToken);
         await RequestAsync(cancellationToken);
 
-        await using var bulk = new Bulk(route, Transfer, Count);
+        await using var bulk = new Bulk(route, route.Http(), Transfer, Count);
         await Task.Delay(WarmUp, route.Time, cancellationToken);
         var rate = bulk.MeasureRateAsync(Duration, cancellationToken);
         var samples = await Task.WhenAll(

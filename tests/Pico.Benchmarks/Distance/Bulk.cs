@@ -12,16 +12,17 @@ internal sealed class Bulk : IAsyncDisposable
     private readonly LineClient _client;
     private readonly Task[] _transfers;
 
-    public Bulk(Route route, Transfer transfer, int count)
+    /// <summary>Starts the transfers, and owns <paramref name="client"/>.</summary>
+    public Bulk(Route route, LineClient client, Transfer transfer, int count)
     {
-        (_route, _transfer, _client) = (route, transfer, route.Http());
+        (_route, _transfer, _client) = (route, transfer, client);
         _transfers = [.. Enumerable.Range(0, count).Select(_ => _client.TransferAsync(transfer, Endless, _stop.Token))];
     }
 
     /// <summary>How many of the transfers have broken.</summary>
     public int Failures => _transfers.Count(transfer => transfer.IsCompleted);
 
-    private long ArrivedBytes => _transfer == Transfer.Upload ? _route.Service.ReceivedBytes : _client.ReceivedBytes;
+    private long ArrivedBytes => _transfer == Transfer.Upload ? _route.Service.ReceivedBytes(_client.UploadPath) : _client.ReceivedBytes;
 
     /// <summary>What arrives in the next <paramref name="duration"/>, in Mbit/s.</summary>
     public async Task<double> MeasureRateAsync(TimeSpan duration, CancellationToken cancellationToken)

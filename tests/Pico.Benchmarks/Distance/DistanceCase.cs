@@ -20,6 +20,14 @@ internal abstract record DistanceCase(string Name, LineShape Shape)
         new LossCase(1, 3),
         new LossCase(8, null) { WithoutBbr = true },
         new LossCase(1, null) { WithoutBbr = true },
+        new SharedCase(new(40, 10, QueueMilliseconds: 20), Transfer.Download, IsPicoFirst: false),
+        new SharedCase(new(40, 10, QueueMilliseconds: 20), Transfer.Upload, IsPicoFirst: true),
+        new SharedCase(new(40, 10, QueueMilliseconds: 100), Transfer.Upload, IsPicoFirst: false),
+        new SharedCase(new(40, 10, QueueMilliseconds: 300), Transfer.Download, IsPicoFirst: true),
+        new SharedCase(new(40, 50, QueueMilliseconds: 20), Transfer.Download, IsPicoFirst: true),
+        new SharedCase(new(40, 50, QueueMilliseconds: 20), Transfer.Upload, IsPicoFirst: false),
+        new SharedCase(new(40, 50, QueueMilliseconds: 100), Transfer.Upload, IsPicoFirst: true),
+        new SharedCase(new(40, 50, QueueMilliseconds: 300), Transfer.Download, IsPicoFirst: false),
         .. new LineShape[] { new(50, 2), new(150, 20), new(150, 100) }.SelectMany(shape => new CleanCase[]
         {
             new(shape, Transfer.Download), new(shape, Transfer.Upload),
@@ -33,6 +41,9 @@ internal abstract record DistanceCase(string Name, LineShape Shape)
 
     /// <summary>About how many Mbit/s both routes carry together. The case's CPU grows with that.</summary>
     public virtual double Traffic => 2 * Shape.Megabits;
+
+    /// <summary>The Pico on the route that <paramref name="setup"/> is compared with; null if that route is direct.</summary>
+    public virtual PicoSetup? Reference(PicoSetup setup) => null;
 
     /// <summary>Measures both routes, and compares them.</summary>
     public abstract Task<Figure[]> RunAsync(Route direct, Route pico, CancellationToken cancellationToken);

@@ -42,7 +42,7 @@ internal sealed class DistanceRun(PicoSetup setup, TimeProvider time, Action<str
 
     private async Task<CaseResult> RunAsync(DistanceCase @case, CancellationToken cancellationToken)
     {
-        await using var direct = await StartAsync(@case, null, cancellationToken);
+        await using var direct = await StartAsync(@case, @case.Reference(setup), cancellationToken);
         await using var pico = await StartAsync(@case, setup with { WithoutBbr = setup.WithoutBbr || @case.WithoutBbr }, cancellationToken);
         say($"{@case.Name} runs in {pico.Line.Cloud.Name} and {pico.Line.Site.Name}");
         var figures = await MeasureAsync(@case, direct, pico, cancellationToken);

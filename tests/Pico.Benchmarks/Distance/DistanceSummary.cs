@@ -6,7 +6,7 @@ namespace Pico.Benchmarks.Distance;
 internal static class DistanceSummary
 {
     private static readonly string[] Shown =
-        ["beside-0.5-download-8", "beside-2-download-8", "loss-1", "loss-8", "loss-8-cubic", "clean-100-download"];
+        ["beside-0.5-download-8", "beside-2-download-8", "loss-1", "loss-8", "loss-8-cubic", "shared-10-20-download", "clean-100-download"];
 
     /// <summary>The first figure of some cases.</summary>
     public static string Of(IReadOnlyList<CaseResult> results)

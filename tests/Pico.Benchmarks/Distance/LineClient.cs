@@ -25,6 +25,9 @@ internal sealed class LineClient : IDisposable
         _http = new(handler) { BaseAddress = new($"http://{_address}/"), Timeout = Timeout.InfiniteTimeSpan };
     }
 
+    /// <summary>Where its uploads go. The service counts each path by itself.</summary>
+    public string UploadPath { get; } = $"/{Guid.NewGuid():N}";
+
     /// <summary>How much of all downloads it has read.</summary>
     public long ReceivedBytes => Volatile.Read(ref _receivedBytes);
 
@@ -46,7 +49,7 @@ internal sealed class LineClient : IDisposable
 
     /// <summary>Moves so many bytes to or from the <see cref="SiteService"/>. It ends when the last one has arrived.</summary>
     public Task TransferAsync(Transfer transfer, long bytes, CancellationToken cancellationToken) =>
-        transfer == Transfer.Upload ? UploadAsync("/", bytes, cancellationToken) : DownloadAsync(bytes, cancellationToken);
+        transfer == Transfer.Upload ? UploadAsync(UploadPath, bytes, cancellationToken) : DownloadAsync(bytes, cancellationToken);
 
     public async Task UploadAsync(string path, long bytes, CancellationToken cancellationToken)
     {

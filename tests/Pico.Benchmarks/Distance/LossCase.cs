@@ -5,6 +5,12 @@ namespace Pico.Benchmarks.Distance;
 /// <param name="Goal">The least ratio to the direct rate; null if the figure only informs.</param>
 internal sealed record LossCase(int Count, double? Goal) : DistanceCase($"loss-{Count}{(Goal is null ? "-cubic" : "")}", new(50, 50, LossPercent: 1))
 {
+    /// <summary>The Mbit/s of version 0.3.0, whose BBR gave way to nobody. The line sets this figure, not the machine.</summary>
+    private const double Unbraked = 46;
+
+    /// <summary>Sharing a line fairly may cost no more than a fifth of that.</summary>
+    private const double LeastPercent = 80;
+
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(20);
 
     // CUBIC gets about 3 Mbit/s for each connection here.
@@ -14,12 +20,19 @@ internal sealed record LossCase(int Count, double? Goal) : DistanceCase($"loss-{
     {
         var rates = await Task.WhenAll(MeasureAsync(direct, cancellationToken), MeasureAsync(pico, cancellationToken));
         var what = $"{Words(Transfer.Download, Count)}{(WithoutBbr ? " without BBR" : "")}, Mbit/s";
-        return [Goal is { } goal ? Figure.AtLeast(what, rates[0], rates[1], goal) : new(what, rates[0], rates[1])];
+        if (Goal is not { } goal)
+            return [new(what, rates[0], rates[1])];
+        var percent = 100 * rates[1] / Unbraked;
+        return
+        [
+            Figure.AtLeast(what, rates[0], rates[1], goal),
+            new($"– of the {Unbraked} Mbit/s of version 0.3.0, %", null, percent, $"≥ {LeastPercent}", percent >= LeastPercent),
+        ];
     }
 
     private async Task<double> MeasureAsync(Route route, CancellationToken cancellationToken)
     {
-        await using var bulk = new Bulk(route, Transfer.Download, Count);
+        await using var bulk = new Bulk(route, route.Http(), Transfer.Download, Count);
         var rate = await bulk.MeasureRateAsync(Duration, cancellationToken);
         return bulk.Failures == 0 ? rate : throw new IOException($"{bulk.Failures} downloads broke.");
     }

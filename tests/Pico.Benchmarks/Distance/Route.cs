@@ -44,6 +44,9 @@ internal sealed class Route : IAsyncDisposable
     /// <summary>A new client of the HTTP service, by way of a TCP endpoint. Its connection is one stream, as that of a database pool is.</summary>
     public LineClient Tcp() => Client(PicoOverLine.TcpPort, SiteService.HttpPort);
 
+    /// <summary>A new client of the HTTP service that shares the line with Pico, but does not use it.</summary>
+    public LineClient Direct() => new(Line.Cloud, Line.PublicHost, SiteService.HttpPort);
+
     /// <summary>A new client of the echo.</summary>
     public LineClient Echo() => Client(PicoOverLine.EchoPort, SiteService.EchoPort);
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
@@ -22,7 +23,7 @@ internal sealed class SiteService : IAsyncDisposable
     private const int SmallBuffer = 64 * 1024;
 
     private readonly WebApplication _app;
-    private long _receivedBytes;
+    private readonly ConcurrentDictionary<string, long> _receivedBytes = [];
 
     public SiteService(NetworkSpace site)
     {
@@ -48,8 +49,8 @@ internal sealed class SiteService : IAsyncDisposable
         _app.Run(AnswerAsync);
     }
 
-    /// <summary>How much of all uploads it has read.</summary>
-    public long ReceivedBytes => Volatile.Read(ref _receivedBytes);
+    /// <summary>How much of all uploads to <paramref name="path"/> it has read.</summary>
+    public long ReceivedBytes(string path) => _receivedBytes.GetValueOrDefault(path);
 
     public Task StartAsync(CancellationToken cancellationToken) => _app.StartAsync(cancellationToken);
 
@@ -72,7 +73,7 @@ internal sealed class SiteService : IAsyncDisposable
         {
             var buffer = new byte[SmallBuffer];
             for (int read; (read = await context.Request.Body.ReadAsync(buffer, context.RequestAborted)) > 0;)
-                Interlocked.Add(ref _receivedBytes, read);
+                _receivedBytes.AddOrUpdate(context.Request.Path.Value!, static (_, more) => more, static (_, sum, more) => sum + more, (long)read);
         }
         else
         {

@@ -4,6 +4,7 @@ namespace Pico.Benchmarks.Lines;
 internal sealed class Bottleneck(LineShape shape, Random random)
 {
     private readonly TimeSpan _delay = TimeSpan.FromMilliseconds(shape.RoundTripMilliseconds / 2.0);
+    private readonly TimeSpan _queue = TimeSpan.FromMilliseconds(shape.QueueMilliseconds);
     private TimeSpan _freeAt;
 
     /// <summary>When a packet that enters <paramref name="now"/> arrives at the far end; null if it never does.</summary>
@@ -11,7 +12,7 @@ internal sealed class Bottleneck(LineShape shape, Random random)
     {
         // The queue counts bytes, so a small packet can fit where a large one does not.
         var sentAt = (_freeAt > now ? _freeAt : now) + shape.TimeFor(bytes);
-        if (sentAt - now > LineShape.Queue)
+        if (sentAt - now > _queue)
             return null;
         _freeAt = sentAt;
         return random.NextDouble() * 100 < shape.LossPercent ? null : _freeAt + _delay;

@@ -4,10 +4,10 @@ namespace Pico.Benchmarks.Lines;
 /// <param name="RoundTripMilliseconds">The round trip of the empty line.</param>
 /// <param name="Megabits">The rate in Mbit/s, of whole IP packets.</param>
 /// <param name="LossPercent">The share of packets that are lost at random.</param>
-internal sealed record LineShape(int RoundTripMilliseconds, double Megabits, double LossPercent = 0)
+/// <param name="QueueMilliseconds">The line drops a packet that it could not send within this time.</param>
+internal sealed record LineShape(int RoundTripMilliseconds, double Megabits, double LossPercent = 0, int QueueMilliseconds = LineShape.UsualQueue)
 {
-    /// <summary>The line drops a packet that it could not send within this time.</summary>
-    public static TimeSpan Queue { get; } = TimeSpan.FromMilliseconds(100);
+    private const int UsualQueue = 100;
 
     /// <summary>How long the line takes to send so many bytes.</summary>
     public TimeSpan TimeFor(long bytes) => TimeSpan.FromMicroseconds(bytes * 8 / Megabits);
@@ -15,5 +15,8 @@ internal sealed record LineShape(int RoundTripMilliseconds, double Megabits, dou
     /// <summary>How many bytes the line sends in this time.</summary>
     public long BytesIn(TimeSpan time) => (long)(time.TotalMicroseconds * Megabits / 8);
 
-    public override string ToString() => $"{RoundTripMilliseconds} ms, {Megabits} Mbit/s" + (LossPercent > 0 ? $", {LossPercent} % loss" : "");
+    public override string ToString() =>
+        $"{RoundTripMilliseconds} ms, {Megabits} Mbit/s"
+        + (LossPercent > 0 ? $", {LossPercent} % loss" : "")
+        + (QueueMilliseconds != UsualQueue ? $", queue of {QueueMilliseconds} ms" : "");
 }
