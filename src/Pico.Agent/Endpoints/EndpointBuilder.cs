@@ -116,7 +116,7 @@ internal sealed class EndpointBuilder
                 break;
             case "until":
                 var isTime = Timestamp.TryParse(value, out var until);
-                _until = isTime ? until : null;
+                _until = isTime && !(_until < until) ? until : _until; // given twice, the earlier one holds
                 error = isTime ? null : $"until is \"{value}\": give {Timestamp.Rule}";
                 break;
             default:

@@ -28,4 +28,9 @@ public sealed class WeakenedRestrictionTests
     [InlineData("web/80?max-streams=9&max-streams=1")]
     public void MaxStreams_GivenTwice_IsTheLesser(string endpoint) =>
         Assert.Equal(1, Assert.Single(EndpointSpecParser.Parse([endpoint], [])).Policy.MaxStreams);
+
+    [Theory]
+    [InlineData("web/80?until=2030-01-01T00:00Z&until=2099-01-01T00:00Z")]
+    [InlineData("web/80?until=2099-01-01T00:00Z&until=2030-01-01T00:00Z")]
+    public void Until_GivenTwice_IsTheEarlier(string endpoint) => Assert.Equal(2030, Assert.Single(EndpointSpecParser.Parse([endpoint], [])).Until?.Year);
 }
