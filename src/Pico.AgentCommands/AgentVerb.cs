@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Pico.Agent;
 using Pico.Agent.Local;
+using Pico.Agent.Net;
 using Pico.AgentCommands.Endpoints;
 using Pico.AgentCommands.Logs;
 using Pico.Configuration.Commands;
@@ -12,6 +13,9 @@ public static class AgentVerb
 {
     /// <summary>How long a second signal waits for the last lines of the connection log.</summary>
     internal static readonly TimeSpan HaltTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>True if the process runs nothing but one verb, so that the agent may change what holds for all of it.</summary>
+    public static bool OwnsProcess { get; set; }
 
     /// <summary>Makes the verb for <paramref name="program"/>.</summary>
     public static Verb Create(string program) => new Verb<AgentSettings>(
@@ -41,6 +45,9 @@ public static class AgentVerb
 
     private static async Task<int> RunAsync(AgentSettings settings, VerbContext context)
     {
+        // Before any thread starts. An endpoint or a proxy that needs the system's authorities later still gets them.
+        if (OwnsProcess && !settings.Agent.ServerTls.TrustsSystem && !settings.Agent.Endpoints.Any(endpoint => endpoint.Tls is { TrustsSystem: true }))
+            SystemAuthorities.Hide();
         WarmUp.Agent();
         using var loggers = Logging.Start(settings.Log, context);
         if (context.ConfigFile is { } file && settings.Agent.StatusSocket.Length > 0)

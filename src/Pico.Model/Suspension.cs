@@ -1,3 +1,5 @@
+using Pico.Options.Customers;
+
 namespace Pico.Model;
 
 /// <summary>The words for a suspension. Released nodes and stored statuses have only these words, so readers recognize a suspension by them.</summary>
@@ -6,7 +8,7 @@ public static class Suspension
     /// <summary>Stands in for a reason that names a suspension which is over.</summary>
     public const string Lifted = "Its suspension was lifted. A running agent is back within 15 s, or within a minute if it is older than 0.3.0.";
 
-    private const string Words = "is suspended; the server's operator can lift that";
+    private const string Words = CustomerSecret.Suspended;
 
     /// <summary>What a suspended customer's agent is told.</summary>
     public static string Explain(string customer) => $"the customer {customer} {Words}";

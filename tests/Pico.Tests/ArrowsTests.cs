@@ -25,7 +25,7 @@ public sealed partial class ArrowsTests
     };
 
     // Each uses only what is to its right.
-    private static readonly string[] ServerRooms = ["Hosting", "Admin", "Tcp", "Proxy", "Cluster", "Observing", "Upstreams", "Auth", "Limits", "Tls", "Node", "Errors"];
+    private static readonly string[] ServerRooms = ["Hosting", "Admin", "Tcp", "Proxy", "Cluster", "Observing", "Upstreams", "Auth", "Tls", "Limits", "Node", "Errors"];
 
     [Fact]
     public void Projects_ReferenceOnlyWhatTheirRoomMayKnow()

@@ -24,7 +24,7 @@ internal readonly record struct AnswerHead(string Status, string[] Lines)
             if (await stream.ReadAsync(head.AsMemory(length, 1), cancellationToken) == 0)
             {
                 var when = length == start ? "without an answer" : "within its answer";
-                throw new TunnelException(TunnelError.TransportLost, $"{who} closed the connection {when}");
+                throw DialRefusalException.Create(TunnelError.TransportLost, length == 0 ? DialCause.NoAnswer : null, $"{who} closed the connection {when}");
             }
 
             length++;

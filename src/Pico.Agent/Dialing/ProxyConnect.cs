@@ -18,13 +18,24 @@ internal static class ProxyConnect
         await stream.FlushAsync(cancellationToken);
         var answer = await AnswerHead.ReadAsync(stream, $"the proxy {proxy}", cancellationToken);
         if (answer.Status[0] != '2')
-            throw new TunnelException(TunnelError.TransportLost, $"the proxy {proxy} does not connect to {target}: {Reason(answer, proxy)}");
+        {
+            var cause = CauseOf(answer);
+            var message = $"the proxy {proxy} does not connect to {target}: {Reason(answer, cause, proxy)}";
+            throw DialRefusalException.Create(TunnelError.TransportLost, cause, message);
+        }
     }
 
-    private static string Reason(AnswerHead answer, HttpProxy proxy) => answer.Status switch
+    private static DialCause? CauseOf(AnswerHead answer) => answer.Status switch
     {
-        "407" when Schemes(answer) is [_, ..] schemes && !schemes.Contains("Basic", StringComparer.OrdinalIgnoreCase) =>
-            $"it offers only {string.Join(" and ", schemes)} for the login (HTTP 407), and Pico speaks only Basic. "
+        "407" when Schemes(answer) is [_, ..] schemes && !schemes.Contains("Basic", StringComparer.OrdinalIgnoreCase) => DialCause.ProxyLoginScheme,
+        "407" or "401" => DialCause.ProxyLogin,
+        _ => null,
+    };
+
+    private static string Reason(AnswerHead answer, DialCause? cause, HttpProxy proxy) => answer.Status switch
+    {
+        _ when cause == DialCause.ProxyLoginScheme =>
+            $"it offers only {string.Join(" and ", Schemes(answer))} for the login (HTTP 407), and Pico speaks only Basic. "
             + "Run a local helper proxy that logs in, such as Px or Cntlm, and give that as --http-proxy",
         "407" when proxy.Authorization is null => "it wants a user and password (HTTP 407), given as user:password@ in its URL",
         "407" or "401" => $"it refuses the user and password of its URL (HTTP {answer.Status})", // Tinyproxy says 401

@@ -21,6 +21,9 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
     /// <summary>TCP's congestion control for its connections.</summary>
     public string Congestion { get; init; } = CongestionControl.Default;
 
+    /// <summary>How servers are trusted, and what is shown to them.</summary>
+    public TlsSettings Tls => tls;
+
     /// <summary>How long a connect may take, for each address.</summary>
     public TimeSpan ConnectTimeout => connectTimeout;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Pico.Options.Customers;
 using Pico.Options.Net;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -34,6 +35,7 @@ internal static class UpgradeRefusal
     {
         var (error, text) = (answer.Status, code) switch
         {
+            (_, RefusedCertificateException.ClientCode) => (TunnelError.TransportLost, $"refuses the connection{detail}"),
             ("401", "token_expired") => (TunnelError.TokenExpired, $"says that the token has expired{Reason(answer)}"),
             ("401", _) when !hasToken =>
                 (TunnelError.Unauthorized, $"wants a token, and none was given: use --token-file or --token (HTTP 401){Reason(answer)}"),
@@ -45,7 +47,10 @@ internal static class UpgradeRefusal
             ("503", _) => (TunnelError.Draining, $"is not available (HTTP 503){detail}"),
             var (status, _) => (TunnelError.TransportLost, $"refuses the tunnel (HTTP {status}, {Cut(code ?? "")}){detail}"),
         };
-        return new(error, $"{server.Authority} {text}");
+        DialCause? cause = code == RefusedCertificateException.ClientCode ? DialCause.ClientCertificate
+            : Reason(answer).Contains(CustomerSecret.Suspended, StringComparison.Ordinal) ? DialCause.Suspended
+            : null;
+        return DialRefusalException.Create(error, cause, $"{server.Authority} {text}");
     }
 
     private static TunnelException OfIntermediary(AnswerHead answer, Uri server, string path)

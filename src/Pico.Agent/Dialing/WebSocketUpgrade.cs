@@ -1,8 +1,11 @@
 using System.Globalization;
 using System.Text;
+using Pico.Agent.Endpoints;
+using Pico.Agent.Net;
 using Pico.Options.Net;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Tls;
 
 namespace Pico.Agent.Dialing;
 
@@ -18,9 +21,11 @@ internal static class WebSocketUpgrade
     private const string AcceptSuffix = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 
     /// <summary>Throws <see cref="TunnelException"/> when the server answers with anything but the upgrade that was asked for.</summary>
-    /// <remarks>It tells the node <paramref name="certificateEnd"/>, since only agents see the certificate of an ingress.</remarks>
+    /// <remarks>It tells the node <paramref name="certificateEnd"/>, since only agents see the certificate of an ingress.
+    /// With the <paramref name="tls"/> of the connection, it names a client certificate that the far end has refused without an answer.</remarks>
     public static async Task UpgradeAsync(
-        Stream stream, Uri server, string path, string token, CancellationToken cancellationToken, DateTimeOffset? certificateEnd = null)
+        Stream stream, Uri server, string path, string token, CancellationToken cancellationToken, DateTimeOffset? certificateEnd = null,
+        TlsSettings? tls = null)
     {
         var key = NewKey();
         var request = new StringBuilder()
@@ -31,9 +36,21 @@ internal static class WebSocketUpgrade
             .Append(token.Length > 0 ? $"Authorization: Bearer {token}\r\n" : "")
             .Append(certificateEnd is { } end ? string.Create(CultureInfo.InvariantCulture, $"Pico-Certificate-End: {end.ToUnixTimeSeconds()}\r\n") : "")
             .Append("\r\n");
-        await stream.WriteAsync(Encoding.ASCII.GetBytes(request.ToString()), cancellationToken);
-        await stream.FlushAsync(cancellationToken);
-        var answer = await AnswerHead.ReadAsync(stream, server.Authority, cancellationToken);
+        AnswerHead answer;
+        try
+        {
+            await stream.WriteAsync(Encoding.ASCII.GetBytes(request.ToString()), cancellationToken);
+            await stream.FlushAsync(cancellationToken);
+            answer = await AnswerHead.ReadAsync(stream, server.Authority, cancellationToken);
+        }
+        catch (IOException e) when (server.Scheme == "wss" && tls is not null && e is not TunnelException { Error: TunnelError.ProtocolError })
+        {
+            await HandshakeStream.OnPool(); // the certificate's files are read
+            if (FindCertificateRefusal(e, tls) is { } refusal)
+                throw DialRefusalException.Create(TunnelError.TransportLost, DialCause.ClientCertificate, $"TLS with {server.Authority} failed: {refusal}");
+            throw;
+        }
+
         if (answer.Status != "101")
             throw await UpgradeRefusal.ExplainAsync(answer, stream, server, path, hasToken: token.Length > 0, cancellationToken);
         if (answer.Header("sec-websocket-accept") != Accept(key))
@@ -41,6 +58,11 @@ internal static class WebSocketUpgrade
         if (answer.Header("sec-websocket-protocol") is not (null or SubProtocol))
             throw new TunnelException(TunnelError.ProtocolError, $"{server.Authority} chose another sub-protocol than {SubProtocol}");
     }
+
+    // Balancers send an alert. The proxy port and servers up to 0.3.0 just close, so only a flaw of the certificate points to it.
+    private static string? FindCertificateRefusal(IOException failure, TlsSettings tls) =>
+        TlsAdvice.Server.FindClientRefusal(failure, tls)
+        ?? (ClientCertificate.FindFlaw(tls, TimeProvider.System.GetUtcNow()) is { } flaw ? $"it closes the connection without an answer, and {flaw}" : null);
 
     /// <summary>Sixteen bytes that no cache on the way has seen (RFC 6455 section 10.3): nothing secret, so a random GUID does.</summary>
     private static string NewKey() => Convert.ToBase64String(Guid.NewGuid().ToByteArray());

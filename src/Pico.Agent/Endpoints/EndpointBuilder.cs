@@ -1,4 +1,5 @@
 using System.Globalization;
+using Pico.Agent.Dialing;
 using Pico.Agent.Proxying;
 using Pico.Options;
 using Pico.Options.Endpoints;
@@ -16,7 +17,7 @@ internal sealed class EndpointBuilder
     /// <summary>The settings' names. <see cref="TrySet"/> takes no other.</summary>
     public static IReadOnlyList<string> Settings { get; } =
     [
-        "ca", "server-name", "insecure", "ciphers",
+        "ca", "server-name", "insecure", "ciphers", "client-certificate", "client-key",
         "health", "health-interval", "health-timeout", "healthy-threshold", "unhealthy-threshold",
         .. EndpointPolicy.Names,
         "allow", "until",
@@ -76,6 +77,13 @@ internal sealed class EndpointBuilder
                 _tls = _tls with { CaFile = value };
                 _firstTlsKey ??= key;
                 error = value.Length == 0 ? "ca is empty: give the path of a PEM file" : null;
+                break;
+            case "client-certificate" or "client-key":
+                _tls = key == "client-key" ? _tls with { KeyFile = value } : _tls with { CertificateFile = value };
+                _firstTlsKey ??= key;
+                error = value.Length == 0 ? $"{key} is empty: give the path of a PEM file"
+                    : value.Contains("-----BEGIN", StringComparison.Ordinal) || TokenSource.IsSecret(value) ? $"{key} is a file's content: give its path"
+                    : null;
                 break;
             case "server-name":
                 _tls = _tls with { ServerName = value };
@@ -143,6 +151,8 @@ internal sealed class EndpointBuilder
             error = $"{key} is not for a proxy, which has no service of its own";
         else if (_firstTlsKey is not null && !address.UsesTls)
             error = $"{_firstTlsKey} is for https services only: begin the address with https://, or with h2:// for HTTP/2";
+        else if (_tls.CertificateFile.Length > 0 != _tls.KeyFile.Length > 0)
+            error = "client-certificate and client-key belong together: give both, also if one file has the certificate and its key";
         else if (_firstHealthKey is not null && !_checksHealth)
             error = $"{_firstHealthKey} is given without health: add health=tcp or health=/path";
         else if (_checksHealth && _health.Path.Length > 0 && address.Protocol != EndpointProtocol.Http)

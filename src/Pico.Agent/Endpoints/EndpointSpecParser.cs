@@ -1,3 +1,4 @@
+using Pico.Agent.Dialing;
 using Pico.Options;
 using Pico.Options.Net;
 
@@ -11,8 +12,8 @@ namespace Pico.Agent.Endpoints;
 /// <c>http://</c> (the default), <c>https://</c> (HTTP/1.1, the agent speaks TLS to the service), <c>h2c://</c> (HTTP/2 without TLS, gRPC),
 /// <c>h2://</c> (HTTP/2, the agent speaks TLS), <c>tcp://</c>. With <c>proxy://</c>, clients choose among the destinations of <c>allow</c>.</para>
 /// <para><c>SETTINGS</c> are written as in a URL, <c>?key=value&amp;key=value</c>, with percent-encoding where a value has <c>,</c> <c>&amp;</c>
-/// <c>%</c>: <c>ca</c> (PEM file), <c>server-name</c>, <c>insecure=true</c>, <c>ciphers=legacy</c> (with TLS),
-/// <c>allow</c>, <c>until</c>, and <c>health</c> (<c>tcp</c> or an HTTP path),
+/// <c>%</c>: <c>ca</c> (PEM file), <c>server-name</c>, <c>insecure=true</c>, <c>ciphers=legacy</c>,
+/// <c>client-certificate</c> and <c>client-key</c> (with TLS), <c>allow</c>, <c>until</c>, and <c>health</c> (<c>tcp</c> or an HTTP path),
 /// <c>health-interval</c>, <c>health-timeout</c>, <c>healthy-threshold</c>, <c>unhealthy-threshold</c>, and those of <see cref="Options.Endpoints.EndpointPolicy"/>.</para>
 /// </remarks>
 public static class EndpointSpecParser
@@ -111,6 +112,8 @@ public static class EndpointSpecParser
                 : (setting, "");
             if (!builder.TrySet(key, value, out var error))
                 (shown, error) = (UrlText.HideQuery(text), $"\"{key}\" is no setting: give {EndpointBuilder.SettingNames}");
+            else if (TokenSource.IsSecret(value))
+                shown = UrlText.HideQuery(text);
             Report(error);
         }
 

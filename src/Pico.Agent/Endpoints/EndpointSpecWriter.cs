@@ -18,6 +18,8 @@ internal static class EndpointSpecWriter
             Add("server-name", tls.ServerName, tls.ServerName.Length > 0);
             Add("insecure", "true", tls.Insecure);
             Add("ciphers", "legacy", tls.OffersLegacyCiphers);
+            Add("client-certificate", tls.CertificateFile, tls.CertificateFile.Length > 0);
+            Add("client-key", tls.KeyFile, tls.KeyFile.Length > 0);
         }
 
         if (spec.Health is { } health)

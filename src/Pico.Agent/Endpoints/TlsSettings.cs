@@ -27,6 +27,9 @@ public sealed record TlsSettings
     /// <summary>Older cipher suites are offered too: without forward secrecy, or with CBC and SHA-1. Default false.</summary>
     public bool OffersLegacyCiphers { get; init; }
 
+    /// <summary>True if the server's certificate is checked by the system's authorities.</summary>
+    internal bool TrustsSystem => !Insecure && CaFile.Length == 0 && CaPem.Length == 0;
+
     /// <summary>What does not fit together, in words; null when nothing is wrong.</summary>
     public string? Problem => Array.Exists([CaFile, CertificateFile, KeyFile], Dialing.TokenSource.IsSecret)
         ? "a key or a token stands in the place of a TLS file; give the path of a file"

@@ -29,12 +29,10 @@ internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time)
         return new TlsConnection(socket, tls, isHttp2 ? new Http2Scheme() : null);
     }
 
-    /// <summary>Throws if the service takes no connection. A service without TLS does not notice the try (<see cref="SilentProbe"/>).</summary>
+    /// <summary>Throws if the service's port takes no connection. The service does not notice the try (<see cref="SilentProbe"/>).</summary>
     public async Task ProbeAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        using IDisposable connection = spec.Tls is null
-            ? await ConnectAsync(timeout, SilentProbe.Prepare, cancellationToken)
-            : await ConnectAsync(timeout, cancellationToken);
+        using var socket = await ConnectAsync(timeout, SilentProbe.Prepare, cancellationToken);
     }
 
     private async ValueTask<Socket> ConnectAsync(TimeSpan timeout, Action<Socket>? prepare, CancellationToken cancellationToken)

@@ -3,10 +3,16 @@ using System.Net.Sockets;
 using System.Text;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Forwarding;
+using Pico.Agent.Net;
 using Pico.Options;
 using Pico.Options.Net;
 
 namespace Pico.Agent.Health;
+
+/// <summary>What is wrong with a service.</summary>
+/// <param name="Text">The cause in words.</param>
+/// <param name="Tls">Why TLS has failed; null if something else has.</param>
+internal sealed record HealthFailure(string Text, TlsFault? Tls = null);
 
 /// <summary>One check of a service: a connect, or a <c>GET</c> if a path is given. Only 2xx is good: a dead service may still redirect.</summary>
 internal static class HealthCheck
@@ -15,14 +21,21 @@ internal static class HealthCheck
     private const int StatusLineStart = 12;
     private const int MaxInterimHeads = 16 * 1024;
 
+    private static readonly TimeSpan AlertWait = TimeSpan.FromSeconds(1);
+
     /// <summary>Gives null if the service is well, else what is wrong. Throws only when <paramref name="cancellationToken"/> fires.</summary>
-    public static async Task<string?> RunAsync(Endpoint endpoint, HealthCheckSettings settings, TimeProvider time, CancellationToken cancellationToken)
+    public static async Task<string?> RunAsync(Endpoint endpoint, HealthCheckSettings settings, TimeProvider time, CancellationToken cancellationToken) =>
+        (await FindFailureAsync(endpoint, settings, time, cancellationToken))?.Text;
+
+    /// <summary>The same, with the cause of a failure of TLS.</summary>
+    public static async Task<HealthFailure?> FindFailureAsync(
+        Endpoint endpoint, HealthCheckSettings settings, TimeProvider time, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(settings.Timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            if (settings.Path.Length == 0)
+            if (settings.Path.Length == 0 && endpoint.Spec.Tls is null)
             {
                 await endpoint.Connector.ProbeAsync(settings.Timeout, either.Token);
                 return null;
@@ -30,14 +43,38 @@ internal static class HealthCheck
 
             using var service = await endpoint.Connector.ConnectAsync(settings.Timeout, either.Token);
             using var abort = either.Token.UnsafeRegister(static s => ((ServiceConnection)s!).Abort(), service);
-            return await GetAsync(service, endpoint.Spec, settings.Path);
+            if (settings.Path.Length > 0)
+                return await GetAsync(service, endpoint.Spec, settings.Path) is { } failure ? new(failure) : null;
+            await WaitForAlertAsync(service, time);
+            return null;
         }
         catch (Exception e)
         {
             cancellationToken.ThrowIfCancellationRequested();
             var isResolverSilent = e is SocketException { SocketErrorCode: SocketError.TryAgain };
             var isLate = e is TimeoutException || (timeout.IsCancellationRequested && !isResolverSilent);
-            return isLate ? $"no answer within {settings.Timeout.TotalSeconds:0.#} s" : Cause.Of(e);
+            if (isLate)
+                return new($"no answer within {settings.Timeout.TotalSeconds:0.#} s");
+            return endpoint.Spec.Tls is { } tls && TlsAdvice.Service.FindClientRefusal(e, tls) is { } refusal
+                ? new(refusal, TlsFault.ClientCertificate)
+                : new(Cause.Of(e), (e as TlsException)?.Fault);
+        }
+    }
+
+    /// <summary>With TLS 1.3, a service refuses a client's certificate after the client's handshake has ended. Only that refusal is thrown.</summary>
+    private static async Task WaitForAlertAsync(ServiceConnection service, TimeProvider time)
+    {
+        using var patience = new CancellationTokenSource(AlertWait, time);
+        using var abort = patience.Token.UnsafeRegister(static s => ((ServiceConnection)s!).Abort(), service);
+        // Most services answer the end with their own at once. One that has refused may have closed already, and its alert can still be read.
+        await service.CompleteSendAsync().AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        try
+        {
+            await service.ReceiveAsync(new byte[1]);
+        }
+        catch (Exception e) when (ClientCertificate.FindAlert(e) is null)
+        {
+            // The handshake has passed, however the connection ends.
         }
     }
 

@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Security.Cryptography.X509Certificates;
 using Pico.Agent.Endpoints;
 using Pico.Options;
 using Pico.Options.Net;
@@ -27,63 +26,83 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
         new("add ?ca=FILE, or ?insecure=true to try", "add ?server-name=NAME", "http://")
         {
             Ciphers = OperatingSystem.IsWindows() ? WindowsCiphers : "add ?ciphers=legacy",
+            Client = "add ?client-certificate=FILE&client-key=FILE",
         };
 
     public static TlsAdvice Server { get; } = new("add --server-tls.ca-file FILE, or --server-tls.insecure to try", "add --server-tls.server-name NAME", "ws://");
 
     public static TlsAdvice HttpPort { get; } = Server with { Plain = "http://" };
 
-    public static TlsAdvice Proxy { get; } = new("add --http-proxy-ca-file FILE", "give the proxy by that name", "http://");
+    public static TlsAdvice Proxy { get; } = new("add --http-proxy-ca-file FILE", "give the proxy by that name", "http://")
+    {
+        Client = "Pico shows none to a proxy",
+    };
 
     /// <summary>How older cipher suites are allowed.</summary>
     public string Ciphers { get; init; } = OperatingSystem.IsWindows()
         ? WindowsCiphers
         : "allow them with CipherString=DEFAULT in OpenSSL's configuration (OPENSSL_CONF)";
 
-    /// <summary>The cause and the remedy. The framework tells the cause only in its message, by the same words with and without its texts.</summary>
+    /// <summary>How a client certificate is given.</summary>
+    public string Client { get; init; } = "add --server-tls.certificate-file FILE and --server-tls.key-file FILE";
+
+    /// <summary>The cause and the remedy of a failed handshake.</summary>
     /// <param name="failure">What the handshake has thrown.</param>
     /// <param name="settings">What is set already, and is therefore not advised.</param>
-    public string Explain(Exception failure, TlsSettings? settings = null)
+    public TlsException Explain(Exception failure, TlsSettings? settings = null)
     {
-        var otherName = settings is { ServerName: [_, ..] name }
-            ? $"its certificate is for another name than {name}, which is set as the server name"
-            : $"its certificate is for another name: {Name}";
+        settings ??= TlsSettings.Default;
         var cause = failure.GetBaseException();
         if (cause is RefusedCertificateException refused)
-            return refused.Fault switch
-            {
-                CertificateFault.NotTrusted => $"{refused.Message}. Add the certificate of that authority to the CA file",
-                CertificateFault.OtherName => otherName,
-                _ => refused.Message,
-            };
-        if (Says("UntrustedRoot") || Says("PartialChain") || Says("ChainErrors"))
-            return $"its certificate is not trusted: {Trust}{(!OperatingSystem.IsWindows() && LacksAuthorities() ? NoAuthorities : "")}";
-        if (Says("NotTimeValid"))
-            return RefusedCertificateException.Expired;
-        if (Says("NameMismatch"))
-            return otherName;
-        if (Says("cert_chain_validation"))
-            return $"its certificate is not valid:{cause.Message.Split(',', 2)[^1]}";
+            return OfCertificate(refused, settings);
+        if (FindClientRefusal(cause, settings) is { } refusal)
+            return new(TlsFault.ClientCertificate, refusal);
+
+        // The framework tells the other causes only in its message, by the same words with and without its texts.
         if (Says("no application protocol"))
-            return NoHttp2;
+            return new(TlsFault.Handshake, NoHttp2);
         if (Says("handshake failure") || Says("insufficient security") || cause is Win32Exception { NativeErrorCode: SchannelAlert or SchannelNoCommonCipher })
         {
-            return settings is { OffersLegacyCiphers: true }
+            return new(TlsFault.Handshake, settings.OffersLegacyCiphers
                 ? "it refuses the handshake: it may want a client certificate or another server name, or have no cipher suite with AES"
-                : $"it refuses the handshake. It may want a client certificate, or have only older cipher suites: {Ciphers}";
+                : $"it refuses the handshake. It may want a client certificate, or have only older cipher suites: {Ciphers}");
         }
 
-        return Says("frame") || Says("wrong version number") ? $"it does not speak TLS there: give {Plain}" : Cause.Of(cause);
+        return Says("frame") || Says("wrong version number")
+            ? new(TlsFault.NoTls, $"it does not speak TLS there: give {Plain}")
+            : new(TlsFault.Handshake, Cause.Of(cause));
 
         bool Says(string word) => cause.Message.Contains(word, StringComparison.Ordinal);
     }
 
-    private static bool LacksAuthorities()
+    /// <summary>The cause and the remedy, if <paramref name="failure"/> is the peer's alert about the client's certificate; else null.</summary>
+    public string? FindClientRefusal(Exception failure, TlsSettings settings)
     {
-        using var store = new X509Store(StoreName.Root, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
-        var authorities = store.Certificates;
-        foreach (var authority in authorities)
-            authority.Dispose();
-        return authorities.Count == 0;
+        if (ClientCertificate.FindAlert(failure) is not { } alert)
+            return null;
+        if (settings.CertificateFile.Length == 0)
+            return $"it wants a client certificate: {Client}";
+        return ClientCertificate.FindFlaw(settings, TimeProvider.System.GetUtcNow()) is { } flaw
+            ? $"it refuses the connection ({alert}): {flaw}"
+            : $"it refuses the client certificate {settings.CertificateFile} ({alert})";
+    }
+
+    private TlsException OfCertificate(RefusedCertificateException refused, TlsSettings settings)
+    {
+        var isUnknown = refused.Fault is CertificateFault.NotTrusted or CertificateFault.IncompleteChain;
+        if (isUnknown && TlsClient.FindUnreadAuthority(settings) is { } unread)
+            return new(TlsFault.File, $"{refused.Message}. {unread}");
+        var lack = isUnknown && settings.TrustsSystem && !OperatingSystem.IsWindows() && SystemAuthorities.AreMissing() ? NoAuthorities : "";
+        var text = refused.Fault switch
+        {
+            CertificateFault.NotTrusted when settings.TrustsSystem => $"its certificate is not trusted: {Trust}{lack}",
+            CertificateFault.NotTrusted => $"{refused.Message}. Add the certificate of that authority to the CA file",
+            CertificateFault.IncompleteChain => $"{refused.Message}. Its operator must add the intermediate certificates{lack}",
+            CertificateFault.OtherName when settings.ServerName is [_, ..] name =>
+                $"its certificate is for another name than {name}, which is set as the server name",
+            CertificateFault.OtherName => $"its certificate is for another name: {Name}",
+            _ => refused.Message,
+        };
+        return new(TlsFault.PeerCertificate, text) { Refusal = refused };
     }
 }

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Health;
+using Pico.Agent.Net;
 using Pico.AgentCommands.Endpoints;
 using Pico.Tunnel.Lines;
 
@@ -47,20 +48,23 @@ internal static class AgentCheck
         {
             var some = endpoints[first..Math.Min(first + ServicesAtOnce, endpoints.Length)];
             var failures = await Task.WhenAll(Array.ConvertAll(
-                some, e => e.Spec.HasAddress ? HealthCheck.RunAsync(e, e.Spec.Health ?? connect, time, cancellationToken) : Task.FromResult<string?>(null)));
+                some, async e => e.Spec.HasAddress ? await HealthCheck.FindFailureAsync(e, e.Spec.Health ?? connect, time, cancellationToken) : null));
             for (var i = 0; i < some.Length; i++)
-                Report(some[i].Spec, failures[i], report);
+                Report(some[i].Spec, failures[i], report, time.GetUtcNow());
         }
     }
 
-    private static void Report(EndpointSpec spec, string? failure, CheckReport report)
+    private static void Report(EndpointSpec spec, HealthFailure? failure, CheckReport report, DateTimeOffset now)
     {
         if (spec.Allow is { } allow)
             report.Note(CheckStep.Service, $"{spec.Id} is a proxy, whose destinations are not checked: {string.Join(", ", allow.Rules)}");
         else if (failure is null)
             report.Pass(CheckStep.Service, $"{spec.Id}: {spec.Target} answers");
         else
-            report.Fail(CheckStep.Service, $"{spec.Id}: {spec.Target}: {failure}", Remedies.OfService);
+            report.Fail(CheckStep.Service, $"{spec.Id}: {spec.Target}: {failure.Text}", Remedies.OfService(failure.Tls));
+        // Some services refuse a certificate only at a request, or without a word.
+        if (failure?.Tls is null && spec.Tls is { } tls && ClientCertificate.FindFlaw(tls, now) is { } flaw)
+            report.Note(CheckStep.Service, $"{spec.Id}: {flaw}");
     }
 
     // The list has what a process without root may choose.

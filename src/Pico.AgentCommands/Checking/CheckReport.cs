@@ -11,6 +11,7 @@ internal static class CheckStep
     public const string Tls = "TLS";
     public const string WebSocket = "WebSocket";
     public const string Credential = "credential";
+    public const string Packets = "packets";
     public const string Permission = "permission";
     public const string Service = "service";
     public const string Kernel = "kernel";

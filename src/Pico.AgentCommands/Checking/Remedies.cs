@@ -1,4 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
+using Pico.Agent.Dialing;
+using Pico.Agent.Endpoints;
+using Pico.Agent.Net;
 using Pico.Options;
 using Pico.Options.Net;
 using Pico.Tunnel;
@@ -6,47 +9,40 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.AgentCommands.Checking;
 
-/// <summary>What an administrator can do about a step that fails.</summary>
-internal static class Remedies
+/// <summary>What an administrator can do about a step that fails. It goes by the failure's type and cause, and never by its words.</summary>
+/// <param name="server">The server that is checked.</param>
+/// <param name="tls">How it is trusted.</param>
+/// <param name="proxy">The proxy on the way, or null.</param>
+/// <param name="now">This machine's time.</param>
+/// <param name="isWindows">True if this machine runs Windows.</param>
+internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, DateTimeOffset now, bool isWindows)
 {
-    /// <summary>The remedy for a service that does not answer.</summary>
-    public const string OfService = "Start the service, let this machine reach it, or correct the endpoint's address.";
-
     /// <summary>The remedy for an endpoint that the server refuses.</summary>
     public const string OfPermission = "Correct the endpoint in the file, or ask the server's operator to permit it.";
 
     private const string ProxyHint = "If this network needs a proxy, add to the file: http-proxy: http://HOST:PORT";
+    private const string OfFile = "Correct that file, or its path in the agent's file.";
+    private const string OfClientCertificate =
+        "Get a valid client certificate from the server's operator, and give it as server-tls.certificate-file and server-tls.key-file.";
 
-    /// <summary>The remedy for <paramref name="step"/> on the way to <paramref name="server"/>.</summary>
-    public static string Of(string step, Exception failure, Uri server, HttpProxy? proxy) => step switch
+    private const string WindowsUpdate = "Windows downloads most public roots, and its lists of them, from ctldl.windowsupdate.com, and not through http-proxy";
+
+    private string OfMtu => isWindows
+        ? "The path may drop large packets. Lower this machine's MTU, or let the router clamp TCP's MSS."
+        : "The path may drop large packets. Lower this machine's MTU, let the router clamp TCP's MSS, or run: sysctl net.ipv4.tcp_mtu_probing=1";
+
+    private string OfTls => $"Let TLS to {server.Host} pass the firewall unchanged, and check server and server-tls in the file.";
+
+    private string OfWebSocket => $"Let proxies and firewalls pass WebSockets (the header Upgrade) to {server.Host}, and check server in the file.";
+
+    /// <summary>The remedy for a service that fails, by <paramref name="fault"/> if its TLS does.</summary>
+    public static string OfService(TlsFault? fault) => fault switch
     {
-        CheckStep.Name or CheckStep.Tcp when proxy is not null => "Correct the proxy's address (http-proxy in the file), and let this machine reach it.",
-        CheckStep.Name => $"Correct server in the file, or let this machine's DNS resolve {server.Host}. {ProxyHint}",
-        CheckStep.Tcp => $"Allow outbound TCP to {server.Host}, port {server.Port}, in the firewall. {ProxyHint}",
-        CheckStep.Proxy when failure.Message.Contains("password", StringComparison.Ordinal) =>
-            "Give the login in the file: http-proxy: http://USER:PASSWORD@HOST:PORT",
-        CheckStep.Proxy => $"Let the proxy allow CONNECT to {server.Host}:{server.Port}, or give another as http-proxy in the file.",
-        CheckStep.Tls => $"Let TLS to {server.Host} pass the firewall unchanged, and check server and server-tls in the file.",
-        CheckStep.Credential => "Put the secret or token that the server's operator has sent into that file.",
-        _ when failure is TunnelException { Error: TunnelError.Draining or TunnelError.TooManyTunnels } =>
-            "The server takes no tunnel now. Try again in a minute, and then tell its operator.",
-        CheckStep.WebSocket => $"Let proxies and firewalls pass WebSockets (the header Upgrade) to {server.Host}, and check server in the file.",
-        _ => "Try again, and then send this output to the server's operator.",
+        null => "Start the service, let this machine reach it, or correct the endpoint's address.",
+        TlsFault.File => OfFile,
+        TlsFault.ClientCertificate => "Give the endpoint a certificate that the service accepts, as client-certificate and client-key.",
+        _ => "The service runs. Correct the endpoint's settings or the service's TLS, as the line above says.",
     };
-
-    /// <summary>The remedy for a certificate that is refused.</summary>
-    public static string OfCertificate(X509Certificate2 certificate, Uri server, DateTimeOffset now)
-    {
-        DateTimeOffset begin = certificate.NotBefore.ToUniversalTime(), end = certificate.NotAfter.ToUniversalTime();
-        return now < begin || now > end
-            ? $"The certificate is valid from {Timestamp.Format(begin)} to {Timestamp.Format(end)}. {OfClock(now)}"
-            : $"The certificate is issued by {certificate.Issuer}. If that is your firewall or proxy, it inspects TLS: exempt {server.Host} from that, "
-                + "or trust its authority with server-tls.ca-file. Otherwise ask the server's operator.";
-    }
-
-    /// <summary>The remedy for a certificate that is not valid at this machine's time.</summary>
-    public static string OfClock(DateTimeOffset now) =>
-        $"This machine's clock shows {Timestamp.Format(now)}. If that is wrong, set the clock. Otherwise ask the certificate's owner to renew it.";
 
     /// <summary>The remedy for a credential that the server refuses.</summary>
     public static string OfRefusal(bool isSuspended, bool hasCredential)
@@ -57,4 +53,76 @@ internal static class Remedies
             ? "Ask the server's operator for a new file. If this machine has made the secret, send the operator its hash, which install prints."
             : "The file has no secret. pico-agent install makes one, and prints the hash that the server's operator needs.";
     }
+
+    /// <summary>The remedy for <paramref name="step"/> on the way to the server.</summary>
+    public string Of(string step, Exception failure) => failure switch
+    {
+        TlsException { Fault: TlsFault.File } => OfFile,
+        TlsException { Refusal: { Fault: CertificateFault.Expired, Certificate: { } certificate } } => OfDates(certificate),
+        TlsException when step == CheckStep.Proxy => "Correct http-proxy or http-proxy-ca-file in the file, or ask the proxy's operator.",
+        TlsException { Refusal: { Certificate: { } certificate } refusal } => OfCertificate(refusal.Fault, certificate),
+        TlsException { Fault: TlsFault.ClientCertificate } => OfClientCertificate,
+        TlsException { Fault: TlsFault.NoTls } => "Check the port of server in the file. If it is right, ask the server's operator.",
+        OperationCanceledException when step is CheckStep.Tls or CheckStep.WebSocket or CheckStep.Packets => OfSilence(step),
+        _ => OfCause(step, DialRefusalException.Of(failure)) ?? OfStep(step, failure),
+    };
+
+    private string? OfCause(string step, DialCause? cause) => cause switch
+    {
+        DialCause.ProxyLogin => "Give the login in the file: http-proxy: http://USER:PASSWORD@HOST:PORT",
+        DialCause.ProxyLoginScheme => $"Give a helper proxy as http-proxy in the file, or let the proxy reach {server.Host} without a login.",
+        DialCause.ClientCertificate => OfClientCertificate,
+        DialCause.NoAnswer when step == CheckStep.WebSocket && server.Scheme == "wss" =>
+            $"Ask the server's operator whether it requires a client certificate, or refuses yours. If not: {OfWebSocket}",
+        _ => null,
+    };
+
+    private string OfStep(string step, Exception failure) => step switch
+    {
+        CheckStep.Name or CheckStep.Tcp when proxy is not null => "Correct the proxy's address (http-proxy in the file), and let this machine reach it.",
+        CheckStep.Name => $"Correct server in the file, or let this machine's DNS resolve {server.Host}. {ProxyHint}",
+        CheckStep.Tcp => $"Allow outbound TCP to {server.Host}, port {server.Port}, in the firewall. {ProxyHint}",
+        CheckStep.Proxy => $"Let the proxy allow CONNECT to {server.Host}:{server.Port}, or give another as http-proxy in the file.",
+        CheckStep.Tls => OfTls,
+        CheckStep.Credential => "Put the secret or token that the server's operator has sent into that file.",
+        _ when failure is TunnelException { Error: TunnelError.Draining or TunnelError.TooManyTunnels } =>
+            "The server takes no tunnel now. Try again in a minute, and then tell its operator.",
+        CheckStep.WebSocket => OfWebSocket,
+        _ => "Try again, and then send this output to the server's operator.",
+    };
+
+    // A certificate or a token fills a packet too.
+    private string OfSilence(string step) => step switch
+    {
+        CheckStep.Tls when isWindows => $"{WindowsUpdate}. It waits if a firewall drops that, so allow or reject that connection. {OfTls} {OfMtu}",
+        CheckStep.Tls => $"{OfTls} {OfMtu}",
+        CheckStep.WebSocket => $"{OfWebSocket} {OfMtu}",
+        _ => OfMtu,
+    };
+
+    private string OfCertificate(CertificateFault fault, X509Certificate2 certificate) => fault switch
+    {
+        CertificateFault.NotTrusted =>
+            $"The certificate is issued by {certificate.Issuer}. If that is your firewall or proxy, it inspects TLS: exempt {server.Host} from that, "
+            + "or trust its authority with server-tls.ca-file. "
+            + (isWindows && tls.TrustsSystem
+                ? $"If it is a public authority: {WindowsUpdate}. Allow that, or ask the server's operator for a file that includes the root."
+                : "Otherwise ask the server's operator."),
+        CertificateFault.IncompleteChain =>
+            "Ask the server's operator to send the whole chain, with the intermediate certificates. "
+            + $"If {certificate.Issuer} is an authority of your own, trust it with server-tls.ca-file.",
+        CertificateFault.OtherName =>
+            $"The certificate is for {NameOf(certificate)}. Correct server or server-tls.server-name in the file, or ask the server's operator.",
+        _ => $"Ask the server's operator to replace the certificate {certificate.Subject}, which is issued by {certificate.Issuer}.",
+    };
+
+    private string OfDates(X509Certificate2 certificate)
+    {
+        DateTimeOffset begin = certificate.NotBefore.ToUniversalTime(), end = certificate.NotAfter.ToUniversalTime();
+        return $"The certificate {certificate.Subject} is valid from {Timestamp.Format(begin)} to {Timestamp.Format(end)}. "
+            + $"This machine's clock shows {Timestamp.Format(now)}. If that is wrong, set the clock. Otherwise ask the certificate's owner to renew it.";
+    }
+
+    private static string NameOf(X509Certificate2 certificate) =>
+        certificate.GetNameInfo(X509NameType.DnsName, forIssuer: false) is [_, ..] name ? name : certificate.Subject;
 }

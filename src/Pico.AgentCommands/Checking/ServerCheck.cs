@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
@@ -22,21 +21,21 @@ namespace Pico.AgentCommands.Checking;
 /// </summary>
 internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport report, TimeProvider time, CancellationToken stop) : IDisposable
 {
-    private const string PacketsStep = "packets";
     private const int ProbeKilobytes = 16;
 
-    private const string MtuRemedy = "The path may drop large packets. Lower this machine's MTU, let the router clamp TCP's MSS, "
-        + "or run: sysctl net.ipv4.tcp_mtu_probing=1";
+    // Windows asks Windows Update for its lists of authorities during a handshake, and waits 15 s if a firewall drops that.
+    private static readonly TimeSpan WindowsTlsTimeout = TimeSpan.FromSeconds(20);
 
     private readonly ServerConnector _connector = new(options.ServerTls, options.HttpProxy, options.ServerConnectTimeout, time);
     private readonly CancellationTokenSource _deadline = new(Timeout.InfiniteTimeSpan, time);
     private string _step = CheckStep.Proxy;
     private HttpProxy? _proxy;
-    private IPAddress? _address;
     private Stream? _stream;
 
     // The agent itself has this time for all steps together.
     private TimeSpan StepTimeout => options.ServerConnectTimeout;
+
+    private TimeSpan TlsTimeout => OperatingSystem.IsWindows() && StepTimeout < WindowsTlsTimeout ? WindowsTlsTimeout : StepTimeout;
 
     /// <summary>Reports each step. Throws only when it is stopped.</summary>
     public async Task RunAsync(EndpointSpec[] endpoints)
@@ -47,14 +46,14 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
             await ConnectAsync();
             await SecureAsync();
             await using var tunnel = await OpenTunnelAsync();
-            await PacketProbe.StartAsync(tunnel, ProbeKilobytes * 1024, Begin(PacketsStep));
+            await PacketProbe.StartAsync(tunnel, ProbeKilobytes * 1024, Begin(CheckStep.Packets));
             report.Pass(_step, $"{ProbeKilobytes} KB have passed each way");
             await AskPermissionsAsync(tunnel, endpoints);
         }
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException or TimeoutException or OperationCanceledException)
         {
             stop.ThrowIfCancellationRequested();
-            await ReportAsync(e);
+            Report(e);
         }
     }
 
@@ -68,7 +67,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
     private CancellationToken Begin(string step, int timeouts = 1)
     {
         _step = step;
-        _deadline.CancelAfter(StepTimeout * timeouts);
+        _deadline.CancelAfter((step == CheckStep.Tls ? TlsTimeout : StepTimeout) * timeouts);
         return _deadline.Token;
     }
 
@@ -82,7 +81,6 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
 
         var socket = await TcpConnector.ConnectAsync(addresses, first.Port, StepTimeout, time, Begin(CheckStep.Tcp, addresses.Length + 1));
         _stream = new NetworkStream(socket, ownsSocket: true);
-        _address = ((IPEndPoint)socket.RemoteEndPoint!).Address;
         report.Pass(_step, $"{who}{socket.RemoteEndPoint} takes connections");
 
         var cancellationToken = Begin(CheckStep.Proxy);
@@ -102,18 +100,28 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
             return;
         }
 
-        var tls = await TlsClient.AuthenticateAsync(_stream!, server.IdnHost, options.ServerTls, TlsAdvice.Server, Begin(CheckStep.Tls));
+        string? unsent = null;
+        var tls = await TlsClient.AuthenticateAsync(
+            _stream!, server.IdnHost, options.ServerTls, TlsAdvice.Server, Begin(CheckStep.Tls),
+            onTrusted: chain => unsent = FindUnsentIssuer(chain, options.ServerTls));
         _stream = tls;
         if (options.ServerTls.Insecure)
             report.Note(_step, $"not verified, because of server-tls.insecure; the certificate is issued by {tls.RemoteCertificate?.Issuer}");
         else
             report.Pass(_step, $"the certificate is trusted, and issued by {tls.RemoteCertificate?.Issuer}");
+        if (unsent is not null)
+        {
+            report.Note(
+                _step,
+                $"the server's chain is incomplete: it does not send the certificate of {unsent}, which this machine has downloaded or stored. "
+                    + "Tell the server's operator, since the agent may not get it");
+        }
     }
 
     private async Task<TunnelConnection> OpenTunnelAsync()
     {
         var credential = await new CredentialSource(options.Token, options.TokenFile, time, NullLogger.Instance).ReadAsync(Begin(CheckStep.Credential));
-        await WebSocketUpgrade.UpgradeAsync(_stream!, server, PicoAgent.TunnelPath, credential.Token, Begin(CheckStep.WebSocket));
+        await WebSocketUpgrade.UpgradeAsync(_stream!, server, PicoAgent.TunnelPath, credential.Token, Begin(CheckStep.WebSocket), tls: options.ServerTls);
 
         // Some firewalls pass the upgrade and then drop what follows, so the step lasts until the node has answered.
         var id = Guid.NewGuid().ToString("N");
@@ -146,54 +154,32 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         }
     }
 
-    private async Task ReportAsync(Exception failure)
+    private void Report(Exception failure)
     {
-        var text = failure is OperationCanceledException ? $"no answer within {StepTimeout.TotalSeconds:0.#} s" : Cause.Of(failure);
+        var timeout = _step == CheckStep.Tls ? TlsTimeout : StepTimeout;
+        var text = failure is OperationCanceledException ? $"no answer within {timeout.TotalSeconds:0.#} s" : Cause.Of(failure);
+        var cause = DialRefusalException.Of(failure);
         if (failure is TunnelException { Error: TunnelError.Unauthorized or TunnelError.TokenExpired })
         {
-            var isSuspended = text.Contains("suspended", StringComparison.Ordinal);
+            var isSuspended = cause == DialCause.Suspended;
             report.IsCredentialUnknown |= !isSuspended;
             report.Fail(CheckStep.Credential, text, Remedies.OfRefusal(isSuspended, hasCredential: options.Token.Length + options.TokenFile.Length > 0));
+            return;
         }
-        else if (_step == CheckStep.Tls && failure is AuthenticationException && await FindCertificateAsync() is { } certificate)
-        {
-            using (certificate)
-                report.Fail(_step, text, Remedies.OfCertificate(certificate, server, time.GetUtcNow()));
-        }
-        else if (failure is AuthenticationException { Message: RefusedCertificateException.Expired })
-        {
-            report.Fail(_step, text, Remedies.OfClock(time.GetUtcNow()));
-        }
-        else if (_step == PacketsStep && failure is OperationCanceledException)
-        {
-            report.Fail(_step, $"small messages pass, but {ProbeKilobytes} KB got {text}", MtuRemedy);
-        }
-        else
-        {
-            // A certificate or a token fills a packet too.
-            var mayBeMtu = failure is OperationCanceledException && _step is CheckStep.Tls or CheckStep.WebSocket;
-            report.Fail(_step, text, Remedies.Of(_step, failure, server, _proxy) + (mayBeMtu ? $" {MtuRemedy}" : ""));
-        }
+
+        if (_step == CheckStep.Packets && failure is OperationCanceledException)
+            text = $"small messages pass, but {ProbeKilobytes} KB got {text}";
+        var remedies = new Remedies(server, options.ServerTls, _proxy, time.GetUtcNow(), OperatingSystem.IsWindows());
+        report.Fail(cause == DialCause.ClientCertificate ? CheckStep.Tls : _step, text, remedies.Of(_step, failure));
     }
 
-    /// <summary>The certificate that was refused. It takes a second handshake, after which nothing is sent.</summary>
-    private async Task<X509Certificate2?> FindCertificateAsync()
-    {
-        try
-        {
-            var cancellationToken = Begin(CheckStep.Tls);
-            var withoutTls = new UriBuilder(server) { Scheme = "ws", Port = server.Port }.Uri;
-            var socket = await TcpConnector.ConnectAsync([_address!], (_proxy?.Address ?? server).Port, StepTimeout, time, cancellationToken);
-            var (stream, _, _) = await _connector.OpenAsync(socket, withoutTls, _proxy, onAnswer: null, cancellationToken);
-            var unverified = new TlsSettings { Insecure = true, ServerName = options.ServerTls.ServerName };
-            await using var tls = await TlsClient.AuthenticateAsync(stream, server.IdnHost, unverified, TlsAdvice.Server, cancellationToken);
-            return tls.RemoteCertificate is { } shown ? X509CertificateLoader.LoadCertificate(shown.GetRawCertData()) : null;
-        }
-        catch (Exception e) when (e is IOException or SocketException or AuthenticationException or TimeoutException or OperationCanceledException)
-        {
-            return null;
-        }
-    }
+    /// <summary>The issuer of the server's certificate, if that is an intermediate authority which neither the server nor a CA file has given.</summary>
+    private static string? FindUnsentIssuer(X509Chain chain, TlsSettings tls) =>
+        chain.ChainElements is [_, { Certificate: var issuer }, _, ..]
+        && !SentChain.IsAmong(issuer, chain.ChainPolicy.ExtraStore)
+        && (tls.TrustsSystem || !SentChain.IsAmong(issuer, chain.ChainPolicy.CustomTrustStore))
+            ? issuer.Subject
+            : null;
 
     /// <summary>Takes nothing from the node.</summary>
     private sealed class DryHandler : ITunnelHandler

@@ -13,7 +13,7 @@ namespace Pico.AgentCommands.Endpoints;
 /// - id: orders                 # required
 ///   address: localhost:4000    # required; as on the command line, with or without a scheme
 ///   protocol: http             # http, https, h2c, h2 or tcp; default: the address's scheme, else http
-///   ca: /etc/ca.pem            # with https or h2: ca, server-name, insecure, ciphers
+///   ca: /etc/ca.pem            # with https or h2: ca, server-name, insecure, ciphers, client-certificate, client-key
 ///   health: /healthz           # or tcp; health-interval, health-timeout, healthy-threshold, unhealthy-threshold
 ///   response-timeout: 10m      # how long the service may take to begin a response; 0s: as long as it likes
 ///   selector: {matchLabels: {app: orders}}   # in a file that several pods share: those that it is for

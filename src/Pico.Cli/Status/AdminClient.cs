@@ -202,7 +202,7 @@ internal sealed class AdminClient : IDisposable
             $"{Show(path)} cannot be asked: {(exception.InnerException ?? exception).Message}. Does the server run, and is this its admin port (admin.bind-addr)? In Kubernetes: kubectl port-forward service/pico-admin 8003",
             mayPass: true, inner: exception),
         HttpRequestException { InnerException: AuthenticationException tls } =>
-            new($"{Show(path)} cannot be asked: {TlsAdvice.HttpPort.Explain(tls)}", inner: exception),
+            new($"{Show(path)} cannot be asked: {TlsAdvice.HttpPort.Explain(tls, _settings.ServerTls).Message}", inner: exception),
         TunnelException => new(exception.Message, inner: exception) { Exit = ExitCode.Usage },
         HttpRequestException or IOException =>
             new($"{Show(path)} cannot be asked: {(exception.InnerException ?? exception).Message}", mayPass: true, inner: exception),

@@ -19,6 +19,9 @@ public static class CustomerSecret
     /// <summary>What is wrong with a token that has the prefix, but is not well-formed.</summary>
     public const string Damaged = "the secret is damaged: 64 digits from 0 to f must follow its prefix; copy it again";
 
+    /// <summary>What a server says of a suspended customer's secret, after the name. Released servers send no code for it, so the words are protocol.</summary>
+    public const string Suspended = "is suspended; the server's operator can lift that";
+
     /// <summary>How many digits of a hash its fingerprint has.</summary>
     public const int FingerprintDigits = 16;
 

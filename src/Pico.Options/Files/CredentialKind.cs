@@ -33,6 +33,14 @@ public sealed record CredentialKind(string Name, string Advice, bool IsPrivate =
     /// <summary>Adds to <paramref name="lack"/> what <paramref name="file"/> is and where it belongs, if that is known.</summary>
     public static string Explain(byte[] file, string lack) => Of(file) is { } kind ? $"{lack}: it is {kind.Name}; {kind.Advice}" : lack;
 
+    /// <summary>What a PEM block with <paramref name="label"/> is, if it has certificates in a form that Pico does not read; else null.</summary>
+    public static CredentialKind? OfUnreadBlock(string label) => label switch
+    {
+        "TRUSTED CERTIFICATE" or "X509 CERTIFICATE" => new("a certificate in OpenSSL's own form", "convert it with 'openssl x509 -in FILE'"),
+        "PKCS7" => new("a PKCS #7 file of certificates", "convert it with 'openssl pkcs7 -print_certs -in FILE'"),
+        _ => null,
+    };
+
     // A key may stand after NAME=, under a comment or in a document. A run begins with a long word and goes on over line ends.
     private static IEnumerable<byte[]> Base64Runs(string text)
     {
@@ -74,7 +82,9 @@ public sealed record CredentialKind(string Name, string Advice, bool IsPrivate =
             return new("a PEM certificate", $"give it to {PublicKeyFiles}, or to a certificate-file or ca-file option");
         if (Has("BEGIN PUBLIC KEY") || Has("PUBLIC KEY--"))
             return new("a PEM public key", $"give it to {PublicKeyFiles}");
-        return Has("-----BEGIN") ? new("a PEM text of another kind", "give a key or a certificate") : null;
+        return text.Split("-----BEGIN", 2) is [_, var block]
+            ? OfUnreadBlock(block.Split("-----", 2)[0].Trim()) ?? new("a PEM text of another kind", "give a key or a certificate")
+            : null;
 
         bool Has(string part) => text.Contains(part, StringComparison.Ordinal);
     }

@@ -28,6 +28,14 @@ public static class PemCertificates
         return certificates.Count > 0 ? certificates : throw new FormatException(CredentialKind.Explain(file, "it has no certificate in PEM form"));
     }
 
+    /// <summary>
+    /// Names the first block with certificates that <see cref="Read"/> passes over, and how to convert it; null if there is none.
+    /// A <c>TRUSTED CERTIFICATE</c> is not read because its additions can also say that it must not be trusted.
+    /// </summary>
+    public static string? FindUnread(byte[] file) => PemBlock.ReadAll(InputFile.Decode(file))
+        .Select(block => CredentialKind.OfUnreadBlock(block.Label) is { } kind ? $"{block} is not read; {kind.Advice}" : null)
+        .FirstOrDefault(text => text is not null);
+
     /// <summary>The first certificate of <paramref name="chain"/> with its key, which is any of those in <paramref name="keyFile"/>.</summary>
     public static X509Certificate2 WithKey(X509Certificate2Collection chain, byte[] keyFile)
     {

@@ -1,4 +1,5 @@
 using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
 
 namespace Pico.Options.Net;
 
@@ -11,8 +12,11 @@ public enum CertificateFault
     /// <summary>The peer has shown no certificate.</summary>
     Missing,
 
-    /// <summary>Its chain has no certificate of the CA file.</summary>
+    /// <summary>Its chain has no certificate of the CA file, or of the system's authorities.</summary>
     NotTrusted,
+
+    /// <summary>The peer has sent its certificate alone, which names an issuer to download that could not be had.</summary>
+    IncompleteChain,
 
     /// <summary>It or one of its authorities has expired, or is not valid yet.</summary>
     Expired,
@@ -30,6 +34,12 @@ public sealed class RefusedCertificateException(CertificateFault fault, string m
     /// <summary>The message for <see cref="CertificateFault.Expired"/>.</summary>
     public const string Expired = "its certificate has expired, or is not valid yet: renew it, or set the clock";
 
+    /// <summary>The code with which a port of Pico answers a client whose certificate it refuses, or misses.</summary>
+    public const string ClientCode = "client_certificate_refused";
+
     /// <summary>Why the certificate was refused.</summary>
     public CertificateFault Fault => fault;
+
+    /// <summary>The peer's certificate; for <see cref="CertificateFault.Expired"/>, the one of its chain that is out of date.</summary>
+    public X509Certificate2? Certificate { get; init; }
 }

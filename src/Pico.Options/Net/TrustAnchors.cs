@@ -9,20 +9,41 @@ namespace Pico.Options.Net;
 /// </summary>
 public static class TrustAnchors
 {
+    /// <summary>The extended key usage <c>clientAuth</c>.</summary>
+    public const string ClientUsage = "1.3.6.1.5.5.7.3.2";
+
     // What the framework says of a chain that does not end in a trusted root.
     private const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
+    private const X509ChainStatusFlags WrongUsage = X509ChainStatusFlags.NotValidForUsage;
+
+    // An agent has 5 s for each step of a check. Without a bound, the framework waits 15 s for an address that a firewall drops.
+    private static readonly TimeSpan DownloadTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Makes a client trust only <paramref name="anchors"/>. A refused handshake throws <see cref="RefusedCertificateException"/>.</summary>
-    public static void TrustOnly(SslClientAuthenticationOptions options, X509Certificate2Collection anchors)
+    /// <remarks>It calls <paramref name="onTrusted"/> with the chain of a server that passes.</remarks>
+    public static void TrustOnly(SslClientAuthenticationOptions options, X509Certificate2Collection anchors, Action<X509Chain>? onTrusted = null)
     {
         ArgumentNullException.ThrowIfNull(options);
         options.CertificateChainPolicy = Policy(anchors);
         // A download can complete a chain up to a root. Without a root it would only delay each handshake.
-        options.CertificateChainPolicy.DisableCertificateDownloads = !anchors.Any(a => a.SubjectName.RawData.AsSpan().SequenceEqual(a.IssuerName.RawData));
-        // The framework's own exception would only say that the callback has refused.
-        options.RemoteCertificateValidationCallback = static (_, _, chain, errors) =>
-            Verify(chain, errors) is var fault && fault == CertificateFault.None ? true : throw new RefusedCertificateException(fault, Explain(fault, chain));
+        options.CertificateChainPolicy.DisableCertificateDownloads = !anchors.Any(SentChain.IsRoot);
+        options.RemoteCertificateValidationCallback = (_, _, chain, errors) => Decide(Verify(chain, errors), chain, "the CA file", onTrusted);
     }
+
+    /// <summary>The same for the system's authorities, of which only the roots count.</summary>
+    /// <remarks>Without <paramref name="authorities"/>, the framework finds them.</remarks>
+    public static void TrustSystem(SslClientAuthenticationOptions options, X509Certificate2Collection? authorities, Action<X509Chain>? onTrusted = null)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        options.CertificateChainPolicy = authorities is null ? SystemPolicy() : Policy(authorities);
+        options.CertificateChainPolicy.DisableCertificateDownloads = false;
+        options.RemoteCertificateValidationCallback = (_, _, chain, errors) =>
+            Decide(FindFault(chain, errors, VerifyUpToRoot), chain, "this system's authorities", onTrusted);
+    }
+
+    /// <summary>The framework's own policy, with a bound for downloads. Windows keeps its 15 s, since it also downloads roots that it lacks.</summary>
+    public static X509ChainPolicy SystemPolicy() =>
+        new() { RevocationMode = X509RevocationMode.NoCheck, UrlRetrievalTimeout = OperatingSystem.IsWindows() ? TimeSpan.FromSeconds(15) : DownloadTimeout };
 
     /// <summary>The policy for a handshake whose callback calls <see cref="Verify"/>. It downloads nothing that a stranger's certificate names.</summary>
     public static X509ChainPolicy Policy(X509Certificate2Collection anchors)
@@ -32,32 +53,72 @@ public static class TrustAnchors
             TrustMode = X509ChainTrustMode.CustomRootTrust,
             RevocationMode = X509RevocationMode.NoCheck,
             DisableCertificateDownloads = true,
+            UrlRetrievalTimeout = DownloadTimeout,
         };
         policy.CustomTrustStore.AddRange(anchors);
         return policy;
     }
 
     /// <summary>Verifies what a handshake with <see cref="Policy"/> gives to its callback: name, signatures, validity and usage, up to an anchor.</summary>
-    public static CertificateFault Verify(X509Chain? chain, SslPolicyErrors errors)
+    public static CertificateFault Verify(X509Chain? chain, SslPolicyErrors errors) => FindFault(chain, errors, VerifyChain);
+
+    /// <summary>Says in words why the peer with <paramref name="chain"/> is refused by <paramref name="authorities"/>.</summary>
+    public static string Explain(CertificateFault fault, X509Chain? chain, string authorities = "the CA file") => (fault, chain) switch
+    {
+        (CertificateFault.NotTrusted, { ChainElements: [.., var last] }) =>
+            $"its certificate is not trusted: it comes from \"{last.Certificate.Issuer}\", which is not in {authorities}",
+        (CertificateFault.IncompleteChain, { ChainElements: [var only] }) =>
+            $"its certificate chain is incomplete: it has not sent the certificate of \"{only.Certificate.Issuer}\", which is not in {authorities}, "
+            + $"and cannot be downloaded from {SentChain.AddressOfIssuer(only.Certificate)}",
+        (CertificateFault.Expired, _) => RefusedCertificateException.Expired,
+        (CertificateFault.OtherName, _) => "its certificate is for another name",
+        (CertificateFault.Invalid, { ChainPolicy.ApplicationPolicy: [var usage] }) when (Flags(chain.ChainStatus) & ~NoRoot) == WrongUsage =>
+            $"its certificate is not valid for this use: it or its issuer lacks the usage {(usage.Value == ClientUsage ? "clientAuth" : "serverAuth")}",
+        (CertificateFault.Invalid, not null) => $"its certificate is not valid: {Flags(chain.ChainStatus) & ~NoRoot}",
+        _ => "it has shown no certificate",
+    };
+
+    // The framework's own exception would only say that the callback has refused.
+    private static bool Decide(CertificateFault fault, X509Chain? chain, string authorities, Action<X509Chain>? onTrusted)
+    {
+        if (fault == CertificateFault.None)
+        {
+            onTrusted?.Invoke(chain!);
+            return true;
+        }
+
+        var blamed = fault == CertificateFault.Expired ? chain?.ChainElements.FirstOrDefault(IsOutOfDate) : null;
+        throw new RefusedCertificateException(fault, Explain(fault, chain, authorities))
+        {
+            Certificate = (blamed ?? chain?.ChainElements.FirstOrDefault())?.Certificate,
+        };
+
+        static bool IsOutOfDate(X509ChainElement element) => Flags(element.ChainElementStatus).HasFlag(X509ChainStatusFlags.NotTimeValid);
+    }
+
+    private static CertificateFault FindFault(X509Chain? chain, SslPolicyErrors errors, Func<X509Chain, CertificateFault> verifyChain)
     {
         if (errors == SslPolicyErrors.None)
             return CertificateFault.None;
         if (chain is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable))
             return CertificateFault.Missing;
-        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors) && VerifyChain(chain) is not CertificateFault.None and var fault)
-            return fault;
+        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors) && verifyChain(chain) is not CertificateFault.None and var fault)
+            return fault == CertificateFault.NotTrusted && LacksIssuer(chain) ? CertificateFault.IncompleteChain : fault;
         return errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) ? CertificateFault.OtherName : CertificateFault.None;
     }
 
-    /// <summary>Says in words why the peer with <paramref name="chain"/> is refused.</summary>
-    public static string Explain(CertificateFault fault, X509Chain? chain) => (fault, chain) switch
+    // A lone certificate without such an address usually comes straight from a private root, or from a firewall.
+    private static bool LacksIssuer(X509Chain chain) =>
+        chain is { ChainPolicy.DisableCertificateDownloads: false, ChainElements: [{ Certificate: var only }] }
+        && !SentChain.IsRoot(only)
+        && SentChain.AddressOfIssuer(only) is not null;
+
+    // Names what the framework has refused, and so never passes it.
+    private static CertificateFault VerifyUpToRoot(X509Chain chain) => Flags(chain.ChainStatus) switch
     {
-        (CertificateFault.NotTrusted, { ChainElements: [.., var last] }) =>
-            $"its certificate is not trusted: it comes from \"{last.Certificate.Issuer}\", which is not in the CA file",
-        (CertificateFault.Expired, _) => RefusedCertificateException.Expired,
-        (CertificateFault.OtherName, _) => "its certificate is for another name",
-        (CertificateFault.Invalid, not null) => $"its certificate is not valid: {Flags(chain.ChainStatus) & ~NoRoot}",
-        _ => "it has shown no certificate",
+        var faults when (faults & NoRoot) != 0 => CertificateFault.NotTrusted,
+        var faults when faults.HasFlag(X509ChainStatusFlags.NotTimeValid) => CertificateFault.Expired,
+        _ => CertificateFault.Invalid,
     };
 
     private static CertificateFault VerifyChain(X509Chain chain)
@@ -68,7 +129,7 @@ public static class TrustAnchors
         {
             // Authorities above the anchor may have expired. Their other faults count, since such a fault may have ended the checks early.
             faults |= Flags(element.ChainElementStatus) & ~(anchor is null ? NoRoot : NoRoot | X509ChainStatusFlags.NotTimeValid);
-            if (anchor is null && IsAnchor(element.Certificate, chain.ChainPolicy))
+            if (anchor is null && SentChain.IsAmong(element.Certificate, chain.ChainPolicy.CustomTrustStore))
                 anchor = element.Certificate;
         }
 
@@ -80,10 +141,6 @@ public static class TrustAnchors
             return CertificateFault.Expired;
         return faults == X509ChainStatusFlags.NoError ? CertificateFault.None : CertificateFault.Invalid;
     }
-
-    // All bytes are compared: Equals looks only at issuer and serial number, which anyone can copy.
-    private static bool IsAnchor(X509Certificate2 certificate, X509ChainPolicy policy) =>
-        policy.CustomTrustStore.Any(anchor => anchor.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span));
 
     private static X509ChainStatusFlags Flags(X509ChainStatus[] statuses) => statuses.Aggregate(X509ChainStatusFlags.NoError, (all, one) => all | one.Status);
 }

@@ -1,10 +1,13 @@
+using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
+using Pico.Options;
 using Pico.Options.Definitions;
 using Pico.Options.Files;
 using Pico.Options.Net;
 using Pico.Server.Errors;
+using Pico.Server.Limits;
 
 namespace Pico.Server.Tls;
 
@@ -27,12 +30,14 @@ internal sealed partial class PortTls : IDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly FileWatcher _watcher;
+    private readonly LogThrottle[] _refusalLines = new LogThrottle[(int)CertificateFault.Invalid + 1]; // by fault, so that scanners hide no customer
     private volatile TlsMaterial _current;
+    private long _refusals;
 
     // Used by the constructor and then by the watcher, whose calls never overlap.
     private TlsFiles _files;
     private string? _problem;
-    private string? _warned;
+    private HashSet<string> _warned = [];
 
     /// <summary>
     /// Throws <see cref="ServerStartException"/> when the files are not what they should be. <paramref name="entersWithout"/>: clients without a certificate
@@ -53,6 +58,7 @@ internal sealed partial class PortTls : IDisposable
         }
 
         LogBegins(prefix, _current.Certificate.TargetCertificate.Subject, _current.NotAfter, options.EffectiveClientAuth);
+        WarnOfFiles();
         WarnOfTime();
         _watcher = new FileWatcher(LookInterval, time, Poll);
     }
@@ -60,8 +66,13 @@ internal sealed partial class PortTls : IDisposable
     /// <summary>What is used by the next handshake.</summary>
     public TlsMaterial Current => _current;
 
+    /// <summary>True if clients are asked for a certificate.</summary>
+    public bool ChecksClients => _options.EffectiveClientAuth != TlsClientAuth.Off;
+
     /// <summary>What the next handshake goes by; <paramref name="protocols"/> are offered by ALPN.</summary>
-    public SslServerAuthenticationOptions OfHandshake(List<SslApplicationProtocol> protocols)
+    /// <remarks>With <paramref name="onRefused"/>, the handshake of a refused client ends well. The caller must then keep that client out.</remarks>
+    public SslServerAuthenticationOptions OfHandshake(
+        List<SslApplicationProtocol> protocols, EndPoint? client = null, Action<CertificateRefusal>? onRefused = null)
     {
         var material = _current;
         var options = new SslServerAuthenticationOptions { ServerCertificateContext = material.Certificate, ApplicationProtocols = protocols };
@@ -70,7 +81,13 @@ internal sealed partial class PortTls : IDisposable
 
         options.ClientCertificateRequired = true; // asks for one; the callback decides
         options.CertificateChainPolicy = policy.Clone(); // what a client sends is added to it
-        options.RemoteCertificateValidationCallback = IsWelcome;
+        options.RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+        {
+            if (FindRefusal(client, certificate, chain, errors) is not { } refusal)
+                return true;
+            onRefused?.Invoke(refusal);
+            return onRefused is not null;
+        };
         // A resumed session was judged by the authorities of its first handshake, and leaves the client's intermediate certificates out.
         options.AllowTlsResume = false;
         return options;
@@ -79,16 +96,19 @@ internal sealed partial class PortTls : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _watcher.Dispose();
 
-    private bool IsWelcome(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+    private CertificateRefusal? FindRefusal(EndPoint? client, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
     {
         var fault = TrustAnchors.Verify(chain, errors);
-        if (fault == CertificateFault.None)
-            return true;
-        if (certificate is null && (_entersWithout || _options.EffectiveClientAuth != TlsClientAuth.Require))
-            return true;
-        var reason = certificate is null ? "there is none" : TrustAnchors.Explain(fault, chain);
-        LogRefused(_prefix, certificate?.Subject ?? "", reason);
-        return false;
+        if (fault == CertificateFault.None || (certificate is null && (_entersWithout || _options.EffectiveClientAuth != TlsClientAuth.Require)))
+            return null;
+        var reason = certificate is null
+            ? "this port requires a client certificate, and the client has shown none"
+            : PrintableText.Of($"the client has shown {certificate.Subject}, but {TrustAnchors.Explain(fault, chain, "the port's client-ca-file")}");
+        var count = Interlocked.Increment(ref _refusals);
+        // Scanners and the probes of balancers have no certificate.
+        if (_refusalLines[(int)fault].TryTake(_time))
+            LogRefused(certificate is null ? LogLevel.Information : LogLevel.Warning, _prefix, client, reason, count);
+        return new(reason);
     }
 
     private TlsMaterial Parse(TlsFiles files, bool isRunning)
@@ -108,6 +128,7 @@ internal sealed partial class PortTls : IDisposable
                 _current = Parse(files, isRunning: true);
                 (_files, _problem) = (files, null);
                 LogTaken(_prefix, _current.Certificate.TargetCertificate.Subject, _current.NotAfter);
+                WarnOfFiles();
                 if (files.HasNoAuthority)
                     LogNoAuthority(_prefix, _options.ClientCaFile);
             }
@@ -122,15 +143,38 @@ internal sealed partial class PortTls : IDisposable
         WarnOfTime();
     }
 
-    // Once for each certificate and state.
+    private void WarnOfFiles()
+    {
+        foreach (var unused in _current.Unused)
+            LogUnused(_prefix, unused);
+        if (!_current.Review.HasUnknownIssuer)
+            return;
+        // Clients that can download the issuer connect, so the operator's own test passes. Without such an address, the issuer is usually a private root.
+        var certificate = _current.Certificate.TargetCertificate;
+        var level = SentChain.AddressOfIssuer(certificate) is null ? LogLevel.Information : LogLevel.Warning;
+        LogUnknownIssuer(level, _prefix, _options.CertificateFile, certificate.Issuer);
+    }
+
+    // Once for each certificate that is sent, and each state.
     private void WarnOfTime()
     {
-        var (now, current) = (_time.GetUtcNow(), _current);
-        var state = now < current.NotBefore ? "is not valid yet" : now >= current.NotAfter ? "has expired" : now >= current.NotAfter - WarnBefore ? "expires soon" : null;
-        var warning = state is null ? null : $"{current.Certificate.TargetCertificate.Thumbprint} {state}";
-        if (warning is not null && warning != _warned)
-            LogTime(_prefix, current.Certificate.TargetCertificate.Subject, state!, current.NotBefore, current.NotAfter);
-        _warned = warning;
+        var (now, sent) = (_time.GetUtcNow(), _current.Certificate);
+        var warnings = new HashSet<string>();
+        foreach (var certificate in sent.IntermediateCertificates.Prepend(sent.TargetCertificate))
+        {
+            DateTimeOffset begin = certificate.NotBefore.ToUniversalTime(), end = certificate.NotAfter.ToUniversalTime();
+            var state = now < begin ? "is not valid yet" : now >= end ? "has expired" : now >= end - WarnBefore ? "expires soon" : null;
+            if (state is null)
+                continue;
+            var warning = $"{certificate.Thumbprint} {state}";
+            if (warnings.Add(warning) && !_warned.Contains(warning))
+                LogTime(_prefix, certificate == sent.TargetCertificate ? certificate.Subject : NameInChain(certificate), state, begin, end);
+        }
+
+        _warned = warnings;
+
+        // A cross-signed certificate has the subject of a root.
+        static string NameInChain(X509Certificate2 authority) => $"{authority.Subject} in the chain, issued by {authority.Issuer},";
     }
 
     [LoggerMessage(2020, LogLevel.Information, "{Port}: TLS with the certificate {Subject}, valid until {NotAfter:u}; client certificates: {ClientAuth}.")]
@@ -148,6 +192,15 @@ internal sealed partial class PortTls : IDisposable
     [LoggerMessage(2025, LogLevel.Error, "{Port}: '{File}' no longer contains a CA certificate; all client certificates are refused until it does.")]
     private partial void LogNoAuthority(string port, string file);
 
-    [LoggerMessage(2024, LogLevel.Debug, "{Port}: a client's certificate {Subject} is refused: {Reason}")]
-    private partial void LogRefused(string port, string subject, string reason);
+    [LoggerMessage(EventId = 2024, Message = "{Port}: refused {Client}: {Reason}. {Count} refusals so far.")]
+    private partial void LogRefused(LogLevel level, string port, EndPoint? client, string reason, long count);
+
+    [LoggerMessage(2026, LogLevel.Warning, "{Port}: {Reason}.")]
+    private partial void LogUnused(string port, string reason);
+
+    [LoggerMessage(
+        EventId = 2027,
+        Message = "{Port}: '{File}' has no certificate of the issuer {Issuer}, and this machine does not know it. Unless that is a root which clients have, "
+            + "the chain is incomplete: put the intermediate certificates after the first one, as fullchain.pem has them.")]
+    private partial void LogUnknownIssuer(LogLevel level, string port, string file, string issuer);
 }

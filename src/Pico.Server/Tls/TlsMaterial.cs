@@ -11,11 +11,14 @@ namespace Pico.Server.Tls;
 /// <param name="ClientPolicy">How clients' certificates are verified; null if nobody is asked for one.</param>
 internal sealed record TlsMaterial(SslStreamCertificateContext Certificate, X509ChainPolicy? ClientPolicy)
 {
-    /// <summary>When the first of the certificates that are sent expires.</summary>
-    public DateTimeOffset NotAfter { get; } = Certificate.IntermediateCertificates.Append(Certificate.TargetCertificate).Min(c => c.NotAfter.ToUniversalTime());
+    /// <summary>When the first of the certificates expires that clients need.</summary>
+    public DateTimeOffset NotAfter => Review.Needed.Min(c => c.NotAfter.ToUniversalTime());
 
-    /// <summary>From when on the certificate is valid.</summary>
-    public DateTimeOffset NotBefore { get; } = Certificate.TargetCertificate.NotBefore.ToUniversalTime();
+    /// <summary>What clients make of the chain.</summary>
+    public required ChainReview Review { get; init; }
+
+    /// <summary>The parts of the files that have no effect, in words.</summary>
+    public required IReadOnlyList<string> Unused { get; init; }
 
     /// <summary>
     /// Parses the files, or adds all their errors. <paramref name="prefix"/> is the options' prefix, such as <c>proxy.tls</c>. With
@@ -35,11 +38,21 @@ internal sealed record TlsMaterial(SslStreamCertificateContext Certificate, X509
 
         // The names of the authorities are sent, so that clients with several certificates can choose.
         // A pinned client's issuer would be missing from that list, and the client would then send nothing.
-        var trust = authorities is { Count: > 0 } && authorities.All(IsIssuer)
-            ? SslCertificateTrust.CreateForX509Collection(authorities, sendTrustInHandshake: true)
-            : null;
-        var policy = authorities is null ? null : TrustAnchors.Policy(authorities);
-        return new(SslStreamCertificateContext.Create(certificate!, chain, offline: true, trust), policy);
+        var sent = SentChain.Create(certificate!, chain!, authorities is { Count: > 0 } && authorities.All(IsIssuer) ? authorities : null);
+        List<string> unused =
+        [
+            .. SentChain.LeftOut(sent, chain!).Select(
+                one => $"the certificate {one.Subject}, issued by {one.Issuer}, is not sent: it does not continue the chain of the first one"),
+        ];
+        AddUnread(options.CertificateFile, files.Certificate);
+        AddUnread(options.ClientCaFile, files.ClientCa);
+        return new(sent, authorities is null ? null : TrustAnchors.Policy(authorities)) { Review = ChainReview.Of(sent, chain!), Unused = unused };
+
+        void AddUnread(string path, byte[]? file)
+        {
+            if (file is not null && PemCertificates.FindUnread(file) is { } unread)
+                unused.Add($"in '{path}', {unread}");
+        }
 
         T? Try<T>(Func<T> read, string option, string file, string allowed)
             where T : class

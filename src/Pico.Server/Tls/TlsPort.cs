@@ -3,6 +3,7 @@ using System.Net.Security;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
@@ -31,19 +32,27 @@ internal static class TlsPort
             ? [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11]
             : [SslApplicationProtocol.Http11];
         var services = listening.ApplicationServices;
-        var tls = new PortTls(
-            $"{port.Name}.tls", options, port == ServerPort.Admin, services.GetRequiredService<TimeProvider>(), services.GetRequiredService<ILogger<PortTls>>());
+        var time = services.GetRequiredService<TimeProvider>();
+        var tls = new PortTls($"{port.Name}.tls", options, port == ServerPort.Admin, time, services.GetRequiredService<ILogger<PortTls>>());
         services.GetRequiredService<NodeLifecycle>().Stopped.Register(tls.Dispose);
-        listening.UseTls(_ => tls.OfHandshake(protocols));
+        // Clients of the proxy port may speak HTTP/2 or no HTTP at all, so that port cannot answer them.
+        var answersRefusals = tls.ChecksClients && port != ServerPort.Proxy;
+        listening.UseTls(
+            connection => tls.OfHandshake(protocols, connection.RemoteEndPoint, answersRefusals ? connection.Features.Set : null), tls.ChecksClients);
+        if (answersRefusals)
+            listening.Use(next => connection => connection.Features.Get<CertificateRefusal>()?.AnswerAsync(connection, time) ?? next(connection));
         return tls;
     }
 
     /// <summary>Kestrel's TLS, above a <see cref="RecordWriter"/>. Whoever writes to the connection's <see cref="SslStream"/> itself has to flush it.</summary>
-    public static void UseTls(this ListenOptions listening, Func<ConnectionContext, SslServerAuthenticationOptions> handshakeOf)
+    public static void UseTls(this ListenOptions listening, Func<ConnectionContext, SslServerAuthenticationOptions> handshakeOf, bool checksClients)
     {
         listening.Use(next => connection =>
         {
-            connection.Transport = new DuplexPipe(connection.Transport.Input, new RecordWriter(connection.Transport.Output));
+            var reader = checksClients ? new HandshakeReader(connection.Transport.Input) : null;
+            if (reader is not null)
+                connection.Features.Set(reader);
+            connection.Transport = new DuplexPipe(reader ?? connection.Transport.Input, new RecordWriter(connection.Transport.Output));
             return next(connection);
         });
         var queue = new HandshakeQueue(threads: (Environment.ProcessorCount + 1) / 2, PipeScheduler.ThreadPool);
@@ -56,6 +65,13 @@ internal static class TlsPort
                 // In a storm most of the queue has given up and dialled again. Their handshakes would use the time that the others need.
                 return HasLeft(context.Connection) ? throw new IOException("The client has left.") : handshakeOf(context.Connection);
             },
+        });
+        if (!checksClients)
+            return;
+        listening.Use(next => connection =>
+        {
+            connection.Features.GetRequiredFeature<HandshakeReader>().IsOver = true;
+            return next(connection);
         });
     }
 

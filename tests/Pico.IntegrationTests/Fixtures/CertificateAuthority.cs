@@ -16,8 +16,8 @@ internal sealed class CertificateAuthority
         new(folder, await RequestAsync(folder, name, issuer, "basicConstraints=critical,CA:TRUE", "keyUsage=critical,keyCertSign,cRLSign"));
 
     /// <summary>Makes a certificate for a server and client, good for 127.0.0.1 and for <paramref name="name"/> as a host.</summary>
-    public Task<CertificateFiles> IssueAsync(string name) =>
-        RequestAsync(_folder, name, this, "basicConstraints=critical,CA:FALSE", $"subjectAltName=DNS:{name},IP:127.0.0.1", "extendedKeyUsage=serverAuth,clientAuth");
+    public Task<CertificateFiles> IssueAsync(string name, string extension = "extendedKeyUsage=serverAuth,clientAuth") =>
+        RequestAsync(_folder, name, this, "basicConstraints=critical,CA:FALSE", $"subjectAltName=DNS:{name},IP:127.0.0.1", extension);
 
     private static async Task<CertificateFiles> RequestAsync(TempFolder folder, string name, CertificateAuthority? issuer, params string[] extensions)
     {

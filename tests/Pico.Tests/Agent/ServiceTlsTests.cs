@@ -70,8 +70,9 @@ public sealed class ServiceTlsTests : IDisposable
     [Fact]
     public async Task Service_OfAnUnknownAuthority_IsRefused_UnlessInsecure()
     {
-        await Assert.ThrowsAnyAsync<Exception>(() => ConnectAsync(new TlsSettings { ServerName = Name }));
+        var failure = await Assert.ThrowsAnyAsync<Exception>(() => ConnectAsync(new TlsSettings { ServerName = Name }));
 
+        Assert.StartsWith("its certificate is not trusted: add ?ca=FILE, or ?insecure=true to try", failure.Message, StringComparison.Ordinal);
         using var service = await ConnectAsync(new TlsSettings { Insecure = true });
     }
 

@@ -117,9 +117,7 @@ public sealed class HabitTests : IDisposable
     [Fact]
     public void NamesOfResources_BecomeWords()
     {
-        Assert.Equal(
-            "its certificate is not trusted: add ?ca=FILE, or ?insecure=true to try", TlsAdvice.Service.Explain(new AuthenticationException("net_ssl_io_cert_chain_validation, UntrustedRoot")));
-        Assert.Equal("it does not speak TLS there: give ws://", TlsAdvice.Server.Explain(new AuthenticationException("net_frame_read_size")));
+        Assert.Equal("it does not speak TLS there: give ws://", TlsAdvice.Server.Explain(new AuthenticationException("net_frame_read_size")).Message);
         Assert.Equal("no such file: f", Cause.Of(new FileNotFoundException("IO_FileNotFound_FileName, f", "f")));
         Assert.Equal("the connection was closed", Cause.Of(new IOException("net_io_eof")));
         Assert.Equal("my_host cannot be resolved", Cause.Of(new IOException("my_host cannot be resolved")));

@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Pico.Options.Files;
+using Pico.Options.Net;
 
 namespace Pico.Kubernetes.Injecting.Certificates;
 
@@ -26,7 +27,7 @@ internal sealed partial class ServingCertificate(ILogger logger)
         try
         {
             var chain = PemCertificates.Read(Encoding.UTF8.GetBytes(certificate));
-            _current = SslStreamCertificateContext.Create(PemCertificates.WithKey(chain, Encoding.UTF8.GetBytes(key)), chain, offline: true);
+            _current = SentChain.Create(PemCertificates.WithKey(chain, Encoding.UTF8.GetBytes(key)), chain);
             LogTaken(_current.TargetCertificate.Subject, _current.TargetCertificate.NotAfter.ToUniversalTime());
         }
         catch (Exception e)

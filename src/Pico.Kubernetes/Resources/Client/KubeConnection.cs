@@ -83,18 +83,20 @@ internal static class KubeConnection
         if (configuration.TlsServerName is { Length: > 0 } name)
             tls.TargetHost = name;
         if (ClientCertificate(configuration) is { } certificate)
-            tls.ClientCertificates = [certificate];
+            SentChain.Show(tls, certificate);
         tls.RemoteCertificateValidationCallback = (_, _, _, errors) => errors == SslPolicyErrors.None || configuration.SkipTlsVerify;
         if (configuration is { SslCaCerts: { } authorities, SkipTlsVerify: false })
             TrustAnchors.TrustOnly(tls, authorities);
         return tls;
     }
 
-    private static X509Certificate2? ClientCertificate(KubernetesClientConfiguration configuration)
+    private static SslStreamCertificateContext? ClientCertificate(KubernetesClientConfiguration configuration)
     {
-        return configuration is { ClientCertificateData: { Length: > 0 } data, ClientCertificateKeyData: { Length: > 0 } key }
-            ? X509Certificate2.CreateFromPem(Text(data), Text(key))
-            : null;
+        if (configuration is not { ClientCertificateData: { Length: > 0 } data, ClientCertificateKeyData: { Length: > 0 } key })
+            return null;
+        var chain = new X509Certificate2Collection();
+        chain.ImportFromPem(Text(data));
+        return SentChain.Create(X509Certificate2.CreateFromPem(Text(data), Text(key)), chain);
 
         static string Text(string base64) => Encoding.UTF8.GetString(Convert.FromBase64String(base64));
     }

@@ -29,10 +29,11 @@ internal static class LinkConnection
     /// <summary>Speaks TLS on it, as the side that dialled.</summary>
     public static async Task<Stream> SecureAsync(NetworkStream connection, SslClientAuthenticationOptions options, CancellationToken cancellationToken)
     {
-        var secure = new SslStream(new RecordStream(connection), leaveInnerStreamOpen: false);
+        var below = new HandshakeStream(new RecordStream(connection));
+        var secure = new SslStream(below, leaveInnerStreamOpen: false);
         try
         {
-            await secure.AuthenticateAsClientAsync(options, cancellationToken);
+            await below.RunAsync(() => secure.AuthenticateAsClientAsync(options, cancellationToken));
             return new BatchedTls(secure);
         }
         catch
@@ -45,10 +46,11 @@ internal static class LinkConnection
     /// <summary>Speaks TLS on it, as the side that was dialled.</summary>
     public static async Task<Stream> SecureAsync(NetworkStream connection, SslServerAuthenticationOptions options, CancellationToken cancellationToken)
     {
-        var secure = new SslStream(new RecordStream(connection), leaveInnerStreamOpen: false);
+        var below = new HandshakeStream(new RecordStream(connection));
+        var secure = new SslStream(below, leaveInnerStreamOpen: false);
         try
         {
-            await secure.AuthenticateAsServerAsync(options, cancellationToken);
+            await below.RunAsync(() => secure.AuthenticateAsServerAsync(options, cancellationToken));
             return new BatchedTls(secure);
         }
         catch

@@ -83,7 +83,7 @@ internal static class PortServices
         new KestrelServerOptions { ApplicationServices = services }.Listen(HandoverEndPoint.Ports, steps =>
         {
             steps.Protocols = HttpProtocols.Http1;
-            steps.UseTls(connection => tls.OfHandshake(protocolsOf(PortOf(connection).Options)));
+            steps.UseTls(connection => tls.OfHandshake(protocolsOf(PortOf(connection).Options), connection.RemoteEndPoint), tls.ChecksClients);
             secure = steps.Use(_ => next).Build();
         });
         return secure;

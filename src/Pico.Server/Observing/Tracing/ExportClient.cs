@@ -24,7 +24,7 @@ internal static class ExportClient
         {
             var chain = PemCertificates.Read(InputFile.ReadBytes(certificateFile));
             var key = InputFile.ReadBytes(variables["OTEL_EXPORTER_OTLP_CLIENT_KEY"] is { Length: > 0 } keyFile ? keyFile : certificateFile);
-            tls.ClientCertificateContext = SslStreamCertificateContext.Create(PemCertificates.WithKey(chain, key), chain, offline: true);
+            SentChain.Show(tls, SentChain.Create(PemCertificates.WithKey(chain, key), chain));
         }
 
         var client = HttpClients.Create(options.Endpoint, new SocketsHttpHandler { SslOptions = tls });

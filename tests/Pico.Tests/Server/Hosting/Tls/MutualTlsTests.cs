@@ -13,6 +13,8 @@ namespace Pico.Tests.Server.Hosting.Tls;
 /// <summary>Client certificates on real ports.</summary>
 public sealed class MutualTlsTests : IDisposable
 {
+    private const string Refusal = "^HTTP/1.1 400 .*\r\nx-pico-error: client_certificate_refused\r\n";
+
     private readonly TlsFolder _folder = new();
     private readonly TestAuthority _authority = new("authority");
     private readonly TestAuthority _stranger = new("stranger");
@@ -47,10 +49,11 @@ public sealed class MutualTlsTests : IDisposable
 
         Assert.StartsWith(expected, await AskAsync(address, request, direct), StringComparison.Ordinal);
         Assert.StartsWith(expected, await AskAsync(address, request, indirect, intermediate.Certificate), StringComparison.Ordinal);
-        Assert.Equal("", await AskAsync(address, request, wrong));
-        Assert.Equal("", await AskAsync(address, request, expired));
-        Assert.Equal("", await AskAsync(address, request, forServers));
-        Assert.Equal(entersWithout, (await AskAsync(address, request, null)).Length > 0);
+        var refusal = port == "proxy" ? "^$" : Refusal;
+        Assert.Matches(refusal, await AskAsync(address, request, wrong));
+        Assert.Matches(refusal, await AskAsync(address, request, expired));
+        Assert.Matches(refusal, await AskAsync(address, request, forServers));
+        Assert.Matches(entersWithout ? "^HTTP/1.1 (?!400)" : refusal, await AskAsync(address, request, null));
     }
 
     [Fact]
@@ -67,9 +70,26 @@ public sealed class MutualTlsTests : IDisposable
         using var forServers = issuing.Issue("client", forClients: false);
 
         Assert.StartsWith("HTTP/1.1 200 ", await AskAsync(server.Server.AdminAddress, request, own), StringComparison.Ordinal);
-        Assert.Equal("", await AskAsync(server.Server.AdminAddress, request, ofSibling, sibling.Certificate));
-        Assert.Equal("", await AskAsync(server.Server.AdminAddress, request, expired));
-        Assert.Equal("", await AskAsync(server.Server.AdminAddress, request, forServers));
+        Assert.Matches(Refusal, await AskAsync(server.Server.AdminAddress, request, ofSibling, sibling.Certificate));
+        Assert.Matches(Refusal, await AskAsync(server.Server.AdminAddress, request, expired));
+        Assert.Matches(Refusal, await AskAsync(server.Server.AdminAddress, request, forServers));
+    }
+
+    [Fact]
+    public async Task Client_ThatIsRefused_GetsOneAnswerWithTheReason_AndNoRequestIsServed()
+    {
+        await using var server = await StartAsync(_ => { });
+        using var expired = _authority.Issue("acme", TimeProvider.System.GetUtcNow().AddDays(-1));
+        using var client = new TcpClient();
+        await client.ConnectAsync(server.Server.AdminAddress, Cancel);
+        await using var tls = new SslStream(client.GetStream());
+        await tls.AuthenticateAsClientAsync(Options(expired, []), Cancel);
+
+        await tls.WriteAsync("GET /status HTTP/1.1\r\nHost: a\r\n\r\nGET /health HTTP/1.1\r\nHost: a\r\n\r\n"u8.ToArray(), Cancel);
+
+        using var reader = new StreamReader(tls);
+        var answer = Assert.Single((await reader.ReadToEndAsync(Cancel)).Split("HTTP/1.1 ", StringSplitOptions.RemoveEmptyEntries));
+        Assert.Contains("the client has shown CN=acme, but its certificate has expired", answer, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -1,0 +1,37 @@
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Agent.Dialing;
+
+/// <summary>Refusals of a dial that have a remedy of their own.</summary>
+internal enum DialCause
+{
+    /// <summary>The proxy wants a user and password, or refuses those that it got.</summary>
+    ProxyLogin,
+
+    /// <summary>The proxy offers only logins that Pico does not speak.</summary>
+    ProxyLoginScheme,
+
+    /// <summary>The server wants a client certificate, or refuses the one that it got.</summary>
+    ClientCertificate,
+
+    /// <summary>The far end has closed the connection before the first byte of an answer.</summary>
+    NoAnswer,
+
+    /// <summary>The server knows the customer, who is suspended.</summary>
+    Suspended,
+}
+
+/// <summary>The inner exception of a failed dial, so that nobody has to search its message for the cause.</summary>
+internal sealed class DialRefusalException(DialCause cause, string message) : IOException(message)
+{
+    /// <summary>Why the dial was refused.</summary>
+    public DialCause Cause => cause;
+
+    /// <summary>The cause of <paramref name="failure"/>; null if it has none of these.</summary>
+    public static DialCause? Of(Exception failure) => (failure.InnerException as DialRefusalException)?.Cause;
+
+    /// <summary>What a dial throws for <paramref name="cause"/>.</summary>
+    public static TunnelException Create(TunnelError error, DialCause? cause, string message) =>
+        new(error, message, cause is { } known ? new DialRefusalException(known, message) : null);
+}

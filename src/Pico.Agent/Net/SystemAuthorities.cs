@@ -1,0 +1,101 @@
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Pico.Options.Files;
+
+namespace Pico.Agent.Net;
+
+/// <summary>
+/// The system's authorities on Linux. .NET parses all of them before it checks any certificate, even against a CA file, and again after five minutes.
+/// That is most of what an agent's start or reconnect costs. So an agent with a CA file hides them from .NET, which cannot be undone.
+/// If a peer needs them after all, they are read here from the same files, and given to .NET as the roots for that peer.
+/// </summary>
+internal static class SystemAuthorities
+{
+    private const string FileVariable = "SSL_CERT_FILE";
+    private const string FolderVariable = "SSL_CERT_DIR";
+    private const string UsualFolder = "/etc/ssl/certs";
+
+    private static readonly Lock Gate = new();
+    private static string[]? _places; // files and folders; null while .NET reads them itself
+    private static (string Version, X509Certificate2Collection Authorities)? _read; // under Gate
+
+    /// <summary>Call it before the process has checked a certificate or started threads that read variables. A library must not call it.</summary>
+    public static void Hide()
+    {
+        if (!OperatingSystem.IsLinux())
+            return;
+        var folders = Environment.GetEnvironmentVariable(FolderVariable) ?? UsualFolder;
+        _places = $"{Environment.GetEnvironmentVariable(FileVariable)}:{folders}".Split(':', StringSplitOptions.RemoveEmptyEntries);
+        // .NET asks OpenSSL for these, which does not see what Environment sets.
+        foreach (var variable in (string[])[FileVariable, FolderVariable])
+            _ = SetVariable(Encoding.ASCII.GetBytes(variable + '\0'), "/dev/null\0"u8.ToArray(), overwrite: 1);
+    }
+
+    /// <summary>The authorities as they are now, if they are hidden from .NET; else null. The caller must not change them.</summary>
+    public static X509Certificate2Collection? Find()
+    {
+        if (_places is null)
+            return null;
+        // Tools replace the bundle and the links by renaming, which changes their folder's time.
+        var version = string.Join(' ', _places.Select(place => TimeOf(place).Ticks));
+        lock (Gate)
+        {
+            if (_read?.Version != version)
+                _read = (version, Read(_places));
+            return _read.Value.Authorities;
+        }
+    }
+
+    /// <summary>True if the system knows no authority, as in an image without ca-certificates.</summary>
+    public static bool AreMissing()
+    {
+        if (Find() is { } own)
+            return own.Count == 0;
+        using var store = new X509Store(StoreName.Root, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
+        var authorities = store.Certificates;
+        foreach (var authority in authorities)
+            authority.Dispose();
+        return authorities.Count == 0;
+    }
+
+    private static DateTime TimeOf(string place) => OrNothing(() => File.GetLastWriteTimeUtc(File.ResolveLinkTarget(place, true)?.FullName ?? place));
+
+    private static X509Certificate2Collection Read(string[] places)
+    {
+        using var ofUser = new X509Store(StoreName.Root, StoreLocation.CurrentUser, OpenFlags.ReadOnly);
+        var authorities = ofUser.Certificates;
+        // A folder has each authority up to three times: in the bundle, by its name and by its hash.
+        var seen = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var file in places.SelectMany(place => OrNothing(() => Directory.GetFiles(place)) ?? [place]))
+        {
+            var rest = Encoding.ASCII.GetString(OrNothing(() => InputFile.ReadBytes(file)) ?? []).AsSpan();
+            for (; PemEncoding.TryFind(rest, out var block); rest = rest[block.Location.End..])
+            {
+                var pem = rest[block.Location].ToString();
+                if (rest[block.Label] is "CERTIFICATE" && seen.Add(pem) && OrNothing(() => X509Certificate2.CreateFromPem(pem)) is { } authority)
+                    authorities.Add(authority);
+            }
+        }
+
+        return authorities;
+    }
+
+    // As for .NET, a file that is missing, closed or damaged takes nothing away from the others.
+    private static T? OrNothing<T>(Func<T> read)
+    {
+        try
+        {
+            return read();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
+        {
+            return default;
+        }
+    }
+
+    [DllImport("libc", EntryPoint = "setenv")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int SetVariable(byte[] name, byte[] value, int overwrite);
+}

@@ -1,0 +1,33 @@
+using System.Security.Authentication;
+using Pico.Options.Net;
+
+namespace Pico.Agent.Net;
+
+/// <summary>Why TLS with a peer has failed.</summary>
+internal enum TlsFault
+{
+    /// <summary>The two have not agreed, or the cause is not known.</summary>
+    Handshake,
+
+    /// <summary>A file of the settings cannot be used, or not all of it.</summary>
+    File,
+
+    /// <summary>The peer's certificate is refused.</summary>
+    PeerCertificate,
+
+    /// <summary>The peer wants a client certificate, or refuses the one that it got.</summary>
+    ClientCertificate,
+
+    /// <summary>The peer does not speak TLS.</summary>
+    NoTls,
+}
+
+/// <summary>TLS with a peer has failed. The message has the cause, and the setting that helps.</summary>
+internal sealed class TlsException(TlsFault fault, string message) : AuthenticationException(message)
+{
+    /// <summary>Why it has failed.</summary>
+    public TlsFault Fault => fault;
+
+    /// <summary>What is wrong with the peer's certificate, for <see cref="TlsFault.PeerCertificate"/>.</summary>
+    public RefusedCertificateException? Refusal { get; init; }
+}

@@ -1,0 +1,76 @@
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Pico.Options.Net;
+
+/// <summary>
+/// Makes TLS send the chain of a file. The framework builds a chain of its own, and ends it at the first root that this machine trusts.
+/// That would drop a cross-signed certificate, which peers with older roots need. So it is given no root to end at.
+/// </summary>
+public static class SentChain
+{
+    /// <summary>What is shown: <paramref name="certificate"/>, which has its key, and its authorities from <paramref name="file"/>.</summary>
+    /// <param name="certificate">The first certificate of the file, with its key.</param>
+    /// <param name="file">All certificates of the file.</param>
+    /// <param name="clientAuthorities">A server sends their names too, so that a client with several certificates can choose.</param>
+    public static SslStreamCertificateContext Create(
+        X509Certificate2 certificate, X509Certificate2Collection file, X509Certificate2Collection? clientAuthorities = null)
+    {
+        var whole = Build(certificate, file, SslCertificateTrust.CreateForX509Collection([]));
+        if (clientAuthorities is null)
+            return whole;
+        // The framework ends the chain at these authorities too. Their names are only a hint, so the chain comes first.
+        var naming = Build(certificate, file, SslCertificateTrust.CreateForX509Collection(clientAuthorities, sendTrustInHandshake: true));
+        return naming.IntermediateCertificates.Count >= whole.IntermediateCertificates.Count ? naming : whole;
+    }
+
+    /// <summary>Makes a client show <paramref name="chain"/>, which <see cref="Create"/> has made.</summary>
+    public static void Show(SslClientAuthenticationOptions options, SslStreamCertificateContext chain)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        options.ClientCertificateContext = chain;
+        // Without a policy, the framework would verify the server by the context's roots, of which there are none.
+        options.CertificateChainPolicy ??= TrustAnchors.SystemPolicy();
+    }
+
+    /// <summary>The certificates of <paramref name="file"/> that <paramref name="chain"/> does not send. Roots are not among them: no peer needs one.</summary>
+    public static IEnumerable<X509Certificate2> LeftOut(SslStreamCertificateContext chain, X509Certificate2Collection file)
+    {
+        ArgumentNullException.ThrowIfNull(chain);
+        return file.Where(one => !IsRoot(one) && !IsAmong(one, [chain.TargetCertificate, .. chain.IntermediateCertificates]));
+    }
+
+    /// <summary>True if one of <paramref name="others"/> has the same bytes. Equals looks only at issuer and serial number, which anyone can copy.</summary>
+    public static bool IsAmong(X509Certificate2 certificate, IEnumerable<X509Certificate2> others) =>
+        others.Any(other => other.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span));
+
+    /// <summary>Where the certificate says that its issuer's can be downloaded; null if it does not say.</summary>
+    public static string? AddressOfIssuer(X509Certificate2 certificate)
+    {
+        ArgumentNullException.ThrowIfNull(certificate);
+        try
+        {
+            return certificate.Extensions.OfType<X509AuthorityInformationAccessExtension>().SelectMany(e => e.EnumerateCAIssuersUris())
+                .FirstOrDefault(address => address.StartsWith("http://", StringComparison.OrdinalIgnoreCase));
+        }
+        catch (CryptographicException)
+        {
+            return null; // a peer's damaged extension
+        }
+    }
+
+    /// <summary>True if it has signed itself. When an authority signs its next key, only the keys' identifiers differ.</summary>
+    public static bool IsRoot(X509Certificate2 certificate)
+    {
+        ArgumentNullException.ThrowIfNull(certificate);
+        if (!certificate.SubjectName.RawData.AsSpan().SequenceEqual(certificate.IssuerName.RawData))
+            return false;
+        var own = certificate.Extensions.OfType<X509SubjectKeyIdentifierExtension>().FirstOrDefault();
+        var signer = certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault()?.KeyIdentifier;
+        return own is null || signer is null || own.SubjectKeyIdentifierBytes.Span.SequenceEqual(signer.Value.Span);
+    }
+
+    private static SslStreamCertificateContext Build(X509Certificate2 certificate, X509Certificate2Collection file, SslCertificateTrust trust) =>
+        SslStreamCertificateContext.Create(certificate, [.. file.Where(one => !IsRoot(one))], offline: true, trust);
+}

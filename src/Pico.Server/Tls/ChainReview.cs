@@ -1,0 +1,25 @@
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using Pico.Options.Net;
+
+namespace Pico.Server.Tls;
+
+/// <summary>What a client with this machine's authorities would make of a port's chain.</summary>
+/// <param name="Needed">The certificates that are sent and that it needs. A cross-signed one for older clients is not among them.</param>
+/// <param name="HasUnknownIssuer">The certificate stands alone, and neither its file nor this machine has its issuer.</param>
+internal sealed record ChainReview(IReadOnlyList<X509Certificate2> Needed, bool HasUnknownIssuer)
+{
+    /// <summary>Reviews <paramref name="sent"/>, which was made of <paramref name="file"/>.</summary>
+    public static ChainReview Of(SslStreamCertificateContext sent, X509Certificate2Collection file)
+    {
+        using var chain = new X509Chain { ChainPolicy = { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true } };
+        chain.ChainPolicy.ExtraStore.AddRange(file);
+        chain.Build(sent.TargetCertificate);
+        X509Certificate2[] path = [.. chain.ChainElements.Select(element => element.Certificate)];
+        var review = new ChainReview(
+            [sent.TargetCertificate, .. sent.IntermediateCertificates.Where(one => SentChain.IsAmong(one, path))],
+            path.Length == 1 && !SentChain.IsRoot(sent.TargetCertificate));
+        Array.ForEach(path, one => one.Dispose());
+        return review;
+    }
+}

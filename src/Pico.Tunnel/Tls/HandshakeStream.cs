@@ -1,0 +1,64 @@
+using System.Runtime.CompilerServices;
+using Pico.Tunnel.Streams;
+
+namespace Pico.Tunnel.Tls;
+
+/// <summary>
+/// The connection under TLS, which keeps the handshake on the thread pool. TLS checks the peer's certificate on the thread that ends its last read.
+/// That check reads files and may wait for a download, and a socket thread serves all other connections too. Afterwards it only passes calls on.
+/// </summary>
+/// <param name="connection">It takes ownership of this.</param>
+public sealed class HandshakeStream(Stream connection) : AsyncStream
+{
+    private bool _isShaking;
+
+    /// <summary>Goes on at once on a thread of the pool, and otherwise changes to one.</summary>
+    public static ConfiguredTaskAwaitable OnPool() =>
+        Task.CompletedTask.ConfigureAwait(Thread.CurrentThread.IsThreadPoolThread ? ConfigureAwaitOptions.None : ConfigureAwaitOptions.ForceYielding);
+
+    /// <summary>Runs <paramref name="handshake"/>, which is that of the TLS above this stream.</summary>
+    public async Task RunAsync(Func<Task> handshake)
+    {
+        ArgumentNullException.ThrowIfNull(handshake);
+        await OnPool();
+        _isShaking = true;
+        await handshake();
+        _isShaking = false;
+    }
+
+    /// <inheritdoc/>
+    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+        _isShaking ? EndOnPoolAsync(connection.ReadAsync(buffer, cancellationToken)) : connection.ReadAsync(buffer, cancellationToken);
+
+    /// <inheritdoc/>
+    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+        _isShaking ? new(EndOnPoolAsync(connection.WriteAsync(buffer, cancellationToken).AsTask())) : connection.WriteAsync(buffer, cancellationToken);
+
+    /// <inheritdoc/>
+    public override Task FlushAsync(CancellationToken cancellationToken) =>
+        _isShaking ? EndOnPoolAsync(connection.FlushAsync(cancellationToken)) : connection.FlushAsync(cancellationToken);
+
+    /// <summary>TLS writes the alert of a failed handshake like this.</summary>
+    public override void Write(byte[] buffer, int offset, int count) => connection.Write(buffer, offset, count);
+
+    /// <inheritdoc/>
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing)
+            connection.Dispose();
+        base.Dispose(disposing);
+    }
+
+    private static async ValueTask<int> EndOnPoolAsync(ValueTask<int> reading)
+    {
+        var count = await reading;
+        await OnPool();
+        return count;
+    }
+
+    private static async Task EndOnPoolAsync(Task writing)
+    {
+        await writing;
+        await OnPool();
+    }
+}

@@ -1,0 +1,149 @@
+using System.Net;
+using System.Net.Sockets;
+using Pico.AgentCommands;
+using Pico.IntegrationTests.Fixtures;
+
+namespace Pico.IntegrationTests.Controls;
+
+/// <summary>What <c>check</c> says of certificates and CA files that are wrong, each made by openssl.</summary>
+public sealed class CertificateCheckTests : IAsyncLifetime
+{
+    private readonly TempFolder _folder = new();
+    private readonly RawService _service = RawService.Answering("HTTP/1.1 204 No Content\r\n\r\n");
+    private CertificateAuthority _root = null!;
+    private CertificateFiles _own = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        _root = await CertificateAuthority.MakeAsync(_folder, "root");
+        _own = await _root.IssueAsync("localhost");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _service.DisposeAsync();
+        _folder.Dispose();
+    }
+
+    [Fact]
+    public async Task ClientCertificate_ThatIsRefused_IsNamedAtBothEnds()
+    {
+        await using var server = await StartServerAsync(_own, "--upstream.tls.client-ca-file", _root.File);
+        var forServers = await _root.IssueAsync("acme", "extendedKeyUsage=serverAuth");
+        var stranger = await (await CertificateAuthority.MakeAsync(_folder, "other")).IssueAsync("globex");
+
+        foreach (var (shown, reason) in new (CertificateFiles?, string)[]
+        {
+            (null, "requires a client certificate, and the client has shown none"),
+            (forServers, "CN=acme, but its certificate is not valid for this use: it or its issuer lacks the usage clientAuth"),
+            (stranger, "CN=globex, but its certificate is not trusted"),
+        })
+        {
+            string[] flags = shown is null ? [] : ["--server-tls.certificate-file", shown.Certificate, "--server-tls.key-file", shown.Key];
+            AssertFails(await CheckAsync(server.Upstream.Port, _root.File, flags), reason, "Get a valid client certificate");
+            await server.Process.WaitForLogAsync(reason);
+        }
+    }
+
+    [Fact]
+    public async Task ClientCertificate_ThatAPortRefusesWithoutAWord_IsNamedByItsFlaw()
+    {
+        await using var server = await StartServerAsync(
+            _own, "--proxy.tls.certificate-file", _own.Certificate, "--proxy.tls.key-file", _own.Key, "--proxy.tls.client-ca-file", _root.File);
+        var shown = await _root.IssueAsync("acme", "extendedKeyUsage=serverAuth");
+
+        var text = await CheckAsync(server.Proxy.Port, _root.File, "--server-tls.certificate-file", shown.Certificate, "--server-tls.key-file", shown.Key);
+
+        AssertFails(text, "acme.pem lacks the usage clientAuth", "Get a valid client certificate");
+    }
+
+    [Fact]
+    public async Task CaFileOrName_ThatIsWrong_IsNotBlamedOnTheFirewall()
+    {
+        await using var server = await StartServerAsync(_own);
+        var other = await File.ReadAllTextAsync((await CertificateAuthority.MakeAsync(_folder, "other")).File, TestContext.Current.CancellationToken);
+        var trusted = (await Command.RunAsync(Tool.OpenSsl, "x509", "-in", _root.File, "-addtrust", "serverAuth")).Succeeded().Text;
+        var pkcs7 = (await Command.RunAsync(Tool.OpenSsl, "crl2pkcs7", "-nocrl", "-certfile", _root.File)).Succeeded().Text;
+
+        foreach (var (content, finding) in new[]
+        {
+            (other + trusted, "(TRUSTED CERTIFICATE) is not read; convert it with 'openssl x509 -in FILE'"),
+            (other + pkcs7, "(PKCS7) is not read; convert it with 'openssl pkcs7 -print_certs -in FILE'"),
+            (trusted, "it is a certificate in OpenSSL's own form"),
+            (pkcs7, "it is a PKCS #7 file of certificates"),
+            ("no certificate", "is no PEM file"),
+        })
+        {
+            AssertFails(await CheckAsync(server.Upstream.Port, _folder.Write("bundle.pem", content)), finding, "Correct that file");
+        }
+
+        AssertFails(
+            await CheckAsync(server.Upstream.Port, _root.File, "--server-tls.server-name", "wrong.test"), "another name", "The certificate is for localhost.");
+    }
+
+    [Fact]
+    public async Task Issuer_ThatIsNotSent_AndWhoseAddressIsSilent_IsNamedWithinTheStepsTime()
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        var issuing = await CertificateAuthority.MakeAsync(_folder, "issuing", _root);
+        await using var server = await StartServerAsync(
+            await issuing.IssueAsync("lone.test", $"authorityInfoAccess=caIssuers;URI:http://{silent.LocalEndpoint}/issuing.cer"));
+
+        var text = await CheckAsync(server.Upstream.Port, _root.File, "--server-connect-timeout", "12s");
+
+        AssertFails(text, "chain is incomplete: it has not sent the certificate of \"CN=issuing\"", "send the whole chain");
+        await server.Process.WaitForLogAsync("the chain is incomplete");
+    }
+
+    [Theory]
+    [InlineData("-tls1_2", "")]
+    [InlineData("-tls1_3", "")]
+    [InlineData("-tls1_3", "&health=/")]
+    public async Task Service_ThatWantsAClientCertificate_PassesOnlyWithOneThatItTrusts(string version, string health)
+    {
+        var port = Ports.Free();
+        await using var service = BackgroundProcess.Start(
+            Tool.OpenSsl.Require(),
+            [
+                "s_server", "-accept", $"127.0.0.1:{port}", "-www", version, "-cert", _own.Certificate, "-key", _own.Key,
+                "-CAfile", _root.File, "-Verify", "2", "-verify_return_error",
+            ]);
+        await service.WaitUntilAsync("openssl listens", () => TcpProbe.Listens(port));
+        var stranger = await (await CertificateAuthority.MakeAsync(_folder, "other")).IssueAsync("stranger");
+        var address = $"https://127.0.0.1:{port}?ca={_root.File}{health}{(health.Length > 0 ? "&health-timeout=1m" : "")}";
+
+        var text = await CheckAsync(
+            Ports.Free(), _root.File, "--endpoints", $"good/{address}{Shown(_own)},stranger/{address}{Shown(stranger)},none/{address}");
+
+        Assert.Matches("ok +service +good: ", text);
+        Assert.Matches(@"FAILED +service +stranger: .*refuses the client certificate \S+stranger.pem \(unknown CA\)\n +→ Give the endpoint a certif", text);
+        Assert.Matches("FAILED +service +none: .*wants? a client certificate", text);
+
+        static string Shown(CertificateFiles files) => $"&client-certificate={files.Certificate}&client-key={files.Key}";
+    }
+
+    private static Task<ServerProcess> StartServerAsync(CertificateFiles files, params string[] options) =>
+        ServerProcess.StartAsync(["--upstream.tls.certificate-file", files.Certificate, "--upstream.tls.key-file", files.Key, .. options]);
+
+    private static void AssertFails(string text, string finding, string remedy)
+    {
+        var lines = text.Split('\n').SkipWhile(line => !line.StartsWith("FAILED  TLS", StringComparison.Ordinal)).Take(2).ToArray();
+        Assert.True(lines.Length == 2 && lines[0].Contains(finding, StringComparison.Ordinal) && lines[1].Contains(remedy, StringComparison.Ordinal), text);
+        Assert.DoesNotContain("firewall", text, StringComparison.Ordinal);
+    }
+
+    private async Task<string> CheckAsync(int port, string caFile, params string[] flags)
+    {
+        var file = _folder.Write("acme.yaml", $"""
+            server: wss://127.0.0.1:{port}
+            server-tls.ca-file: {caFile}
+            server-connect-timeout: 1m
+            service-connect-timeout: 1m
+            endpoints: [web/127.0.0.1:{_service.Port}]
+            """);
+        using var output = new StringWriter();
+        await AgentVerbs.CreateProgram().RunAsync(["check", "--config", file, .. flags], new Dictionary<string, string>(), output, output, TimeProvider.System);
+        return output.ToString();
+    }
+}
