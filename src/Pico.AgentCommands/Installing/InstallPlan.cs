@@ -72,6 +72,13 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
         return answer?.Trim().ToUpperInvariant() is "Y" or "YES";
     }
 
+    /// <summary>The client certificates and keys of all endpoints, also of those that an endpoints file has now.</summary>
+    public static IEnumerable<(string Option, string Path)> ListClientFiles(AgentSettings settings) =>
+        settings.Agent.Endpoints.Concat(ReadEndpointsFile(settings, TimeProvider.System))
+            .Where(endpoint => endpoint.Tls is { KeyFile.Length: > 0 })
+            .SelectMany(endpoint => ((string, string)[])
+                [($"client-certificate of {endpoint.Id}", endpoint.Tls!.CertificateFile), ($"client-key of {endpoint.Id}", endpoint.Tls.KeyFile)]);
+
     private static List<Change> Compare(AgentSettings installed, AgentSettings next, TimeProvider time)
     {
         var (own, fromFile) = (next.Agent.Endpoints, ReadEndpointsFile(next, time));

@@ -78,17 +78,32 @@ internal static class InstallVerb
         try
         {
             var plan = await InstallPlan.CreateAsync(agent, setup, settings, config, TimeProvider.System); // (2)
+            var earlier = new EarlierSecrets(agent.EarlierHashes, agent.PreviousConfig, agent.Config, agent.ConfigInForce);
+            var token = settings.Agent.Token;
+            if (earlier.Has(token))
+            {
+                context.Warn(
+                    $"{install.File} brings back a secret that was replaced before. It may have leaked, or may soon expire and lock the agent out. "
+                    + "Unless you mean to go back, install the newest secret again.");
+            }
+
             // A stop is one of the customer's limits, which a new secret leaves alone.
             if (secret is not null && !await setup.IsRunningAsync())
             {
                 await setup.WriteConfigAsync(config, plan?.Previous);
+                await RememberAsync();
                 await context.Out.WriteLineAsync($"{agent.Config} has the new secret. {agent.Service} stays stopped.");
                 return ExitCode.Clean;
             }
 
             if (plan is not null && !await plan.ConfirmAsync(agent, install.IfWider, context))
                 return context.Fail("access would widen, so nothing was changed. Put your limits into the new file, or give --if-wider install.");
-            return await InstallAsync(agent, setup, settings, config, plan, install.IsForced, context);
+            var exitCode = await InstallAsync(agent, setup, settings, config, plan, install.IsForced, context);
+            if (exitCode == ExitCode.Clean)
+                await RememberAsync();
+            return exitCode;
+
+            Task RememberAsync() => earlier.After(token) is { } hashes ? setup.WriteSecretAsync(agent.EarlierHashes, hashes) : Task.CompletedTask;
         }
         catch (AgentConfigurationException e)
         {
@@ -141,7 +156,7 @@ internal static class InstallVerb
             context.Warn(warning);
         if (plan?.Previous is not null)
             await context.Out.WriteLineAsync($"The previous one is {agent.PreviousConfig}.");
-        if ((secret is null && options.TokenFile.Length > 0) || options.ServerTls.KeyFile.Length > 0)
+        if ((secret is null && options.TokenFile.Length > 0) || options.ServerTls.KeyFile.Length > 0 || InstallPlan.ListClientFiles(settings).Any())
             await context.Out.WriteLineAsync($"After you renew its token, certificate or key, run: {agent.Restart}");
         if (mustRegister)
             state.Write(context.Out);

@@ -43,6 +43,9 @@ internal abstract class InstalledAgent(string name)
     /// <summary>The configuration that the last change has replaced. It has the same name, so that it can be installed again.</summary>
     public abstract string PreviousConfig { get; }
 
+    /// <summary>The hashes of the tokens that it had before (<see cref="EarlierSecrets"/>).</summary>
+    public string EarlierHashes => Path.ChangeExtension(PreviousConfig, "sha256");
+
     /// <summary>A copy of <see cref="Config"/> as the agent has read it. It may be missing.</summary>
     public abstract string ConfigInForce { get; }
 

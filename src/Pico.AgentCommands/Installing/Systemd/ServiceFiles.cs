@@ -29,6 +29,8 @@ internal static class ServiceFiles
         Add("endpoints-file", settings.EndpointsFile, FindUnreadable);
         foreach (var endpoint in options.Endpoints)
             Add($"ca of {endpoint.Id}", endpoint.Tls?.CaFile ?? "", FindUnreadable);
+        foreach (var (option, file) in InstallPlan.ListClientFiles(settings))
+            Add(option, file, path => FindInUnit(path) ?? FindHidden(path));
         return problems;
 
         void Add(string option, string path, Func<string, string?> find)

@@ -1,4 +1,5 @@
 using System.Text;
+using Pico.Agent.Net;
 using Pico.Options.Customers;
 
 namespace Pico.AgentCommands.Installing.Systemd;
@@ -41,6 +42,7 @@ internal static class ServiceUnit
                 systemd.HasCredentials ? $"\nLoadCredential={option}:{path}" : $"\nExecStartPre=+/usr/bin/install -D -m 0444 {path} {folder}/{option}");
         }
 
+        credentials.Append(HandOverClientFiles(agent, settings, systemd));
         if (!systemd.HasCredentials)
             credentials.Append("\nReadOnlyPaths=-").Append(folder);
 
@@ -90,6 +92,22 @@ internal static class ServiceUnit
             WantedBy=multi-user.target
 
             """.ReplaceLineEndings("\n");
+    }
+
+    // The agent finds these by their paths. One that has gone must not keep the other endpoints down: SetCredential and the - make it optional.
+    private static string HandOverClientFiles(SystemdAgent agent, AgentSettings settings, SystemdVersion systemd)
+    {
+        var lines = new StringBuilder();
+        foreach (var path in InstallPlan.ListClientFiles(settings).Select(file => file.Path).Distinct())
+        {
+            var name = ClientCertificate.NameOfCopy(path);
+            var line = systemd.HasCredentials
+                ? $"\nLoadCredential={name}:{path}\nSetCredential={name}:missing"
+                : $"\nExecStartPre=-+/usr/bin/install -D -m 0444 {path} {agent.Copies}/{name}";
+            lines.Append(line);
+        }
+
+        return lines.Length == 0 || systemd.HasCredentials ? $"{lines}" : $"{lines}\nEnvironment={ClientCertificate.CopiesVariable}={agent.Copies}";
     }
 
     private static string ListNewerProtections(int version) => string.Concat(

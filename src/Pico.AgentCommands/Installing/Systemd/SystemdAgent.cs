@@ -25,7 +25,7 @@ internal sealed class SystemdAgent(string name) : InstalledAgent(name)
 
     /// <summary>All files that <c>install</c> writes for it.</summary>
     public string[] Files =>
-        [Program, Config, PreviousConfig, .. Directory.Exists(Folder) ? Directory.GetFiles(Folder, $"{Name}.*.secret") : [], Modules, Unit];
+        [Program, Config, PreviousConfig, EarlierHashes, .. Directory.Exists(Folder) ? Directory.GetFiles(Folder, $"{Name}.*.secret") : [], Modules, Unit];
 
     public override bool IsInstalled => File.Exists(Unit);
 

@@ -24,7 +24,7 @@ internal sealed class WindowsAgent(string name) : InstalledAgent(name)
 
     /// <summary>The files that <c>install</c> has written for it.</summary>
     public string[] Files => Directory.Exists(Folder)
-        ? Array.FindAll([Config, PreviousConfig, ConfigInForce, .. Array.FindAll(Directory.GetFiles(Folder), IsSecret), Program], File.Exists)
+        ? Array.FindAll([Config, PreviousConfig, EarlierHashes, ConfigInForce, .. Array.FindAll(Directory.GetFiles(Folder), IsSecret), Program], File.Exists)
         : [];
 
     public override string Service => NamePrefix + Name;

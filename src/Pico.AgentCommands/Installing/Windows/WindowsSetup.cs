@@ -42,6 +42,7 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
             ("server-tls.certificate-file", options.ServerTls.CertificateFile), ("server-tls.ca-file", options.ServerTls.CaFile),
             ("http-proxy-ca-file", options.HttpProxy.CaFile), ("endpoints-file", settings.EndpointsFile),
             .. options.Endpoints.Select(endpoint => ($"ca of {endpoint.Id}", endpoint.Tls?.CaFile ?? "")),
+            .. InstallPlan.ListClientFiles(settings),
         ];
         foreach (var (option, path) in files.Where(file => file.Path.Length > 0 && !IsProtected(file.Path)))
             problems.Add($"{option}: {path} is not in the folder whose rights install sets; copy it into {agent.Folder}, and give its whole path");

@@ -1,4 +1,6 @@
 using System.Runtime.Versioning;
+using Pico.Agent.Endpoints;
+using Pico.Agent.Net;
 using Pico.AgentCommands;
 using Pico.AgentCommands.Installing;
 using Pico.AgentCommands.Installing.Systemd;
@@ -66,6 +68,30 @@ public sealed class ServiceFilesTests
             problem => Assert.StartsWith("server-tls.ca-file: ca.pem is a relative path", problem, StringComparison.Ordinal),
             problem => Assert.Contains("a folder that the service does not see", problem, StringComparison.Ordinal));
         Assert.Empty(ServiceFiles.FindProblems(new() { Agent = { ConnectionLog = "stdout" }, EndpointsFile = "/etc/pico-agent/more.yaml" }));
+    }
+
+    [Theory]
+    [InlineData(252, "\nLoadCredential=NAME:/etc/erp.key\nSetCredential=NAME:missing\n")]
+    [InlineData(239, " /etc/erp.key /run/pico-agent@acme/credentials/NAME\nEnvironment=CREDENTIALS_DIRECTORY=/run/pico-agent@acme/credentials\n")]
+    public void Unit_HandsOverTheClientKeyOfAnEndpoint_AlsoFromAnEndpointsFile(int systemd, string lines)
+    {
+        using var folder = new TestFolder();
+        var file = folder.Write("endpoints.yaml", "endpoints:\n- erp/https://erp.corp?client-certificate=/etc/erp.pem&client-key=/etc/erp.key");
+
+        var unit = ServiceUnit.Write(new("acme"), new() { EndpointsFile = file }, new(systemd, HasLogLimitPerService: true));
+
+        Assert.Contains(lines.Replace("NAME", ClientCertificate.NameOfCopy("/etc/erp.key"), StringComparison.Ordinal), unit, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void ClientFiles_ThatCannotStandInAUnit_AreNamed()
+    {
+        var endpoints = EndpointSpecParser.Parse(["erp/https://erp.corp?client-certificate=erp.pem&client-key=/etc/a%0AUser=root"], []);
+
+        Assert.Collection(
+            ServiceFiles.FindProblems(new() { Agent = { Endpoints = endpoints } }),
+            problem => Assert.StartsWith("client-certificate of erp: erp.pem is a relative path", problem, StringComparison.Ordinal),
+            problem => Assert.Contains("has special characters", problem, StringComparison.Ordinal));
     }
 
     [Fact]

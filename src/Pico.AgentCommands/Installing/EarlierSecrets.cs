@@ -1,0 +1,43 @@
+using System.Text;
+using Pico.Configuration.Loading;
+using Pico.Options.Customers;
+
+namespace Pico.AgentCommands.Installing;
+
+/// <summary>
+/// The tokens that <c>install</c> has replaced, by their hashes. After a new secret, the vendor's first file still has the old one.
+/// That one passes the check until its overlap ends, and then the agent is locked out.
+/// </summary>
+internal sealed class EarlierSecrets
+{
+    private const int MaxCount = 100;
+
+    private readonly string[] _listed;
+    private readonly string[] _known;
+    private readonly string? _inForce;
+
+    /// <summary>Reads the files of an agent, each of which may be missing.</summary>
+    /// <param name="list">What <see cref="After"/> has given last.</param>
+    /// <param name="previous">The configuration that was replaced last. It counts too, since earlier releases kept no list.</param>
+    /// <param name="config">The installed configuration, which may have been edited since.</param>
+    /// <param name="inForce">The configuration as the agent has read it.</param>
+    public EarlierSecrets(string list, string previous, string config, string inForce)
+    {
+        _listed = File.Exists(list) ? Array.FindAll(File.ReadAllLines(list), line => CustomerSecret.IsHash(line)) : [];
+        _inForce = HashIn(File.Exists(inForce) ? inForce : config);
+        _known = [.. _listed.Concat([HashIn(previous), _inForce]).OfType<string>().Distinct()];
+    }
+
+    /// <summary>True if <paramref name="token"/> is not the agent's now, but was before.</summary>
+    public bool Has(string token) => CustomerSecret.Hash(token) is var hash && hash != _inForce && _known.Contains(hash);
+
+    /// <summary>The list once <paramref name="token"/> is installed; null if it stays as it is.</summary>
+    public byte[]? After(string token)
+    {
+        string[] next = [.. _known.Except([CustomerSecret.Hash(token)]).TakeLast(MaxCount)];
+        return next.SequenceEqual(_listed) ? null : Encoding.ASCII.GetBytes(string.Concat(next.Select(hash => hash + "\n")));
+    }
+
+    private static string? HashIn(string config) =>
+        File.Exists(config) && OptionsFile.Read(AgentSettings.Definitions, config, out _).Agent.Token is [_, ..] token ? CustomerSecret.Hash(token) : null;
+}
