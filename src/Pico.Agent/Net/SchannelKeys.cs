@@ -22,8 +22,21 @@ internal static class SchannelKeys
         lock (Stored)
         {
             if (!Stored.TryGetValue(hash, out var stored))
-                Stored[hash] = stored = X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null, X509KeyStorageFlags.UserKeySet);
+                Stored[hash] = stored = Load(certificate.Export(X509ContentType.Pkcs12));
             return stored;
+        }
+    }
+
+    private static X509Certificate2 Load(byte[] withKey)
+    {
+        try
+        {
+            return X509CertificateLoader.LoadPkcs12(withKey, null, X509KeyStorageFlags.UserKeySet);
+        }
+        catch (CryptographicException) when (Environment.IsPrivilegedProcess)
+        {
+            // A logon without a password, as by WinRM or an ssh key, cannot open its account's store.
+            return X509CertificateLoader.LoadPkcs12(withKey, null, X509KeyStorageFlags.MachineKeySet);
         }
     }
 

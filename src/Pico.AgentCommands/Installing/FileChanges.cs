@@ -12,6 +12,10 @@ internal sealed class FileChanges
     /// <summary>Everybody runs it, or enters it.</summary>
     public const UnixFileMode Executable = Public | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
+    private const int RenameTries = 100;
+
+    private static readonly TimeSpan RenamePause = TimeSpan.FromMilliseconds(100);
+
     private readonly List<Before> _before = [];
 
     /// <summary>Gives <paramref name="path"/> that content. A process that runs or reads the old file keeps that.</summary>
@@ -55,11 +59,29 @@ internal sealed class FileChanges
             }
 
             SetMode(next, mode);
-            File.Move(next, path, overwrite: true);
+            Move(next, path);
         }
         finally
         {
             File.Delete(next);
+        }
+    }
+
+    // On Windows, a virus scanner holds a file for a moment after it was written or run, and a rename fails meanwhile.
+    private static void Move(string from, string to)
+    {
+        const int SharingViolation = unchecked((int)0x80070020);
+        for (var tries = OperatingSystem.IsWindows() ? RenameTries : 1; ; tries--)
+        {
+            try
+            {
+                File.Move(from, to, overwrite: true);
+                return;
+            }
+            catch (Exception e) when (tries > 1 && e is UnauthorizedAccessException or IOException { HResult: SharingViolation })
+            {
+                Task.Delay(RenamePause, TimeProvider.System).Wait();
+            }
         }
     }
 

@@ -17,7 +17,7 @@ internal sealed class FolderRights(string service) : IFolderRights
     {
         var root = new DirectoryInfo(folder);
         Prepare(root, isWritable: false);
-        Verify(root, logs);
+        Verify(root, folder, logs);
         // The logs hold no secret, so an administrator may let a collector read them.
         Prepare(new DirectoryInfo(logs), isWritable: true);
     }
@@ -38,7 +38,7 @@ internal sealed class FolderRights(string service) : IFolderRights
             folder.SetAccessControl(rights);
     }
 
-    private void Verify(FileSystemInfo entry, string logs)
+    private void Verify(FileSystemInfo entry, string root, string logs)
     {
         var found = Read(entry);
         // No list at all allows everything. An entry of an unknown kind may do so too.
@@ -46,11 +46,15 @@ internal sealed class FolderRights(string service) : IFolderRights
             .Where(ace => ace is not QualifiedAce { AceQualifier: AceQualifier.AccessDenied })
             .Select(ace => ace is KnownAce known ? new Grant(known.SecurityIdentifier.Value, (uint)known.AccessMask) : new(Everyone, uint.MaxValue));
         if (RightsRules.FindStranger(found.Owner?.Value ?? Everyone, grants ?? [new(Everyone, uint.MaxValue)], _account) is { } stranger)
-            throw Refusal(entry, $"{NameOf(stranger)} can read or change it");
+        {
+            var advice = stranger == found.Owner?.Value ? "" : RightsRules.DescribeRemoval(root, stranger);
+            throw Refusal(entry, $"{NameOf(stranger)} can read or change it", advice);
+        }
+
         foreach (var child in (entry as DirectoryInfo)?.GetFileSystemInfos() ?? [])
         {
             if (!child.FullName.Equals(logs, StringComparison.OrdinalIgnoreCase))
-                Verify(child, logs);
+                Verify(child, root, logs);
         }
     }
 
@@ -62,9 +66,9 @@ internal sealed class FolderRights(string service) : IFolderRights
         return new(rights.GetSecurityDescriptorBinaryForm(), 0);
     }
 
-    private static IOException Refusal(FileSystemInfo entry, string cause) => new(
+    private static IOException Refusal(FileSystemInfo entry, string cause, string advice = "") => new(
         $"{entry.FullName} is not safe for a secret or a program: {cause}. Only administrators and the service may have rights there. "
-        + "Delete it, or correct its owner and rights with icacls, and install again. The drive must keep rights, as NTFS does.");
+        + $"Delete it, or correct its owner and rights with icacls, and install again. The drive must keep rights, as NTFS does.{advice}");
 
     private static string NameOf(string account)
     {

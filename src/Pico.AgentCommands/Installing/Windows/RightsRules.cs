@@ -37,6 +37,11 @@ internal static class RightsRules
     /// <summary>True for those who may do everything on the machine anyway.</summary>
     public static bool IsTrusted(string? account) => account is Administrators or LocalSystem;
 
+    /// <summary>How an account has most likely got its rights to <paramref name="folder"/>, and the command that takes them away.</summary>
+    public static string DescribeRemoval(string folder, string account) =>
+        "\nExplorer gives an account such rights for good when it opens the folder and chooses \"Continue\". If that is what happened, run: "
+        + $"icacls \"{folder}\" /remove:g \"*{account}\" /t";
+
     /// <summary>The first account that may do more with a file than it should; null if there is none. An owner can give itself any right.</summary>
     /// <param name="owner">The file's owner.</param>
     /// <param name="grants">What its list allows. Entries that deny do not count, since what they take away depends on order and on groups.</param>

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 
@@ -19,6 +17,7 @@ internal sealed class WindowsService(string name, TimeProvider time)
     private const int Unchanged = -1;
     private const int UnknownSetting = 124;
     private const int AlreadyRunning = 1056;
+    private const int LogonFailed = 1069;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
@@ -82,7 +81,16 @@ internal sealed class WindowsService(string name, TimeProvider time)
     public void Start()
     {
         using var service = Open(MayDoAll);
-        Require(ServiceApi.Start(service, 0, 0) || Marshal.GetLastPInvokeError() == AlreadyRunning, "started");
+        var isStarted = ServiceApi.Start(service, 0, 0) || Marshal.GetLastPInvokeError() == AlreadyRunning;
+        // Windows speaks of a failed logon, though the account has no password.
+        if (!isStarted && Marshal.GetLastPInvokeError() == LogonFailed)
+        {
+            throw new IOException(
+                $@"the service {name} cannot be started: its account NT SERVICE\{name} lacks the right ""Log on as a service"" (error {LogonFailed}). "
+                + @"Add NT SERVICE\ALL SERVICES to that right, in the group policy that sets it.");
+        }
+
+        Require(isStarted, "started");
     }
 
     /// <summary>Gives it <paramref name="control"/>, and waits until its process has gone. After <paramref name="patience"/> it kills the process.</summary>
@@ -113,21 +121,7 @@ internal sealed class WindowsService(string name, TimeProvider time)
         Require(ServiceApi.Delete(service), "removed");
     }
 
-    private Process? FindProcess()
-    {
-        try
-        {
-            if (Query() is not { State: not ServiceState.Stopped, ProcessId: > 0 and var id })
-                return null;
-            var process = Process.GetProcessById(id);
-            _ = process.SafeHandle; // while that is open, no other process gets the ID
-            return process;
-        }
-        catch (Exception e) when (e is ArgumentException or InvalidOperationException or Win32Exception)
-        {
-            return null; // it has just ended
-        }
-    }
+    private ServiceProcess? FindProcess() => Query() is { State: not ServiceState.Stopped, ProcessId: > 0 and var id } ? ServiceProcess.Find(id) : null;
 
     private ServiceApi.Status Query()
     {
