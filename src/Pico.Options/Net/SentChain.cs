@@ -17,7 +17,8 @@ public static class SentChain
     public static SslStreamCertificateContext Create(
         X509Certificate2 certificate, X509Certificate2Collection file, X509Certificate2Collection? clientAuthorities = null)
     {
-        var whole = Build(certificate, file, SslCertificateTrust.CreateForX509Collection([]));
+        // An empty list would mean the roots of the system. No chain goes on from the certificate to itself.
+        var whole = Build(certificate, file, SslCertificateTrust.CreateForX509Collection([certificate]));
         if (clientAuthorities is null)
             return whole;
         // The framework ends the chain at these authorities too. Their names are only a hint, so the chain comes first.
@@ -30,7 +31,7 @@ public static class SentChain
     {
         ArgumentNullException.ThrowIfNull(options);
         options.ClientCertificateContext = chain;
-        // Without a policy, the framework would verify the server by the context's roots, of which there are none.
+        // Without a policy, the framework would verify the server by the context's own list, and not by the system's roots.
         options.CertificateChainPolicy ??= TrustAnchors.SystemPolicy();
     }
 
