@@ -10,6 +10,7 @@ namespace Pico.Tunnel.Lines;
 ///         (3) loss after loss comes without a queue, or (4) the line has rested
 /// </code>
 /// A tunnel that is alone empties the queue by its <see cref="BbrBrake"/>, and so keeps BBR. The same holds for several tunnels on one line.
+/// A thin path is left at its first overflow: BBR has nothing to gain there, and single segments take so long that the brake would never see the queue go.
 /// </summary>
 /// <param name="second">Ticks in a second of the timestamps.</param>
 internal sealed class BbrChoice(long second)
@@ -19,6 +20,9 @@ internal sealed class BbrChoice(long second)
 
     /// <summary>For so many seconds, what was learnt of a line is taken as true without new signs.</summary>
     private const int Memory = 60;
+
+    /// <summary>A path that holds fewer bytes is thin. CUBIC keeps as many in flight even if one segment in a hundred is lost.</summary>
+    private const int Thin = 16 * 1024;
 
     private const double MuchLoss = 0.025;
     private const int StepsOfLossAverage = 16;
@@ -62,6 +66,8 @@ internal sealed class BbrChoice(long second)
     private static double LossBetween(TcpSample earlier, TcpSample later) =>
         (double)unchecked(later.Retransmissions - earlier.Retransmissions) / Math.Max(1, unchecked(later.Segments - earlier.Segments));
 
+    private static bool IsThin(TcpSample sample, long rate) => rate * (sample.PathRoundTrip / 1e6) < Thin;
+
     private void WatchBbr(TcpSample sample, long rate, long now)
     {
         var loss = LossBetween(_last, sample);
@@ -70,7 +76,7 @@ internal sealed class BbrChoice(long second)
         // One burst, as at the end of BBR's start, must not be enough.
         var tolerated = MuchLoss + (1.5 * _randomLoss);
         _loss += (Math.Min(loss, 3 * tolerated) - _loss) / StepsOfLossAverage;
-        if (_brake.IsInVain)
+        if (_brake.IsInVain || (loss > 0 && sample.HasQueue && IsThin(sample, rate)))
             Leave(now, rateAtLoss: null); // 1
         else if (_loss > tolerated)
             Leave(now, rate); // 2
@@ -82,7 +88,7 @@ internal sealed class BbrChoice(long second)
     {
         var hasLoss = sample.Retransmissions != _last.Retransmissions;
         var hasOverflowed = hasLoss && (sample.HasQueue || _last.HasQueue);
-        _hold.Record(rate, hasOverflowed, now);
+        _hold.Record(rate, hasOverflowed && !IsThin(sample, rate), now);
         if (!hasLoss)
             return;
 

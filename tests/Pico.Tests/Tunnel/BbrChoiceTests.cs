@@ -64,6 +64,17 @@ public sealed class BbrChoiceTests
     }
 
     [Fact]
+    public void Bbr_OnAThinLineThatOverflows_IsLeftAtOnceAndNothingIsLimited()
+    {
+        Run(seconds: 0.3, rate: 2, percentLost: 10, queue: 100);
+        Assert.True(_choice.HasLeft);
+
+        Run(seconds: 10, rate: 2, percentLost: 10, queue: 100);
+
+        Assert.Equal((1, BbrBrake.Off), (_changes, _choice.Limit));
+    }
+
+    [Fact]
     public void Bbr_AfterOneBurstOfLoss_IsKept()
     {
         Run(seconds: 0.4, rate: 50, percentLost: 50, queue: 100);
