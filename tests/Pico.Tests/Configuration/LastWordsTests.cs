@@ -9,7 +9,8 @@ public sealed class LastWordsTests
     public async Task Verb_ThatGetsNoMemoryOrThread_FailsWithTheLimitsToRaise()
     {
         var text = new VerbText { Name = "run", Summary = "", Details = "", Examples = [], Docs = "" };
-        var verb = new Verb<object>(text, () => new OptionSet<object>(), (_, _) => throw new TypeInitializationException("Timers", new InsufficientMemoryException()));
+        var failure = new TypeInitializationException("Timers", new InsufficientMemoryException());
+        var verb = new Verb<object>(text, () => new OptionSet<object>(), (_, _) => throw failure);
         using var output = new StringWriter();
 
         var exitCode = await new PicoProgram("pico", "", [verb]).RunAsync(["run"], new Dictionary<string, string>(), output, output, TimeProvider.System);
