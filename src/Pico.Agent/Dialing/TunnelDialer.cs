@@ -135,7 +135,7 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
         {
             var connection = await connector.OpenAsync(socket, target.Server, target.Proxy, OnAnswer, either.Token);
             stream = connection.Stream;
-            await WebSocketUpgrade.UpgradeAsync(stream, target.Server, path, credential.Token, either.Token, connection.CertificateEnd);
+            await WebSocketUpgrade.UpgradeAsync(stream, target.Server, path, credential.Token, either.Token, connection.CertificateEnd, connector.Tls);
             return new WebSocketTransport(stream, isClient: true, connection.Remote) { Line = connection.Line };
         }
         catch (Exception e)
