@@ -78,7 +78,9 @@ internal static class ConfigChanges
         if (OtherSettings(before) is var settings && OtherSettings(after) is var nextSettings && settings != nextSettings)
         {
             var skipsCheck = after.Tls is { Insecure: true } && before.Tls is not { Insecure: true };
-            yield return new(skipsCheck ? Effect.Widens : Effect.Changes, FromTo("settings", settings, nextSettings));
+            // The vendor's requests then act with a credential of the customer.
+            var showsOtherKey = after.Tls is { KeyFile: [_, ..] key } tls && (key, tls.CertificateFile) != (before.Tls?.KeyFile, before.Tls?.CertificateFile);
+            yield return new(skipsCheck || showsOtherKey ? Effect.Widens : Effect.Changes, FromTo("settings", settings, nextSettings));
         }
     }
 

@@ -19,6 +19,7 @@ public sealed class ConfigChangesTests
     [InlineData("a/1?access=token", "a/1?access=10.0.0.0/8", "WIDENS   a: access token → 10.0.0.0/8")]
     [InlineData("a/1?access=10.0.0.0/8", "a/1?access=token+10.1.0.0/16", "narrows  a: access 10.0.0.0/8 → token+10.1.0.0/16")]
     [InlineData("a/1", "a/1?health=tcp", "changes  a: settings (none) → health=tcp")]
+    [InlineData("a/https://e", "a/https://e?client-certificate=c&client-key=k", "WIDENS   a: settings (none) → client-certificate=c&client-key=k")]
     [InlineData("a/1\nconnection-log: stdout", "a/1", "WIDENS   connection-log stdout → (none)")]
     [InlineData("a/1\ngrace-period: 0s", "a/1", "WIDENS   grace-period 0 → 1m")]
     [InlineData("a/1\nmax-bandwidth: 10Mbit/s", "a/1", "WIDENS   max-bandwidth 10Mbit/s → (none)")]
