@@ -29,12 +29,12 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     {
         try
         {
-            return await (await GetAsync(cancellationToken)).OpenAsync(open, cancellationToken);
+            return await OpenOnceAsync(open, cancellationToken);
         }
         catch (StreamException e) when (e.Error is StreamError.TunnelLost or StreamError.Draining)
         {
             // The tunnel went just then, and nothing was sent: once more.
-            return await (await GetAsync(cancellationToken)).OpenAsync(open, cancellationToken);
+            return await OpenOnceAsync(open, cancellationToken);
         }
     }
 
@@ -65,8 +65,17 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     /// <inheritdoc/>
     public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message) => _ = CloseWhenIdleAsync(tunnel);
 
-    private async ValueTask<TunnelConnection> GetAsync(CancellationToken cancellationToken) =>
-        _tunnel is { IsOpen: true } tunnel ? tunnel : await ConnectAsync(cancellationToken);
+    private async ValueTask<TunnelStream> OpenOnceAsync(StreamOpen open, CancellationToken cancellationToken)
+    {
+        var tunnel = _tunnel is { IsOpen: true } opened ? opened : await ConnectAsync(cancellationToken);
+        if (open.Destination is not null && !tunnel.Remote.TakesDestinations)
+        {
+            var software = PrintableText.Of(tunnel.Remote.Software);
+            throw new TunnelException(TunnelError.VersionMismatch, $"the server ({software}) is too old for a destination; upgrade it to 0.4.0 or later");
+        }
+
+        return await tunnel.OpenAsync(open, cancellationToken);
+    }
 
     private async Task<TunnelConnection> ConnectAsync(CancellationToken cancellationToken)
     {

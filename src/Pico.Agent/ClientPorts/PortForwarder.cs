@@ -6,14 +6,13 @@ using Pico.Agent.Forwarding;
 using Pico.Agent.Net;
 using Pico.Options;
 using Pico.Tunnel;
-using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>
-/// <c>pico forward</c>: listens locally and carries each TCP connection to a TCP endpoint, as a stream of one tunnel through the server's proxy
-/// port. The tunnel is opened when the first connection needs it, and again when it was lost.
+/// <c>pico forward</c>: listens on local ports, and carries each TCP connection to its port's endpoint, as a stream through the server's proxy
+/// port. All ports share one tunnel. It is opened when the first connection needs it, and again when it was lost.
 /// </summary>
 public sealed partial class PortForwarder : IAsyncDisposable
 {
@@ -24,16 +23,15 @@ public sealed partial class PortForwarder : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly ForwardingStatistics _traffic = new();
-    private readonly RepeatedMessage _failure;
     private readonly ForwardTunnel _tunnel;
     private readonly BytePump _pump;
     private readonly RunningStreams _running = new();
     private readonly StreamRoom _memory = new(MemoryPlan.OfProcess);
-    private readonly Socket[] _listeners;
+    private readonly List<ListeningPort> _ports = [];
 
     /// <summary>
     /// Listens from now on. Throws <see cref="AgentConfigurationException"/> with everything that is wrong with the options, and
-    /// <see cref="SocketException"/> when the port is taken.
+    /// <see cref="SocketException"/> when a port is taken.
     /// </summary>
     public PortForwarder(PortForwarderOptions options, ILoggerFactory loggers, TimeProvider time)
     {
@@ -44,18 +42,29 @@ public sealed partial class PortForwarder : IAsyncDisposable
         _options = options;
         _time = time;
         _logger = loggers.CreateLogger("Pico.Forward");
-        _failure = new RepeatedMessage(time);
         var connector = new ServerConnector(options.ServerTls, options.HttpProxy, options.ServerConnectTimeout, time);
         var credentials = new CredentialSource(options.Token, options.TokenFile, time, _logger);
         var dialer = new TunnelDialer([options.Server], ForwardPath, connector, credentials, time);
         _tunnel = new ForwardTunnel(dialer, time, _logger);
         // It keeps nothing for a resume, so its reads may have more than an agent's.
         _pump = new BytePump(new ReceiveBuffers(2 * MemoryPlan.OfProcess.Reads), time, _traffic, servesClients: true);
-        _listeners = ListeningSocket.Listen(options.Listen);
+        try
+        {
+            foreach (var port in options.AllPorts)
+                _ports.Add(new ListeningPort(port, time));
+        }
+        catch (SocketException)
+        {
+            CloseListeners();
+            throw;
+        }
     }
 
-    /// <summary>Where it listens.</summary>
-    public IPEndPoint LocalAddress => (IPEndPoint)_listeners[0].LocalEndPoint!;
+    /// <summary>Where its first port listens.</summary>
+    public IPEndPoint LocalAddress => _ports[0].Address;
+
+    /// <summary>Where each port listens.</summary>
+    public IReadOnlyList<IPEndPoint> LocalAddresses => [.. _ports.Select(port => port.Address)];
 
     /// <summary>
     /// Forwards until <paramref name="stop"/>; then takes no new connections, and lets those that are open finish within
@@ -63,11 +72,12 @@ public sealed partial class PortForwarder : IAsyncDisposable
     /// </summary>
     public async Task RunAsync(CancellationToken stop)
     {
-        LogListening(LocalAddress, _options.EndpointId, _options.Server);
+        foreach (var port in _ports)
+            LogListening(port.Address, port.Target, _options.Server);
         using var room = new SemaphoreSlim(MaxConnections);
         try
         {
-            await Task.WhenAll(_listeners.Select(listener => AcceptAsync(listener, room, stop)));
+            await Task.WhenAll(_ports.SelectMany(port => port.Sockets.Select(listener => AcceptAsync(port, listener, room, stop))));
         }
         catch (OperationCanceledException)
         {
@@ -77,7 +87,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
         }
     }
 
-    /// <summary>Frees the port. Cancel <see cref="RunAsync"/> and await it first.</summary>
+    /// <summary>Frees the ports. Cancel <see cref="RunAsync"/> and await it first.</summary>
     public async ValueTask DisposeAsync()
     {
         CloseListeners();
@@ -86,18 +96,18 @@ public sealed partial class PortForwarder : IAsyncDisposable
 
     private void CloseListeners()
     {
-        foreach (var listener in _listeners)
-            listener.Dispose();
+        foreach (var port in _ports)
+            port.Dispose();
     }
 
-    private async Task AcceptAsync(Socket listener, SemaphoreSlim room, CancellationToken stop)
+    private async Task AcceptAsync(ListeningPort port, Socket listener, SemaphoreSlim room, CancellationToken stop)
     {
         while (true)
         {
             await room.WaitAsync(stop);
             var socket = await ListeningSocket.AcceptAsync(listener, _time, stop);
             _running.Begin();
-            _ = ForwardAsync(socket, room, stop);
+            _ = ForwardAsync(port, socket, room, stop);
         }
     }
 
@@ -115,7 +125,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
         }
     }
 
-    private async Task ForwardAsync(Socket socket, SemaphoreSlim room, CancellationToken stop)
+    private async Task ForwardAsync(ListeningPort port, Socket socket, SemaphoreSlim room, CancellationToken stop)
     {
         using var client = new SocketConnection(socket);
         try
@@ -123,10 +133,9 @@ public sealed partial class PortForwarder : IAsyncDisposable
             if (!FileDescriptors.MayKeep(socket, SocketPriority.Low))
                 throw new IOException($"this process is near its limit of {FileDescriptors.Limit} file descriptors; raise it (ulimit -n)");
             using var place = _memory.TryTake(hasTls: false) ?? throw new IOException($"this process is near its limit of {_memory.Limit}");
-            var open = new StreamOpen { EndpointId = _options.EndpointId.ToLowerInvariant(), Protocol = EndpointProtocol.Tcp };
-            var stream = await _tunnel.OpenAsync(open, stop);
-            if (_failure.Clear())
-                LogRecovered(_options.EndpointId);
+            var stream = await _tunnel.OpenAsync(port.Open, stop);
+            if (port.Failure.Clear())
+                LogRecovered(port.Target);
             if (await _pump.RunAsync(stream, client) is { } broken && Cause.Of(broken) is var cause)
                 LogBroken(cause);
         }
@@ -134,8 +143,8 @@ public sealed partial class PortForwarder : IAsyncDisposable
         {
             client.Abort();
             var cause = Cause.Of(e);
-            if (!stop.IsCancellationRequested && _failure.ShouldSay(e is StreamException s ? s.Error.ToString() : e.GetType().Name))
-                LogRefused(_options.EndpointId, cause);
+            if (!stop.IsCancellationRequested && port.Failure.ShouldSay(e is StreamException s ? s.Error.ToString() : e.GetType().Name))
+                LogRefused(port.Target, cause);
             else
                 LogRefusedAgain(cause);
         }

@@ -10,8 +10,11 @@ public sealed class PortForwarderOptions
     /// <summary>Where to listen; port 0 takes a free one. <see cref="TryParseListen"/> reads it from text.</summary>
     public IPEndPoint Listen { get; set; } = new(IPAddress.Loopback, 0);
 
-    /// <summary>The TCP endpoint that connections go to (<see cref="Tunnel.Protocol.EndpointId"/>).</summary>
+    /// <summary>The endpoint that connections go to (<see cref="Tunnel.Protocol.EndpointId"/>).</summary>
     public string EndpointId { get; set; } = "";
+
+    /// <summary>Several ports, or one with a destination. If there are any, they take the place of <see cref="Listen"/> and <see cref="EndpointId"/>.</summary>
+    public IReadOnlyList<ForwardedPort> Ports { get; set; } = [];
 
     /// <summary>The server's proxy port, <c>ws://</c>, <c>wss://</c>, <c>http://</c> or <c>https://</c>. Default <c>ws://localhost:8000</c>.</summary>
     public Uri Server { get; set; } = new("ws://localhost:8000");
@@ -34,6 +37,9 @@ public sealed class PortForwarderOptions
     /// <summary>How long connections may take to finish when the forwarder stops. Default 10 s.</summary>
     public TimeSpan GracePeriod { get; set; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>The ports, in whichever way they were given.</summary>
+    internal IReadOnlyList<ForwardedPort> AllPorts => Ports.Count > 0 ? Ports : [new(Listen, EndpointId)];
+
     /// <summary>
     /// Reads where to listen: <c>5432</c> or <c>localhost:5432</c> (both loopbacks), <c>0.0.0.0:5432</c>, <c>[::1]:5432</c> or <c>:5432</c> (all addresses).
     /// </summary>
@@ -53,8 +59,9 @@ public sealed class PortForwarderOptions
     public IReadOnlyList<string> Validate()
     {
         var errors = new List<string>();
-        if (!Tunnel.Protocol.EndpointId.IsValid(EndpointId))
-            errors.Add($"\"{EndpointId}\" is no endpoint ID: give {Tunnel.Protocol.EndpointId.Rule}.");
+        errors.AddRange(from port in AllPorts let wrong = port.FindProblem() where wrong is not null select $"{port} is not allowed: {wrong}.");
+        foreach (var (listen, count) in Ports.Where(port => port.Listen.Port != 0).CountBy(port => port.Listen).Where(same => same.Value > 1))
+            errors.Add($"{listen} is given {count} times. Give each endpoint or destination a port of its own.");
         if (!Dialing.ServerUrl.TryParse(Server.OriginalString, out _, out var error))
             errors.Add(error);
         if (ServerTls.Problem is { } problem)
