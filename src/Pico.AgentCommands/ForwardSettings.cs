@@ -16,7 +16,7 @@ public sealed class ForwardSettings
 
     /// <summary>Where <c>pico forward</c> listens.</summary>
     public static OptionType<IPEndPoint> Listen { get; } = OptionTypes.Parsed(
-        "port", "a port (on loopback) such as 5432, or an address such as 0.0.0.0:5432, [::1]:5432 or :5432 (all addresses)",
+        "port", $"a port (on loopback) such as 5432, or an address such as 0.0.0.0:5432, [::1]:5432 or :5432 (all addresses); or {ForwardedPort.Form}",
         text => PortForwarderOptions.TryParseListen(text, out var listen) ? listen : null, listen => listen.ToString());
 
     /// <summary>The forwarder's own.</summary>

@@ -8,31 +8,44 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.AgentCommands;
 
-/// <summary><c>forward</c>: a local port that leads to a TCP endpoint.</summary>
+/// <summary><c>forward</c>: local ports that lead to endpoints.</summary>
 public static class ForwardVerb
 {
-    private static readonly OptionType<string> Endpoint = OptionTypes.Matching("endpoint", EndpointId.Rule, t => EndpointId.IsValid(t));
+    private static readonly OptionType<string> Endpoint =
+        OptionTypes.Matching("endpoint", $"{EndpointId.Rule}; for a destination, write PORT=ENDPOINT/HOST:PORT", t => EndpointId.IsValid(t));
+
+    private static readonly OptionType<IReadOnlyList<ForwardedPort>> Ports =
+        OptionTypes.List("ports", ForwardedPort.Form, ForwardedPort.Parse, port => port.ToString());
 
     /// <summary>Makes the verb for <paramref name="program"/>.</summary>
     public static Verb Create(string program) => new Verb<ForwardSettings>(
         new VerbText
         {
             Name = "forward",
-            Summary = "Forward a local port to a TCP endpoint.",
+            Summary = "Forward local ports to endpoints.",
             Details =
-                "Forwards connections from a local port to a tcp:// endpoint, such as a database or SSH, through a server's proxy port. "
+                "Forwards connections from local ports to endpoints, such as a database or SSH, through a server's proxy port. "
+                + "Give each port as PORT=ENDPOINT, or as PORT=ENDPOINT/HOST:PORT for a destination of a proxy:// endpoint. "
+                + "One port can also be two words: PORT ENDPOINT. An HTTP endpoint needs a token that names it in full. "
                 + "Supports half-close. SIGTERM or Ctrl-C lets open connections finish.",
             Examples =
             [
-                ("psql -h localhost reaches the endpoint db", $"{program} forward 5432 db --server ws://pico.example.com:8000"),
-                ("For anyone who can reach this machine, through TLS with a token", $"{program} forward 0.0.0.0:6379 cache --server wss://pico.example.com --token-file /run/secrets/pico"),
+                ("psql -h localhost reaches the endpoint db", $"{program} forward 5432=db --server ws://pico.example.com:8000"),
+                ("Two ports, one of them to a destination", $"{program} forward 5432=acme-db 8443=acme-net/wiki.corp:443 --token-file /run/secrets/pico"),
+                ("For anyone who can reach this machine, through TLS with a token", $"{program} forward 0.0.0.0:6379=cache --server wss://pico.example.com --token-file /run/secrets/pico"),
             ],
             Docs = "docs/expose.md, docs/configuration.md",
         },
         () => ForwardSettings.Definitions,
         RunAsync)
-        .Argument("port", ForwardSettings.Listen, s => s.Forwarder.Listen, (s, v) => s.Forwarder.Listen = v, "Where to listen: a port on loopback, or host:port.")
-        .Argument("endpoint", Endpoint, s => s.Forwarder.EndpointId, (s, v) => s.Forwarder.EndpointId = v, "The TCP endpoint to connect to.");
+        .Argument(
+            "port", ForwardSettings.Listen, s => s.Forwarder.Listen, (s, v) => s.Forwarder.Listen = v,
+            "Where to listen: a port on loopback, or host:port. With =ENDPOINT or =ENDPOINT/HOST:PORT after it, more such ports may follow.")
+        .Argument("endpoint", Endpoint, s => s.Forwarder.EndpointId, (s, v) => s.Forwarder.EndpointId = v, "The endpoint, if the port has no =.")
+        .OrArguments("port", IsWholePort, Ports, s => s.Forwarder.Ports, (s, v) => s.Forwarder.Ports = v);
+
+    // A word that only ends in = may be part of a secret, which no message is to repeat.
+    private static bool IsWholePort(string word) => word.TrimEnd('=').Contains('=', StringComparison.Ordinal);
 
     private static async Task<int> RunAsync(ForwardSettings settings, VerbContext context)
     {
@@ -48,7 +61,7 @@ public static class ForwardVerb
         }
         catch (SocketException e)
         {
-            return context.Fail($"cannot listen on {settings.Forwarder.Listen}: {e.Message}");
+            return context.Fail(e.Message);
         }
 
         await using (forwarder)

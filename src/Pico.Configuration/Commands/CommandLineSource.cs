@@ -12,6 +12,9 @@ internal sealed class CommandLineSource(Command command)
 {
     private const string Source = "command line";
 
+    /// <summary>Help aligns all descriptions after the longest flag, so a longer list of choices stands in the description.</summary>
+    private const int MaxChoicesBesideFlag = 24;
+
     private static readonly ConfigurationProblem AfterSecret =
         new(Secrets.Mask, Source, "unexpected argument after a secret; put quotes around a value with spaces");
 
@@ -20,6 +23,9 @@ internal sealed class CommandLineSource(Command command)
 
     /// <summary>The list option whose items may be given as arguments too; null if there is none.</summary>
     public string? ListArgument { get; set; }
+
+    /// <summary>True for a word of which any number can take the place of the positional arguments.</summary>
+    public Func<string, bool> IsItem { get; set; } = static _ => false;
 
     /// <summary>Adds the flags, in the order in which help shows them. Idempotent.</summary>
     public void AddFlags(IEnumerable<OptionDefinition> options)
@@ -71,7 +77,8 @@ internal sealed class CommandLineSource(Command command)
         if (unknown.Length > 0 && unknown.All(t => FollowsSecret(parse, t)))
             problems.Add(AfterSecret);
 
-        var surplus = rest.Where(t => !IsFlag(t)).Skip(_arguments.Count).ToArray();
+        var words = rest.Where(t => !IsFlag(t)).ToArray();
+        var surplus = (words.Any(IsItem) ? words.Where(word => !IsItem(word)) : words.Skip(_arguments.Count)).ToArray();
         if (ListArgument is not null && surplus is ["http" or "tcp", ..] && Habits.AgentLine(surplus) is { } line)
         {
             problems.Add(new(surplus[0], Source, $"unexpected argument; did you mean {Secrets.Hide(line)}?"));
@@ -92,11 +99,13 @@ internal sealed class CommandLineSource(Command command)
 
     private void AddFlag(OptionDefinition option)
     {
-        var description = option.Description + (option.DefaultText.Length > 0 && !option.IsSwitch ? $" [default: {option.DefaultText}]" : "");
+        var isLong = option.Choices.Count > 0 && option.TypeName.Length > MaxChoicesBesideFlag;
+        var description = option.Description + (isLong ? $" One of {string.Join(", ", option.Choices)}." : "")
+            + (option.DefaultText.Length > 0 && !option.IsSwitch ? $" [default: {option.DefaultText}]" : "");
         // A switch takes the next word only if that is true or false, so that it can stand before an argument.
         Option flag = option.IsSwitch
             ? new Option<bool>(option.Flag) { Description = description, Arity = ArgumentArity.ZeroOrOne }
-            : new Option<string[]>(option.Flag) { Description = description, Arity = ArgumentArity.ZeroOrMore, HelpName = option.TypeName };
+            : new Option<string[]>(option.Flag) { Description = description, Arity = ArgumentArity.ZeroOrMore, HelpName = isLong ? "choice" : option.TypeName };
         _flags.Add((option, flag));
         command.Options.Add(flag);
     }

@@ -21,6 +21,7 @@ public sealed class Verb<T> : Verb
     private readonly List<(BoundOption<T> Argument, bool Required)> _arguments = [];
     private readonly List<Verb> _below = [];
     private readonly Dictionary<string, Func<T, string, CancellationToken, Task<IEnumerable<string>>>> _suggestions = [];
+    private BoundOption<T>? _items;
 
     /// <summary>Defines the verb.</summary>
     /// <param name="text">The verb's help text.</param>
@@ -66,6 +67,16 @@ public sealed class Verb<T> : Verb
         var definition = new OptionDefinition(name, type.Name, type.Allowed, "", description, isSecret: false, isList: false, isSwitch: false) { Choices = type.Choices };
         _commandLine.AddArgument(definition);
         _arguments.Add((new BoundOption<T, TValue>(definition, type, get, set), required));
+        return this;
+    }
+
+    /// <summary>Lets any number of words for which <paramref name="isItem"/> is true take the place of all positional arguments.</summary>
+    public Verb<T> OrArguments<TValue>(string name, Func<string, bool> isItem, OptionType<TValue> type, Func<T, TValue> get, Action<T, TValue> set)
+    {
+        ArgumentNullException.ThrowIfNull(type);
+        var definition = new OptionDefinition(name, type.Name, type.Allowed, "", "", isSecret: false, isList: true, isSwitch: false);
+        _items = new BoundOption<T, TValue>(definition, type, get, set);
+        _commandLine.IsItem = isItem;
         return this;
     }
 
@@ -142,6 +153,12 @@ public sealed class Verb<T> : Verb
 
     private void ReadArguments(IReadOnlyList<string> given, T target, bool printOnly, List<ConfigurationProblem> problems)
     {
+        if (_items is { } list && given.Where(_commandLine.IsItem).ToArray() is [_, ..] items)
+        {
+            problems.AddRange(list.Apply(target, items).Select(m => new ConfigurationProblem($"<{list.Definition.Name}>", "", m)));
+            return;
+        }
+
         for (var i = 0; i < _arguments.Count; i++)
         {
             var (argument, required) = _arguments[i];

@@ -47,4 +47,13 @@ public sealed class HelpTests
         Assert.Equal(0, exitCode);
         Assert.Contains("--proxy.bind-addr <address>", output, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public async Task Help_OfAnOptionWithManyChoices_ListsThemInItsDescription()
+    {
+        var (_, output, _) = await CommandLine.RunAsync("status", "--help");
+
+        Assert.Matches("--cause <choice> {2,40}Only customers", output);
+        Assert.Contains("old_agent", output, StringComparison.Ordinal);
+    }
 }

@@ -50,7 +50,8 @@ internal sealed partial class ForwardTunnelHandler(TcpRelay relay, TcpCaller cal
                 var relayed = await relay.ConnectAsync(open.EndpointId, asking, over, over);
                 if (relayed.Error != ProxyError.None)
                 {
-                    stream.Refuse(StreamErrors.Of(relayed.Error), relayed.Detail);
+                    var ofDestination = relayed.Connected.DestinationError;
+                    stream.Refuse(ofDestination != StreamError.None ? ofDestination : StreamErrors.Of(relayed.Error), relayed.Detail);
                     return;
                 }
 

@@ -108,4 +108,32 @@ public sealed class TcpClientTests
         Assert.Equal(service is null ? 0 : 1, warnings.Length);
         Assert.All(warnings, m => Assert.Contains($"its service is {service}", m.Message, StringComparison.Ordinal));
     }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Clients_ThatLeaveADestinationWithoutAByte_AreWarnedAboutOnlyIfThatOneIsMySql()
+    {
+        using var log = new RecordingLogger();
+        await using var server = await TestServer.StartAsync(loggers: log);
+        var greeting = "";
+        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: async stream =>
+        {
+            await stream.WriteAsync(Encoding.Latin1.GetBytes(greeting));
+            await TestAgent.EchoAsync(stream);
+        });
+        var proxy = new Registration { Id = 1, EndpointId = "net", Protocol = EndpointProtocol.Tcp, Reach = EndpointReach.Destinations };
+        Assert.Null(await agent.Tunnel.RegisterAsync(proxy, Stop));
+        await using var forward = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
+
+        foreach (var destination in (string[])["db:3306", "ssh:22", "ssh:22", "ssh:22", "ssh:22", "db:3306", "db:3306"])
+        {
+            greeting = destination == "db:3306" ? "J\0\0\0\n8.4.0\0" : "SSH-2.0-OpenSSH_9.2\r\n";
+            var open = new StreamOpen { EndpointId = "net", Protocol = EndpointProtocol.Tcp, Destination = destination };
+            await using var stream = await forward.Tunnel.OpenAsync(open, Stop);
+            stream.CompleteOutput();
+            await stream.Input.CopyToAsync(Stream.Null, Stop);
+        }
+
+        await log.WaitForAsync("Clients connect to net/db:3306 and leave without a byte", TimeSpan.FromSeconds(60));
+        Assert.Single(log.Messages, m => m.Message.Contains("without a byte", StringComparison.Ordinal));
+    }
 }
