@@ -1,3 +1,4 @@
+using Pico.Agent.ClientPorts;
 using Pico.AgentCommands;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
@@ -20,7 +21,10 @@ internal sealed class StatusCheckSettings
         .Add("client-token-file", OptionTypes.ExistingFile, s => s.ClientTokenFile, (s, v) => s.ClientTokenFile = v, "File with the client's token for the proxy port.")
         .Add(
             "path", PathType, s => s.Path, (s, v) => s.Path = v,
-            "Path to GET. Choose one without side effects.");
+            "Path to GET. Choose one without side effects.")
+        .Add(
+            "destination", OptionTypes.Matching("host:port", ForwardedPort.DestinationForm, ForwardedPort.IsDestination),
+            s => s.Destination, (s, v) => s.Destination = v, "For a proxy:// endpoint: the host and port that its agent is to connect to.");
 
     /// <summary>The endpoint.</summary>
     public string Id { get; set; } = "";
@@ -32,4 +36,7 @@ internal sealed class StatusCheckSettings
     public string ClientTokenFile { get; set; } = "";
 
     public string Path { get; set; } = "/";
+
+    /// <summary>What a proxy endpoint is asked for; empty for nothing.</summary>
+    public string Destination { get; set; } = "";
 }

@@ -21,6 +21,7 @@ internal enum StatusSection
     Customer,
     Agents,
     Events,
+    Connections,
 }
 
 /// <summary>How <c>pico status</c> shows it.</summary>
@@ -40,7 +41,8 @@ internal sealed class StatusSettings
     public static OptionType<StatusSection> Sections { get; } = OptionTypes.Choice<StatusSection>(
         ("customers", StatusSection.Customers), ("customer", StatusSection.Customer), ("agents", StatusSection.Agents), ("events", StatusSection.Events),
         ("nodes", StatusSection.Nodes), ("endpoints", StatusSection.Endpoints), ("endpoint", StatusSection.Endpoint), ("upstreams", StatusSection.Upstreams),
-        ("tunnels", StatusSection.Tunnels), ("ports", StatusSection.Ports), ("gossip", StatusSection.Gossip), ("all", StatusSection.Overview));
+        ("tunnels", StatusSection.Tunnels), ("ports", StatusSection.Ports), ("gossip", StatusSection.Gossip), ("connections", StatusSection.Connections),
+        ("all", StatusSection.Overview));
 
     public static OptionSet<StatusSettings> Definitions { get; } = new OptionSet<StatusSettings>()
         .Include(AdminSettings.Definitions, s => s.Admin)
@@ -56,10 +58,11 @@ internal sealed class StatusSettings
         .Add(
             "state", Words("healthy", "degraded", "failing", "unavailable", "unhealthy", "offline", "connected", "suspended"),
             s => s.State, (s, v) => s.State = v, "Only endpoints or customers in this state. unhealthy matches every kind of trouble.")
-        .Add("customer", OptionTypes.AnyText, s => s.Customer, (s, v) => s.Customer = v, "Only agents or events of this customer.")
+        .Add("customer", OptionTypes.AnyText, s => s.Customer, (s, v) => s.Customer = v, "Only agents, events or connections of this customer.")
         .Add("level", Words("info", "warning", "error"), s => s.Level, (s, v) => s.Level = v, "Only events of this level or a worse one.")
         .Add("holder", OptionTypes.AnyText, s => s.Holder, (s, v) => s.Holder = v, "Only endpoints that have an upstream at this node.")
-        .Add("endpoint", OptionTypes.AnyText, s => s.Endpoint, (s, v) => s.Endpoint = v, "Only agents or tunnels that serve this endpoint.")
+        .Add("endpoint", OptionTypes.AnyText, s => s.Endpoint, (s, v) => s.Endpoint = v, "Only agents, tunnels or connections of this endpoint.")
+        .Add("subject", OptionTypes.AnyText, s => s.Subject, (s, v) => s.Subject = v, "Only connections whose token has exactly this subject or jti.")
         .Add(
             "cause", Words(HealthCauses.OfCustomers.Select(cause => JsonNamingPolicy.SnakeCaseLower.ConvertName($"{cause}"))), s => s.Cause,
             (s, v) => s.Cause = v, "Only customers that have this cause or warning.")
@@ -96,6 +99,8 @@ internal sealed class StatusSettings
     public string Endpoint { get; set; } = "";
 
     public string Customer { get; set; } = "";
+
+    public string Subject { get; set; } = "";
 
     public string Cause { get; set; } = "";
 

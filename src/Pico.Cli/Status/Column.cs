@@ -16,6 +16,9 @@ internal sealed record Column<T>(string Header, Func<T, string> Cell)
     /// <summary>Cells may be cut to so many characters before any column goes; 0: only when all others have gone.</summary>
     public int Least { get; init; }
 
+    /// <summary>True for a last column that people copy from. Its cells are never cut: a long one runs on in the terminal's next line.</summary>
+    public bool IsWhole { get; init; }
+
     /// <summary>True for numbers, which stand at the right.</summary>
     public bool IsNumber { get; init; }
 

@@ -17,6 +17,9 @@ internal static class FittedTable
         var fields = columns.Where(c => isWide || !c.IsWide).Select(c => new Field<T>(c, [.. rows.Select(r => Printable(c.Cell(r)))])).ToList();
         if (!isWide && screen.Width is { } width)
             Fit(fields, width);
+        var isWhole = fields[^1].Column.IsWhole;
+        if (isWhole)
+            fields[^1].Width = 2 * fields[^1].Natural; // a character can take two columns, and the line's end is trimmed
 
         var table = new Table().NoBorder();
         foreach (var field in fields)
@@ -32,7 +35,7 @@ internal static class FittedTable
 
         for (var row = 0; row < rows.Count; row++)
             table.AddRow(fields.Select(f => new Text(Cut(f.Cells[row], f.Width), new Style(f.Column.Colour?.Invoke(f.Cells[row])))));
-        (isWide ? screen.Wide() : screen).Write(table);
+        (isWide || isWhole ? screen.Wide() : screen).Write(table);
     }
 
     private static void Fit<T>(List<Field<T>> fields, int width)

@@ -13,7 +13,8 @@ internal static class StatusDocument
     public static IReadOnlyList<JsonNode>? ItemsOf(StatusSection section, JsonNode page) => section switch
     {
         StatusSection.Nodes or StatusSection.Endpoints or StatusSection.Tunnels or StatusSection.Ports
-            or StatusSection.Customers or StatusSection.Agents or StatusSection.Events => [.. page["items"]!.AsArray().Select(i => i!.DeepClone())],
+            or StatusSection.Customers or StatusSection.Agents or StatusSection.Events or StatusSection.Connections =>
+            [.. page["items"]!.AsArray().Select(i => i!.DeepClone())],
         StatusSection.Upstreams => [.. page["items"]!.AsArray().SelectMany(e => Upstreams(e!))],
         _ => null,
     };

@@ -16,7 +16,7 @@ internal sealed class StatusQuery(StatusSettings settings)
     [
         ("search", s => s.Search), ("zone", s => s.Zone), ("protocol", s => s.Protocol), ("state", s => s.State), ("holder", s => s.Holder), ("endpoint", s => s.Endpoint),
         ("sort", s => s.Sort == "id" ? "" : s.Sort), ("customer", s => s.Customer), ("level", s => s.Level), ("cause", s => s.Cause),
-        ("selector", s => s.Selector),
+        ("selector", s => s.Selector), ("subject", s => s.Subject),
     ];
 
     /// <summary>The path of the section.</summary>
@@ -31,12 +31,13 @@ internal sealed class StatusQuery(StatusSettings settings)
         StatusSection.Customers or StatusSection.Customer => "/status/customers",
         StatusSection.Agents => "/status/agents",
         StatusSection.Events => "/status/events",
+        StatusSection.Connections => "/status/connections",
         _ => "/status",
     };
 
     /// <summary>True if the answer is pages of things.</summary>
     public bool IsPaged => settings.Section is StatusSection.Endpoints or StatusSection.Upstreams or StatusSection.Tunnels
-        or StatusSection.Customers or StatusSection.Agents or StatusSection.Events;
+        or StatusSection.Customers or StatusSection.Agents or StatusSection.Events or StatusSection.Connections;
 
     /// <summary>What the overview's tables ask: what is not well comes first.</summary>
     public string Overview => $"{At(InOverview)}&sort=state";
@@ -49,6 +50,7 @@ internal sealed class StatusQuery(StatusSettings settings)
         StatusSection.Customers => ["search", "state", "cause", "selector", "sort"],
         StatusSection.Agents => ["search", "customer", "zone", "endpoint"],
         StatusSection.Events => ["search", "customer", "level"],
+        StatusSection.Connections => ["subject", "endpoint", "customer", "search"],
         _ => [],
     };
 
@@ -77,7 +79,7 @@ internal sealed class StatusQuery(StatusSettings settings)
             parts.Add($"limit={limit.ToString(CultureInfo.InvariantCulture)}");
         if (settings.Section == StatusSection.Customer)
             parts.Add($"customer={Uri.EscapeDataString(settings.Id)}");
-        if (settings.Scope is { } scope && (path == "/status" || path.StartsWith("/status/endpoints", StringComparison.Ordinal)))
+        if (settings.Scope is { } scope && (path is "/status" or "/status/connections" || path.StartsWith("/status/endpoints", StringComparison.Ordinal)))
             parts.Add(scope);
         if (after is not null)
             parts.Add($"continue={Uri.EscapeDataString(after)}");

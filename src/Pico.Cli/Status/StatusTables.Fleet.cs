@@ -17,10 +17,10 @@ internal sealed partial class StatusTables
 
     private static string MeaningOf(string? reason) => ErrorCode.All.FirstOrDefault(e => e.Code == reason) is { } error ? $"{error.Title}. {error.Detail}" : "";
 
-    private void Page<T>(IReadOnlyList<Column<T>> columns, StatusPage<T> page)
+    private void Page<T>(IReadOnlyList<Column<T>> columns, StatusPage<T> page, string hint = "")
     {
         List(columns, page.Items);
-        Facts(("incomplete", page.Unanswered is [_, ..] nodes ? $"no answer from {string.Join(", ", nodes)}" : ""));
+        Facts(("incomplete", page.Unanswered is [_, ..] nodes ? $"no answer from {string.Join(", ", nodes)}{hint}" : ""));
     }
 
     private void Problems(ClusterSummary? cluster)

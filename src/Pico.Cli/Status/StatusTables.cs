@@ -55,6 +55,9 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
             case StatusSection.Events:
                 Page(FleetColumns.Events, Read(answer, StatusJson.Default.StatusPageServerEvent));
                 break;
+            case StatusSection.Connections:
+                Page(ConnectionColumns.At(Now), Read(answer, StatusJson.Default.StatusPageConnectionStatus), " (nodes before 0.4.0 have no such list)");
+                break;
             default:
                 Overview(Read(answer, StatusJson.Default.ServerStatus));
                 break;

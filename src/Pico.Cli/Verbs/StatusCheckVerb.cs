@@ -18,11 +18,12 @@ internal static class StatusCheckVerb
             Summary = "Diagnose the request path to an endpoint, step by step.",
             Details =
                 "Checks the proxy address, connection, TLS, node, route and tunnels, then sends a real GET to the service. Reports the "
-                + "failing step and a remedy. For a TCP endpoint, it opens one connection. Exit code: 0 on success, 1 if a step fails, 2 for "
-                + "invalid usage.",
+                + "failing step and a remedy. For a TCP endpoint, it opens one connection, as forward does. A proxy:// endpoint needs --destination "
+                + "for that. Exit code: 0 if no step fails, 1 if one does, 2 for invalid usage.",
             Examples =
             [
                 ("Why does my-endpoint not answer? Server on this machine", "pico status check my-endpoint"),
+                ("Why does a job not reach a destination?", "pico status check acme-net --destination db.corp:5432 --client-token-file job.token"),
                 ("A remote server, with tokens", "pico status check my-endpoint --proxy https://pico.example.com --server http://localhost:8003 --token-file operator.token --client-token-file client.token"),
             ],
             Docs = StatusVerb.Docs,
@@ -66,8 +67,14 @@ internal static class StatusCheckVerb
         var server = new ServerView(admin, settings.Id);
         await foreach (var finding in server.LookAsync(cancellationToken)) // 2.
             yield return finding;
-        yield return server.Endpoint?.Protocol == "tcp" // 3.
-            ? await new RealConnection(settings, TimeProvider.System).OpenAsync(cancellationToken)
+        if (settings.Destination.Length > 0 && server.Endpoint?.TakesDestinations == false)
+        {
+            var text = $"{settings.Destination} is not tried: {settings.Id} leads to its one service, whatever a client asks for";
+            yield return Finding.Doubtful("route", text, "Only a proxy:// endpoint connects to a destination.");
+        }
+
+        yield return server.Endpoint is { Protocol: "tcp" } tcp // 3.
+            ? await new RealConnection(settings, tcp.TakesDestinations, TimeProvider.System).OpenAsync(cancellationToken)
             : await new RealRequest(settings, TimeProvider.System).SendAsync(cancellationToken);
     }
 }

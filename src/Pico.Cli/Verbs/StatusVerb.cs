@@ -24,6 +24,7 @@ internal static class StatusVerb
                 ("Who is offline, since when, and why?", "pico status customers --state offline"),
                 ("The ten customers with the most traffic", "pico status customers --sort traffic | head -11"),
                 ("Whose agents are older than the servers?", "pico status customers --cause old_agent --sort version"),
+                ("Who is connected to a customer now?", "pico status connections --customer acme"),
                 ("What went wrong lately, at any node?", "pico status events --level warning"),
                 ("What is broken, and why?", "pico status endpoints --state unhealthy --sort errors"),
                 ("One endpoint with all of its upstreams", "pico status endpoint my-endpoint --server http://pico.example.com:8003"),
@@ -38,7 +39,7 @@ internal static class StatusVerb
         RunAsync)
         .Argument(
             "what", StatusSettings.Sections, s => s.Section, (s, v) => s.Section = v,
-            "customers, customer NAME, agents, events, nodes, endpoints, endpoint ID, upstreams, tunnels, ports, gossip, or all (the default): the overview.",
+            "customers, customer NAME, agents, connections, events, nodes, endpoints, endpoint ID, upstreams, tunnels, ports, gossip, or all (the default): the overview.",
             required: false)
         .Argument("id", OptionTypes.AnyText, s => s.Id, (s, v) => s.Id = v, "The name, for 'status endpoint' or 'status customer'.", required: false)
         .With(StatusCheckVerb.Create())

@@ -62,6 +62,7 @@ internal static class AdminServices
             .AddSingleton<CustomerPages>()
             .AddSingleton<ProblemFinder>()
             .AddSingleton<AgentList>()
+            .AddSingleton<ConnectionList>()
             .AddSingleton<EventList>();
         services
             .AddSingleton<EndpointList>()

@@ -43,7 +43,7 @@ public sealed class UsageTests
     [InlineData(
         "status somewhere",
         "<what>: 'somewhere' is not allowed; allowed: one of "
-        + "customers, customer, agents, events, nodes, endpoints, endpoint, upstreams, tunnels, ports, gossip, all")]
+        + "customers, customer, agents, events, nodes, endpoints, endpoint, upstreams, tunnels, ports, gossip, connections, all")]
     [InlineData("status check", "<id>: is missing")]
     [InlineData("status check DB-", "<id>: 'DB-' is not allowed")]
     [InlineData("status endpoint", "<id>: is missing")]

@@ -17,7 +17,7 @@ internal sealed class ProxyDoor(StatusCheckSettings settings, TimeProvider time)
         // Behind an HTTP proxy, this machine may be unable to resolve the name or to connect.
         if (new ProxyChoice().For(_proxy) is { } proxy)
         {
-            yield return Finding.Good("address", $"{_proxy.Host} is reached through the HTTP proxy {proxy}");
+            yield return Finding.Doubtful("address", $"not tried: {_proxy.Host} is reached through the HTTP proxy {proxy}", "The last step goes that way.");
             yield break;
         }
 

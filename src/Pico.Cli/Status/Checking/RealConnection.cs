@@ -9,10 +9,19 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Cli.Status.Checking;
 
-/// <summary>The last step for a TCP endpoint: opens one connection as <c>pico forward</c> does. An agent accepts it only when its service has.</summary>
-internal sealed class RealConnection(StatusCheckSettings settings, TimeProvider time)
+/// <summary>
+/// The last step for a TCP endpoint: opens one connection as <c>pico forward</c> does. An agent accepts it only when its service or the destination
+/// has. But a proxy that is given no destination accepts at once.
+/// </summary>
+/// <param name="settings">What is checked.</param>
+/// <param name="isProxy">Whether the endpoint's agents take destinations; null if the server does not know.</param>
+/// <param name="time">The clock.</param>
+internal sealed class RealConnection(StatusCheckSettings settings, bool? isProxy, TimeProvider time)
 {
     private const string Service = "service";
+    private const string GiveToken = "If the endpoint needs a token, give one with --client-token-file.";
+
+    private readonly string? _destination = settings.Destination.Length > 0 ? settings.Destination : null;
 
     public async Task<Finding> OpenAsync(CancellationToken cancellationToken)
     {
@@ -27,10 +36,10 @@ internal sealed class RealConnection(StatusCheckSettings settings, TimeProvider 
         try
         {
             var start = time.GetTimestamp();
-            var open = new StreamOpen { EndpointId = settings.Id.ToLowerInvariant(), Protocol = EndpointProtocol.Tcp };
+            var open = new StreamOpen { EndpointId = settings.Id.ToLowerInvariant(), Protocol = EndpointProtocol.Tcp, Destination = _destination };
             await using var stream = await tunnel.OpenAsync(open, deadline.Token);
             stream.CompleteOutput();
-            return Finding.Good(Service, $"accepted a TCP connection after {ConsoleText.Figure(time.GetElapsedTime(start).TotalMilliseconds)} ms");
+            return Describe($"accepted a TCP connection after {ConsoleText.Figure(time.GetElapsedTime(start).TotalMilliseconds)} ms");
         }
         catch (StreamException e)
         {
@@ -39,6 +48,10 @@ internal sealed class RealConnection(StatusCheckSettings settings, TimeProvider 
         catch (TunnelException e) when (e.Error is TunnelError.Unauthorized or TunnelError.TokenExpired)
         {
             return Finding.Broken("token", e.Message, "Give a client's token with --client-token-file.");
+        }
+        catch (TunnelException e) when (e.Error == TunnelError.VersionMismatch)
+        {
+            return Finding.Broken("proxy port", e.Message, "Use the server's own version of pico, or upgrade the server.");
         }
         catch (Exception e) when (e is TunnelException or AuthenticationException)
         {
@@ -54,10 +67,28 @@ internal sealed class RealConnection(StatusCheckSettings settings, TimeProvider 
         }
     }
 
-    private static Finding Explain(StreamException refusal) => refusal.Error switch
+    private Finding Describe(string accepted) => (isProxy, _destination) switch
     {
+        (false, _) => Finding.Good(Service, accepted),
+        (true, { } destination) => Finding.Good(Service, $"{destination} {accepted}"),
+        (true, null) => Finding.Doubtful(Service, $"no destination was tried; only the agent {accepted}", "Name one with --destination HOST:PORT."),
+        _ => Finding.Doubtful(
+            Service, $"an agent {accepted}, but the server cannot tell whether this endpoint is a proxy:// one",
+            "If it is not, its service works. Otherwise upgrade its agents and the servers, and check with --destination HOST:PORT."),
+    };
+
+    private Finding Explain(StreamException refusal) => refusal.Error switch
+    {
+        StreamError.DestinationForbidden => Finding.Broken(
+            Service, $"{_destination} is not allowed, or its name is unknown at the agent", "See the endpoint's allow list. The agent's log says which it is."),
+        StreamError.DestinationRefused => Finding.Broken(Service, $"{_destination} refused the connection", "See that the service runs, on that port."),
+        StreamError.DestinationTimeout or StreamError.DestinationUnreachable => Finding.Broken(
+            Service, $"no TCP connection to {_destination}: {refusal.Message}", "See the routes and firewalls between the agent and that host."),
+        StreamError.TooManyStreams => Finding.Broken("limits", $"no TCP connection: {refusal.Message}", "'pico status connections' shows who is connected."),
+        StreamError.UnknownEndpoint when _destination is not null && isProxy is null => Finding.Broken(
+            "tunnel", $"no TCP connection: {refusal.Message}", $"A destination needs agents and nodes of 0.3.0 or later. {GiveToken}"),
         StreamError.ServiceUnreachable or StreamError.ServiceTimeout =>
             Finding.Broken(Service, $"no TCP connection: {refusal.Message}", "See that the service runs. The agent's log names its address and the cause."),
-        _ => Finding.Broken("proxy port", $"no TCP connection: {refusal.Message}", "If the endpoint needs a token, give one with --client-token-file."),
+        _ => Finding.Broken("proxy port", $"no TCP connection: {refusal.Message}", GiveToken),
     };
 }

@@ -69,7 +69,9 @@ internal sealed record AdminParameter(string Name, string Summary)
 
     public static AdminParameter Zone { get; } = new("zone", "Only what is in this zone.");
 
-    public static AdminParameter Endpoint { get; } = new("endpoint", "Only tunnels or agents that serve this endpoint.");
+    public static AdminParameter Endpoint { get; } = new("endpoint", "Only tunnels or agents that serve this endpoint, or connections to it.");
+
+    public static AdminParameter Subject { get; } = new("subject", "Only connections whose token has exactly this subject or jti.");
 
     public static AdminParameter After { get; } = new("after", "The ID of the last event that is known: gives those that came later. If it is left out, the last ones are given.");
 }

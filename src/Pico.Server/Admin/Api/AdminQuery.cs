@@ -13,7 +13,8 @@ internal sealed class AdminQuery
     /// <summary>How many a page has at the most.</summary>
     public const int MaxLimit = 1000;
 
-    private const int MaxValue = 512;
+    /// <summary>How many characters a value has at the most.</summary>
+    public const int MaxValue = 512;
 
     private readonly Dictionary<string, string> _values = new(StringComparer.Ordinal);
 

@@ -8,7 +8,7 @@ namespace Pico.Server.Admin.Api;
 /// <summary>The resources of the Admin API that can show the whole cluster.</summary>
 internal sealed class FleetResources(
     ClusterViews views, StatusReporter status, EndpointList endpoints, EndpointDetails endpoint, CustomerPages customers, AgentList agents,
-    EventList events)
+    EventList events, ConnectionList connections)
 {
     /// <summary>All of them.</summary>
     public IReadOnlyList<AdminResource> All { get; } =
@@ -23,6 +23,8 @@ internal sealed class FleetResources(
             CustomerPages.Parameters, views.Always((query, cluster) => AdminAnswer.Of(customers.List(query, cluster)))),
         new("/status/agents", "The cluster's agents, each with its tunnels.", typeof(StatusPage<AgentStatus>),
             AgentList.Parameters, (_, query, cancellationToken) => agents.PrepareAsync(query, cancellationToken)),
+        new(ConnectionList.Path, "The open connections of the door, forward and TCP ports, the oldest first.", typeof(StatusPage<ConnectionStatus>),
+            ConnectionList.Parameters, (_, query, cancellationToken) => connections.PrepareAsync(query, cancellationToken)),
         new("/status/events", "The last events of all nodes, the newest first.", typeof(StatusPage<ServerEvent>),
             EventList.Parameters, (_, query, cancellationToken) => events.PrepareAsync(query, cancellationToken)),
     ];

@@ -10,7 +10,7 @@ using Pico.Server.Cluster.Asking;
 
 namespace Pico.Server.Admin.Fleet;
 
-/// <summary>What the cluster's lists need from the other nodes. Released nodes answer these questions too.</summary>
+/// <summary>What the cluster's lists need from the other nodes. Released nodes answer most of these questions too.</summary>
 internal sealed class PeerReports(PeerSurvey survey, ICluster cluster)
 {
     /// <summary>A node with more pages of tunnels counts as one that did not answer.</summary>
@@ -32,6 +32,10 @@ internal sealed class PeerReports(PeerSurvey survey, ICluster cluster)
         var question = $"{AdminResources.EventsPath}?limit={limit}";
         return survey.AskAllAsync(question, node => EventsAsync(node, question), cancellationToken);
     }
+
+    /// <summary>Each node's page of connections. A node before 0.4.0 has no such list, and counts as one that did not answer.</summary>
+    public Task<Survey<StatusPage<ConnectionStatus>>> ConnectionsAsync(string question, CancellationToken cancellationToken) =>
+        survey.AskAllAsync(question, node => AskAsync(node, question, StatusJson.Default.StatusPageConnectionStatus), cancellationToken);
 
     private async Task<NodeReport> ReportAsync(string node)
     {

@@ -1,4 +1,5 @@
 import { customerAgents, endpointAgents } from "./agents.js";
+import { CustomerConnections } from "./connections.js";
 import { find, make, setChildren, setText } from "./dom.js";
 import { reasonOf } from "./endpoints.js";
 import { Events } from "./events.js";
@@ -90,7 +91,12 @@ export class Details {
       endpoints.update(customer.endpoints.map((endpoint) => (endpoint.reason === customer.reason ? { ...endpoint, reason: null } : endpoint)));
     };
     const query = { customer: name };
-    return this.#follow(`status/customers?${new URLSearchParams(query)}`, [figures, endpoints.element, agents.element], show, agents, query, query);
+    const connections = new CustomerConnections(name);
+    const parts = [figures, endpoints.element, agents.element, ...connections.elements];
+    return [
+      ...this.#follow(`status/customers?${new URLSearchParams(query)}`, parts, show, agents, query, query),
+      poll(connections.path, (page) => connections.update(page)),
+    ];
   }
 
   #endpoint(id) {

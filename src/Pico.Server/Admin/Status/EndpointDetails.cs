@@ -26,7 +26,21 @@ internal sealed class EndpointDetails(EndpointReporter reporter, RouteTable rout
         {
             Settings = endpoint is null ? [] : [.. SettingsOf(endpoint)],
             Nodes = cluster is null ? null : reporter.ByNode(view),
+            TakesDestinations = endpoint is null ? null : TakesDestinations(endpoint),
         };
+    }
+
+    private static bool? TakesDestinations(EndpointUpstreams endpoint)
+    {
+        if (endpoint.TakesDestinations)
+            return true;
+        foreach (var upstream in endpoint.Upstreams)
+        {
+            if (upstream.Protocol == EndpointProtocol.Tcp && (!upstream.IsAnnounced || upstream.TakesDestinations))
+                return null;
+        }
+
+        return false;
     }
 
     private IEnumerable<EndpointSetting> SettingsOf(EndpointUpstreams endpoint)

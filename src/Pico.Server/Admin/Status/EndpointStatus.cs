@@ -44,6 +44,12 @@ public sealed record EndpointStatus
     /// <summary>The settings that are in force for it at this node. Null in a list of endpoints.</summary>
     public IReadOnlyList<EndpointSetting>? Settings { get; init; }
 
+    /// <summary>
+    /// True if all of its agents connect to the destination that a client names, and false if all lead to one service.
+    /// Null if they differ or are too old to say, and in a list of endpoints.
+    /// </summary>
+    public bool? TakesDestinations { get; init; }
+
     /// <summary>The customer whose record has it; null if none has, and without <c>scope=cluster</c>.</summary>
     public string? Customer { get; init; }
 

@@ -79,7 +79,7 @@ public sealed record StatusTotals
 /// <param name="Continue">What to give as <c>continue</c> for the next page; null on the last.</param>
 public sealed record StatusPage<T>(IReadOnlyList<T> Items, int Total, string? Continue)
 {
-    /// <summary>How many of them pass the filters; null in every list but the customers'.</summary>
+    /// <summary>How many of them pass the filters; null in every list but those of customers and connections.</summary>
     public int? Matching { get; init; }
 
     /// <summary>The nodes whose part is missing because they did not answer; null in a list for which no other node was asked.</summary>

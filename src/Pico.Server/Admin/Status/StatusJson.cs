@@ -14,6 +14,7 @@ namespace Pico.Server.Admin.Status;
 [JsonSerializable(typeof(StatusPage<TunnelStatus>))]
 [JsonSerializable(typeof(StatusPage<CustomerStatus>))]
 [JsonSerializable(typeof(StatusPage<AgentStatus>))]
+[JsonSerializable(typeof(StatusPage<ConnectionStatus>))]
 [JsonSerializable(typeof(StatusPage<ServerEvent>))]
 [JsonSerializable(typeof(StatusPage<ErrorCode>))]
 [JsonSerializable(typeof(NodeReport))]

@@ -220,7 +220,7 @@ public sealed class StatusCheckTests
     }
 
     [Fact]
-    public async Task Check_OfATcpEndpoint_OpensAConnection()
+    public async Task Check_OfATcpEndpointWhoseAgentIsOld_OpensAConnection_ButVouchesForNoService()
     {
         await using var set = await SetUp.StartAsync(TestAgent.EchoAsync);
         await set.Agent.RegisterAsync("db");
@@ -228,7 +228,8 @@ public sealed class StatusCheckTests
         var (exitCode, output, _) = await set.CheckOfAsync("db");
 
         Assert.Equal(0, exitCode);
-        Assert.Matches("ok +service +accepted a TCP connection", output);
+        Assert.Matches(@"\? +service +an agent accepted a TCP connection", output);
+        Broken(await set.CheckOfAsync("db", "--destination", "db.corp:5432"), "tunnel", "0.3.0 or later");
     }
 
     [Fact]

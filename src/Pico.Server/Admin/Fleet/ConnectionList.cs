@@ -1,0 +1,124 @@
+using System.Globalization;
+using Pico.Server.Admin.Api;
+using Pico.Server.Admin.Status;
+using Pico.Server.Auth;
+using Pico.Server.Auth.Customers;
+using Pico.Server.Node;
+using Pico.Server.Tcp;
+
+namespace Pico.Server.Admin.Fleet;
+
+/// <summary>
+/// Pages of the open connections, the oldest first. For the cluster, each node filters its own and gives one page after the same cursor.
+/// So a question moves at most one page from each node, however many connections there are.
+/// </summary>
+internal sealed class ConnectionList(TcpRelay relay, PeerReports peers, CustomerBook customers, NodeIdentity node)
+{
+    /// <summary>Its path.</summary>
+    public const string Path = "/status/connections";
+
+    private const string Sort = "opened";
+
+    /// <summary>What it takes.</summary>
+    public static IReadOnlyList<AdminParameter> Parameters { get; } = [AdminParameter.Scope, .. OfEachNode];
+
+    private static AdminParameter[] OfEachNode =>
+        [AdminParameter.Subject, AdminParameter.Endpoint, AdminParameter.Customer, AdminParameter.Search, AdminParameter.Limit, AdminParameter.Continue];
+
+    /// <summary>Asks the other nodes if the query wants that, and returns what then makes the page.</summary>
+    public async ValueTask<Func<AdminAnswer>> PrepareAsync(AdminQuery query, CancellationToken cancellationToken)
+    {
+        var limit = query.Limit();
+        if (query.TryContinue(out var after) && after.Sort != Sort)
+            throw new QueryException("continue does not belong to a page of connections.");
+        if (query.Choice(AdminParameter.Scope) != "cluster")
+            return () => AdminAnswer.Of(ListOwn(query, limit, after));
+
+        var question = string.Join('&', OfEachNode.Select(parameter => $"{parameter.Name}={Uri.EscapeDataString(query.Text(parameter) ?? "")}"));
+        var others = await peers.ConnectionsAsync($"{Path}?{question}", cancellationToken);
+        return () => AdminAnswer.Of(Merge([ListOwn(query, limit, after), .. others.Answers], limit) with { Unanswered = others.Unanswered });
+    }
+
+    private static StatusPage<ConnectionStatus> Merge(StatusPage<ConnectionStatus>[] pages, int limit)
+    {
+        var selection = new PageSelection<ConnectionStatus>(limit, after: null);
+        foreach (var connection in pages.SelectMany(static page => page.Items))
+        {
+            var place = PlaceOf(connection.OpenedAt, connection.Node, connection.Number);
+            selection.Add(place.Figure, place.Name, connection);
+        }
+
+        var (items, next) = selection.Take(Sort);
+        // One node can fill the page alone, and still have more.
+        if (items is [.., var last] && pages.Any(static page => page.Continue is not null))
+            next ??= PlaceOf(last.OpenedAt, last.Node, last.Number);
+        return new(items, pages.Sum(static page => page.Total), next?.ToString()) { Matching = pages.Sum(static page => page.Matching) };
+    }
+
+    private static PageCursor PlaceOf(DateTimeOffset openedAt, string nodeId, long number) =>
+        new(Sort, -openedAt.ToUnixTimeMilliseconds(), string.Create(CultureInfo.InvariantCulture, $"{nodeId} {number:d19}"));
+
+    // Logs have the start of a long subject. That start revokes it too, but also every other subject that begins alike.
+    private static string SubjectOf(VerifiedToken? token) => token switch
+    {
+        null => "",
+        { Subject: [.., '…'], Names: [{ Length: <= AdminQuery.MaxValue } whole, ..] } => whole,
+        _ => token.Subject,
+    };
+
+    private static bool Has(in TcpCaller caller, string search) =>
+        SubjectOf(caller.Token).Contains(search, StringComparison.OrdinalIgnoreCase)
+        || caller.Destination?.Contains(search, StringComparison.OrdinalIgnoreCase) == true
+        || caller.Address?.ToString().Contains(search, StringComparison.OrdinalIgnoreCase) == true;
+
+    private StatusPage<ConnectionStatus> ListOwn(AdminQuery query, int limit, PageCursor? after)
+    {
+        var (subject, search) = (query.Text(AdminParameter.Subject), query.Text(AdminParameter.Search));
+        var (endpoint, customer) = (query.Text(AdminParameter.Endpoint), query.Text(AdminParameter.Customer));
+        var (selection, total, matching) = (new PageSelection<OpenConnection>(limit, after), 0, 0);
+        foreach (var connection in relay.Connections.All)
+        {
+            total++;
+            var isWanted = (subject is null || connection.Caller.Token?.Names.Contains(subject) == true)
+                && (endpoint is null || endpoint.Equals(connection.EndpointId, StringComparison.OrdinalIgnoreCase))
+                && (customer is null || customer.Equals(CustomerOf(connection), StringComparison.OrdinalIgnoreCase))
+                && (search is null || Has(connection.Caller, search));
+            if (!isWanted)
+                continue;
+            matching++;
+            var place = PlaceOf(connection.OpenedAt, node.Id, connection.Number);
+            selection.Add(place.Figure, place.Name, connection);
+        }
+
+        var (things, next) = selection.Take(Sort);
+        return new([.. things.Select(Describe)], total, next?.ToString()) { Matching = matching };
+    }
+
+    private string? CustomerOf(OpenConnection connection) => customers.List.FindEndpoint(connection.EndpointId)?.Customer.Name;
+
+    private ConnectionStatus Describe(OpenConnection connection)
+    {
+        var (caller, bytes) = (connection.Caller, connection.ReadBytes());
+        return new ConnectionStatus
+        {
+            Node = node.Id,
+            Number = connection.Number,
+            Entrance = caller.Entrance switch
+            {
+                TcpEntrance.Door => "door",
+                TcpEntrance.Forward => "forward",
+                TcpEntrance.Passthrough => "passthrough",
+                _ => "port",
+            },
+            Client = caller.Address is { IsIPv4MappedToIPv6: true } mapped ? mapped.MapToIPv4().ToString() : caller.Address?.ToString() ?? "",
+            Subject = SubjectOf(caller.Token),
+            TokenFingerprint = caller.Token?.Fingerprint,
+            Endpoint = connection.EndpointId,
+            Customer = CustomerOf(connection),
+            Destination = caller.Destination,
+            OpenedAt = connection.OpenedAt,
+            BytesIn = bytes.In,
+            BytesOut = bytes.Out,
+        };
+    }
+}

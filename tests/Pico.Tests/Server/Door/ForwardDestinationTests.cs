@@ -1,0 +1,70 @@
+using Pico.Agent.ClientPorts;
+using Pico.Tests.Agent;
+using Pico.Tests.Cli;
+using static Pico.Tests.Server.Hosting.Ports.PortClients;
+
+namespace Pico.Tests.Server.Door;
+
+/// <summary>The destinations of <c>pico forward</c> and of <c>pico status check</c>, with real agents behind a node that relays.</summary>
+public sealed class ForwardDestinationTests
+{
+    [Fact(Timeout = 180_000)]
+    public async Task EachPort_ReachesItsOwnTarget_AndTheLogsHaveDestinationsAndReasons()
+    {
+        await using var scene = await DoorScene.StartAsync(isRelayed: true);
+        await scene.AddCustomerAsync("acme");
+        using var log = new RecordingLogger();
+        using var stop = new CancellationTokenSource();
+        var options = new PortForwarderOptions
+        {
+            Ports = ForwardedPort.Parse([$"0=acme-net/{scene.Service}", "0=acme-net/127.0.0.1:1", "0=globex-net"], []),
+            Server = new($"ws://{scene.Server.Server.ProxyAddress}"),
+            Token = scene.Token("acme-net"),
+        };
+        await using var forwarder = new PortForwarder(options, log, TimeProvider.System);
+        var running = forwarder.RunAsync(stop.Token);
+
+        await AssertTurnedAwayAsync(forwarder.LocalAddresses[1].Port);
+        await AssertTurnedAwayAsync(forwarder.LocalAddresses[2].Port);
+        await using (var client = await ConnectAsync(forwarder.LocalAddresses[0].Port))
+            await client.ExpectAsync("hello");
+
+        await log.WaitForAsync("to acme-net/127.0.0.1:1: No agent of 'acme-net' has connected to the destination: it is not allowed", DoorScene.Patience);
+        await log.WaitForAsync("to globex-net: endpoint_not_permitted", DoorScene.Patience);
+        Assert.DoesNotContain(log.Messages, line => line.Message.Contains("work again", StringComparison.Ordinal));
+        var lines = await scene.LinesAsync(3);
+        Assert.Contains("\"destination\":\"127.0.0.1:1\"", lines[0], StringComparison.Ordinal);
+        Assert.Contains($"\"destination\":\"{scene.Service}\"", lines[2], StringComparison.Ordinal);
+        await stop.CancelAsync();
+        await running;
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Check_ReportsOnlyWhatItHasTried()
+    {
+        using var folder = new TestFolder();
+        using var closed = Reserve(out var closedPort);
+        await using var scene = await DoorScene.StartAsync(isRelayed: true);
+        await scene.AddCustomerAsync("acme", address: $"proxy://?allow={scene.Service}+127.0.0.1:{closedPort}");
+        await scene.AddCustomerAsync("globex", address: $"tcp://{scene.Service}");
+
+        Assert.Matches(@"^0 (?s:.*)\? +service +no destination was tried(?s:.*)--destination", await CheckAsync("acme-net"));
+        Assert.Matches("^1 (?s:.*)FAILED +service +127.0.0.1:1 is not allowed", await CheckAsync("acme-net", "--destination", "127.0.0.1:1"));
+        Assert.Matches("^1 (?s:.*)FAILED +service .* refused the connection", await CheckAsync("acme-net", "--destination", $"127.0.0.1:{closedPort}"));
+        Assert.Equal(0, scene.Served);
+        Assert.Matches($"^0 (?s:.*)ok +service +{scene.Service} accepted", await CheckAsync("acme-net", "--destination", scene.Service));
+        Assert.Matches(@"^0 (?s:.*)\? +route +db:1 is not tried(?s:.*)ok +service +accepted", await CheckAsync("globex-net", "--destination", "db:1"));
+        Assert.StartsWith("2 ", await CheckAsync("acme-net", "--destination", "db.corp"), StringComparison.Ordinal);
+
+        async Task<string> CheckAsync(string id, params string[] options)
+        {
+            var (server, token) = (scene.Server.Server, folder.Write("token", scene.Token(id)));
+            var (exitCode, output, _) = await CommandLine.RunAsync(
+            [
+                "status", "check", id, "--server", $"http://{server.AdminAddress}", "--proxy", $"http://{server.ProxyAddress}",
+                "--client-token-file", token, .. options,
+            ]);
+            return $"{exitCode} {output}";
+        }
+    }
+}
