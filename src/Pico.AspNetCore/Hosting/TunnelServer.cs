@@ -26,10 +26,9 @@ internal sealed class TunnelServer : IDisposable
         _pool = services.GetService<IMemoryPoolFactory<byte>>()?.Create(new MemoryPoolOptions { Owner = "pico" }) ?? MemoryPool<byte>.Shared;
         var options = Derive(services.GetRequiredService<IOptions<KestrelServerOptions>>().Value);
         options.ApplicationServices = services;
-        var pipes = new StreamPipes(_pool);
         Endpoints = Array.ConvertAll(endpoints, endpoint =>
         {
-            var listener = new StreamListener(new PicoFeature(endpoint.Spec.Id, endpoint.Options.PathPrefixes), pipes);
+            var listener = new StreamListener(new PicoFeature(endpoint.Spec.Id, endpoint.Options.PathPrefixes), _pool);
             var protocols = endpoint.Options.Protocol == PicoProtocol.H2C ? HttpProtocols.Http2 : HttpProtocols.Http1;
             options.Listen(listener.EndPoint, listen => listen.Protocols = protocols);
             return endpoint with { Spec = endpoint.Spec with { InProcess = listener } };

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
@@ -13,12 +14,12 @@ internal sealed class StreamListener : IConnectionListener, IInProcessService
     // The tunnels' limit of streams bounds it.
     private readonly Channel<StreamConnection> _waiting = Channel.CreateUnbounded<StreamConnection>(new UnboundedChannelOptions { SingleReader = true });
     private readonly IPicoFeature _feature;
-    private readonly StreamPipes _pipes;
+    private readonly MemoryPool<byte> _pool;
 
     /// <summary>A listener whose requests have <paramref name="feature"/>.</summary>
-    public StreamListener(IPicoFeature feature, StreamPipes pipes)
+    public StreamListener(IPicoFeature feature, MemoryPool<byte> pool)
     {
-        (_feature, _pipes) = (feature, pipes);
+        (_feature, _pool) = (feature, pool);
         EndPoint = new Address(this);
     }
 
@@ -29,7 +30,7 @@ internal sealed class StreamListener : IConnectionListener, IInProcessService
     public async Task ServeAsync(TunnelStream stream, ForwardingStatistics statistics)
     {
         using var closed = new CancellationTokenSource();
-        var connection = new StreamConnection(stream, _pipes, closed) { LocalEndPoint = EndPoint };
+        var connection = new StreamConnection(stream, _pool, closed) { LocalEndPoint = EndPoint };
         connection.Features.Set(_feature);
         if (_waiting.Writer.TryWrite(connection))
             await connection.RunAsync(statistics);

@@ -38,10 +38,12 @@ internal sealed class TokenMintSettings
         .Add("kid", OptionTypes.AnyText, s => s.KeyId, (s, v) => s.KeyId = v, "Key ID in the servers' JSON Web Key Set. If unset, servers try every key.")
         .Add(
             "max-streams", OptionTypes.Number(0, int.MaxValue), s => s.MaxStreams, (s, v) => s.MaxStreams = v,
-            "Maximum concurrent requests and connections per tunnel (pico.maxStreams).", defaultText: "no limit of the token's own")
+            "Maximum concurrent requests and connections: per tunnel for an agent, per node for a client of the door or of forward (pico.maxStreams).",
+            defaultText: "no limit of the token's own")
         .Add(
             "rate-limit", OptionTypes.Number(0, int.MaxValue), s => s.RateLimit, (s, v) => s.RateLimit = v,
-            "Maximum requests and connections per second per tunnel (pico.rateLimit).", defaultText: "no limit of the token's own")
+            "Maximum requests and connections per second: per tunnel for an agent, per node for a client of the door or of forward (pico.rateLimit).",
+            defaultText: "no limit of the token's own")
         .Add("out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v, "Write the token to this owner-only file instead of standard output.")
         .Add("force", OptionTypes.Switch, s => s.Force, (s, v) => s.Force = v, "Replace an existing file atomically.")
         .Add("output", TokenTypes.Output, s => s.Json, (s, v) => s.Json = v, "Output format: the bare token, or JSON.");

@@ -64,6 +64,11 @@ internal static class ServerComposition
                 tls = listening.UseHttpOverTls(ServerPort.Proxy, options.Proxy.Tls);
                 listening.UseSniffer();
             });
+            kestrel.Listen(HandoverEndPoint.Door, listening =>
+            {
+                listening.BeginAs(ServerPort.Endpoint);
+                listening.UseHttpEntrance();
+            });
             if (options.Proxy.HasPorts)
                 kestrel.ListenForEndpointPorts(tls);
             kestrel.ListenOn(ServerPort.TlsPassthrough, listening =>

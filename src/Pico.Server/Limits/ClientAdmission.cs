@@ -10,6 +10,24 @@ namespace Pico.Server.Limits;
 /// </summary>
 internal sealed class ClientAdmission(ProxyLimits options, LoadTable<ClientKey> clients, TrustedNetworks trusted, LimitMetrics metrics)
 {
+    /// <summary>
+    /// Serves a connection that the client at <paramref name="address"/> has opened inside one that was admitted. Its requests count for that client,
+    /// whatever they say of themselves.
+    /// </summary>
+    public async Task ServeInnerAsync(ConnectionContext connection, IPAddress? address, ConnectionDelegate next)
+    {
+        var load = address is null || trusted.Contains(address) ? null : clients.Rent(new ClientKey(address));
+        try
+        {
+            connection.Features.Set(new ConnectionClient(load, Proxies: null));
+            await next(connection);
+        }
+        finally
+        {
+            load?.Return();
+        }
+    }
+
     /// <summary>Serves the connection by <paramref name="next"/>, or refuses it by <paramref name="refuse"/>.</summary>
     public async Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next, ConnectionDelegate refuse)
     {

@@ -47,6 +47,12 @@ internal enum Limit
 
     /// <summary>Streams in one tunnel.</summary>
     StreamsPerTunnel,
+
+    /// <summary>Connections and running requests of one job's token. A claim sets it.</summary>
+    RequestsPerJob,
+
+    /// <summary>Connections and requests of one job's token in a second. A claim sets it.</summary>
+    RatePerJob,
 }
 
 /// <summary>The names of <see cref="Limit"/>s: of the options that set them.</summary>
@@ -69,6 +75,8 @@ internal static class LimitNames
         "upstream.max-tunnels-per-token",
         "upstream.max-endpoints-per-tunnel",
         "upstream.max-streams-per-tunnel",
+        "pico.maxStreams",
+        "pico.rateLimit",
     ];
 
     /// <summary>How many there are.</summary>

@@ -1,4 +1,5 @@
 using System.Net;
+using Pico.Options;
 using Pico.Server.Errors;
 using Pico.Server.Node;
 
@@ -10,11 +11,12 @@ namespace Pico.Server.Limits;
 ///   client: in flight ─▶ client: rate ─▶ endpoint: in flight ─▶ endpoint: rate ─▶ served ─▶ exit
 ///      └─ 429 ───────────────┴─ 429 ───────────┴─ 503 ──────────────────┴─ 429
 /// </code>
-/// The client comes first, so that what is refused of a flooding client uses nothing up that the endpoint's other clients have. A request costs two
-/// interlocked operations for its endpoint, two for its client if that is limited; no lock, no allocation.
+/// A job's token comes before both, and gives 429. The client comes first, so that what is refused of a flooding client uses nothing up that the
+/// endpoint's other clients have. A request costs two interlocked operations for its endpoint, two for its client if that is limited; no lock, no allocation.
 /// </summary>
-internal sealed class RequestLimits(ProxyLimits options, LoadTable<ClientKey> clients, LimitMetrics metrics, TimeProvider time)
+internal sealed class RequestLimits(ProxyLimits options, LoadTable<ClientKey> clients, LimitMetrics metrics, TimeProvider time) : IAsyncDisposable
 {
+    private readonly Lazy<LoadTable<string>> _jobs = new(() => new(time)); // most nodes never see a token with limits
     private readonly Rate? _endpointRate = Rate.PerSecond(options.RatePerEndpoint, time);
     private readonly Rate? _clientRate = Rate.PerSecond(options.RatePerClient, time);
 
@@ -31,7 +33,46 @@ internal sealed class RequestLimits(ProxyLimits options, LoadTable<ClientKey> cl
     /// <param name="connection">Who has the connection.</param>
     /// <param name="forwarded">For trusted proxies: the client they name; null if they name none, who is then not limited.</param>
     /// <param name="permit">What was counted.</param>
-    public ProxyError TryEnter(ILimitedEndpoint endpoint, ConnectionClient? connection, IPAddress? forwarded, out RequestPermit permit)
+    /// <param name="job">The limits of the client's token, if they count.</param>
+    public ProxyError TryEnter(ILimitedEndpoint endpoint, ConnectionClient? connection, IPAddress? forwarded, out RequestPermit permit, JobLimit? job = null)
+    {
+        if (job is null || _jobs.Value.Rent(job.Key) is not { } load)
+            return TryEnterClient(endpoint, connection, forwarded, out permit);
+
+        var hit = Hit(load.Requests, job.AtOnce, Limit.RequestsPerJob, Rate.PerSecond(job.PerSecond, time), Limit.RatePerJob, time.GetTimestamp());
+        if (hit is not null)
+        {
+            load.Return();
+            metrics.Hit(hit.Value, $"the token of {PrintableText.Of(job.Name)}");
+            permit = default;
+            return ProxyError.RateLimited;
+        }
+
+        var error = TryEnterClient(endpoint, connection, forwarded, out permit);
+        permit.Job = load;
+        if (error != ProxyError.None)
+            permit.Exit();
+        return error;
+    }
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync() => _jobs.IsValueCreated ? _jobs.Value.DisposeAsync() : default;
+
+    /// <summary>How many requests <paramref name="endpoint"/> may have at once; 0: any number. Its owner can only lower the server's limit.</summary>
+    public int MostOf(ILimitedEndpoint endpoint) =>
+        endpoint.MaxRequests is { } own && (options.RequestsPerEndpoint == 0 || own < options.RequestsPerEndpoint) ? own : options.RequestsPerEndpoint;
+
+    /// <summary>Counts a request that was refused with <paramref name="error"/>, if that was because of its size.</summary>
+    public void CountSize(ProxyError error, EndPoint? client)
+    {
+        if (error is ProxyError.HeadTooLarge or ProxyError.BodyTooLarge)
+            metrics.Hit(error == ProxyError.HeadTooLarge ? Limit.RequestHeadSize : Limit.RequestBodySize, client?.ToString() ?? "");
+    }
+
+    /// <summary>The greatest size of a request's body; null: any.</summary>
+    public long? MaxBodySize => options.RequestBodySize == 0 ? null : options.RequestBodySize;
+
+    private ProxyError TryEnterClient(ILimitedEndpoint endpoint, ConnectionClient? connection, IPAddress? forwarded, out RequestPermit permit)
     {
         permit = default;
         KeyedLoad? client = null;
@@ -61,20 +102,6 @@ internal sealed class RequestLimits(ProxyLimits options, LoadTable<ClientKey> cl
         metrics.Hit(hit.Value, hit is Limit.RequestsPerClient or Limit.RatePerClient ? "a client of " + endpoint.EndpointId : endpoint.EndpointId);
         return hit == Limit.RequestsPerEndpoint ? ProxyError.Overloaded : ProxyError.RateLimited;
     }
-
-    /// <summary>How many requests <paramref name="endpoint"/> may have at once; 0: any number. Its owner can only lower the server's limit.</summary>
-    public int MostOf(ILimitedEndpoint endpoint) =>
-        endpoint.MaxRequests is { } own && (options.RequestsPerEndpoint == 0 || own < options.RequestsPerEndpoint) ? own : options.RequestsPerEndpoint;
-
-    /// <summary>Counts a request that was refused with <paramref name="error"/>, if that was because of its size.</summary>
-    public void CountSize(ProxyError error, EndPoint? client)
-    {
-        if (error is ProxyError.HeadTooLarge or ProxyError.BodyTooLarge)
-            metrics.Hit(error == ProxyError.HeadTooLarge ? Limit.RequestHeadSize : Limit.RequestBodySize, client?.ToString() ?? "");
-    }
-
-    /// <summary>The greatest size of a request's body; null: any.</summary>
-    public long? MaxBodySize => options.RequestBodySize == 0 ? null : options.RequestBodySize;
 
     private static Limit? Hit(Load load, int most, Limit inFlight, Rate? rate, Limit perSecond, long now)
     {

@@ -9,6 +9,9 @@ internal struct RequestPermit
 
     public RequestPermit(Load endpoint, KeyedLoad? client, bool isRented) => (_endpoint, _client, _isRented) = (endpoint, client, isRented);
 
+    /// <summary>The rented load of the job that it counts for too, if any.</summary>
+    public KeyedLoad? Job { private get; set; }
+
     /// <summary>Counts the request out. Again, or without one, it does nothing.</summary>
     public void Exit()
     {
@@ -16,6 +19,8 @@ internal struct RequestPermit
         _client?.Requests.Exit();
         if (_isRented)
             _client?.Return();
-        (_endpoint, _client) = (null, null);
+        Job?.Requests.Exit();
+        Job?.Return();
+        (_endpoint, _client, Job) = (null, null, null);
     }
 }

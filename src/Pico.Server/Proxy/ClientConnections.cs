@@ -13,7 +13,7 @@ namespace Pico.Server.Proxy;
 /// <summary>
 /// The open connections of clients on all their ports: bounds their number, and ends them in order when the node drains.
 /// </summary>
-internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limits, NodeLifecycle lifecycle, TimeProvider time)
+internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limits, NodeLifecycle lifecycle, TimeProvider time, IDoor? door = null)
 {
     private readonly ConcurrentDictionary<ConnectionContext, ConnectionWork> _open = new();
     private readonly TaskCompletionSource _empty = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -103,9 +103,11 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
         }
     }
 
-    /// <summary>Sends an HTTP/1.1 error response. Clients of other protocols only see the connection close.</summary>
+    /// <summary>Sends an HTTP/1.1 error response, or at an open door the reply of SOCKS5. Clients of other protocols only see the connection close.</summary>
     public async Task RefuseAsync(ConnectionContext connection, ProxyError error)
     {
+        if (door is { IsOpen: true } && connection.Features.Get<ServerPort>() == ServerPort.Proxy && await door.TryRefuseAsync(connection))
+            return;
         ProblemResponse.WriteHttp11(connection.Transport.Output, error, headOnly: false, close: true, time.GetUtcNow());
         await connection.Transport.Output.FlushAsync(CancellationToken.None); // a client that has ended its side still reads
     }

@@ -83,8 +83,12 @@ internal static class ExchangeRules
     };
 
     /// <summary>The same for a request that got no stream.</summary>
-    public static ExchangeOutcome Judge(in ConnectResult failed) =>
-        new(failed.Error, failed.IsLinesFault ? ProblemCase.LateLine : ProblemCase.Usual, failed.IsHandshakeLost);
+    public static ExchangeOutcome Judge(in ConnectResult failed) => failed switch
+    {
+        { IsLinesFault: true } => new(failed.Error, ProblemCase.LateLine),
+        { HasOnlyOldUpstreams: true } => new(ProxyError.NoAvailableUpstreams, ProblemCase.OldAgents),
+        _ => new(failed.Error, ProblemCase.Usual, failed.IsHandshakeLost),
+    };
 
     /// <summary>True if the client gets a closed connection instead of an error, so that it tries again.</summary>
     /// <param name="outcome">How its request has ended.</param>

@@ -105,4 +105,7 @@ public sealed class ProxyOptions
     /// <summary>What of these holds for each endpoint.</summary>
     internal EndpointDefaults Defaults =>
         new(ConnectTimeout, RestartWait, ResponseHeadTimeout, IdleTimeout, StreamIdleTimeout, Limits.RequestsPerEndpoint, AllowPreflights);
+
+    /// <summary>The subject of <paramref name="token"/> if agents are to log it; else null.</summary>
+    internal string? SubjectToSend(VerifiedToken? token) => SendSubject && token is { Subject.Length: > 0 } ? token.Subject : null;
 }

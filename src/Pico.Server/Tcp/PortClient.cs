@@ -65,24 +65,28 @@ internal sealed class PortClient
     /// <summary>Ends the connection of a client that gets no stream. One that has sent a request gets an answer, and any other a reset.</summary>
     /// <param name="reply">What the client is told.</param>
     /// <param name="text">A sentence in ASCII for a client of HTTP, in place of the usual one.</param>
-    public Task RefuseAsync(ProxyReply reply, string? text = null)
+    /// <param name="code">Its <c>x-pico-error</c>, in place of the usual one.</param>
+    public Task RefuseAsync(ProxyReply reply, string? text = null, string? code = null)
     {
         if (_proxy is not null)
-            return CloseWithAsync(_proxy.Answer(reply, text));
+            return CloseWithAsync(_proxy.Answer(reply, text, code));
         _socket.Abort(StreamError.Cancelled);
         return Task.CompletedTask;
+    }
+
+    /// <summary>Tells a client that has sent a request that its connection is open. If that fails, the connection is aborted, and its next user ends at once.</summary>
+    public async Task AcceptAsync()
+    {
+        if (_proxy is null)
+            return;
+        using var timer = new CancellationTokenSource(AnswerTimeout, _time);
+        await _proxy.SendAsync(_proxy.Answer(ProxyReply.Connected), timer.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Answers the request, if there was one, and joins the client with <paramref name="relayed"/> until both directions have ended.</summary>
     public async Task RunAsync(TcpRelay relay, RelayedStream relayed, CancellationToken cut)
     {
-        if (_proxy is not null)
-        {
-            // If this fails, the connection is aborted, and the relay ends at once.
-            using var timer = new CancellationTokenSource(AnswerTimeout, _time);
-            await _proxy.SendAsync(_proxy.Answer(ProxyReply.Connected), timer.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
+        await AcceptAsync();
         await relay.RunAsync(_end, relayed, cut);
         await FinishAsync();
     }

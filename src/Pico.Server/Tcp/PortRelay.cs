@@ -36,7 +36,7 @@ internal sealed partial class PortRelay(TcpRelay relay, ProxyOptions options, Ti
         if (relayed.Error != ProxyError.None)
         {
             LogRefused(caller.Peer, endpointId, relayed.Detail);
-            await client.RefuseAsync(relayed.Reply);
+            await client.RefuseAsync(relayed.Reply, code: relayed.Code);
             return;
         }
 

@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Pico.Server.Auth;
 using Pico.Server.Limits;
+using Pico.Server.Observing;
 using Pico.Server.Proxy.Connections;
 
 namespace Pico.Server.Tcp;
@@ -58,4 +59,15 @@ internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer
         { Entrance: TcpEntrance.Passthrough } => "TLS",
         _ => "TCP",
     };
+
+    /// <summary>Begins to follow its connection for the access log and traces; null if both are off.</summary>
+    public RequestWatch? Observe(RequestObserver observer)
+    {
+        if (!observer.IsOn)
+            return null;
+        var watch = new RequestWatch(observer);
+        watch.BeginOther(Protocol, Address);
+        watch.Identify(Token, Destination);
+        return watch;
+    }
 }

@@ -31,8 +31,13 @@ internal readonly record struct RelayedStream(
         (ProxyError.UpstreamTimeout, _) or (_, StreamError.DestinationTimeout) => ProxyReply.Timeout,
         (ProxyError.DestinationUnreachable or ProxyError.UpstreamUnreachable, _) => ProxyReply.Unreachable,
         (ProxyError.RateLimited, _) => ProxyReply.Limited,
+        (ProxyError.Overloaded, _) when Connected.Error == ProxyError.None => ProxyReply.Limited, // the endpoint's own limit: no agent was asked
         _ => ProxyReply.Unavailable,
     };
+
+    /// <summary>The value of <c>x-pico-error</c> for a client of HTTP CONNECT that is refused.</summary>
+    public string Code => ProxyErrors.Code(
+        Reply == ProxyReply.Limited ? ProxyError.RateLimited : Connected.HasOnlyOldUpstreams ? ProxyError.NoAvailableUpstreams : Error);
 }
 
 /// <summary>
@@ -54,7 +59,7 @@ internal sealed partial class TcpRelay(
     /// </summary>
     public async ValueTask<RelayedStream> ConnectAsync(string endpointId, TcpCaller caller, CancellationToken waitOver, CancellationToken cancellationToken)
     {
-        var watch = Observe(caller);
+        var watch = caller.Observe(observer);
         var relayed = Admit(endpointId, caller, watch, out var verdict);
         if (relayed.Error == ProxyError.None)
             relayed = await OpenAsync(relayed with { Watch = watch, Caller = caller }, verdict.Policy, caller, waitOver, cancellationToken);
@@ -70,7 +75,7 @@ internal sealed partial class TcpRelay(
     public void RecordRefusal(TcpCaller caller, ProxyError error, RefusalNote note)
     {
         observer.Metrics.TcpConnected("", error);
-        var watch = Observe(caller);
+        var watch = caller.Observe(observer);
         watch?.Explain(note);
         watch?.End("", status: 0, error);
     }
@@ -124,19 +129,9 @@ internal sealed partial class TcpRelay(
         ProxyError.Unauthorized or ProxyError.EndpointNotPermitted => $"unauthorized: the endpoint '{endpointId}' asks for a token that permits it.",
         ProxyError.AddressNotPermitted => $"address_not_permitted: the endpoint '{endpointId}' does not let {facts.Client} in.",
         ProxyError.InvalidEndpoint => $"'{endpointId}' is no endpoint ID: {EndpointId.Rule}.",
-        ProxyError.ProtocolMismatch => $"The endpoint '{endpointId}' is not TCP: it takes HTTP requests.",
+        ProxyError.ProtocolMismatch => $"The endpoint '{endpointId}' is not TCP: it takes HTTP requests. Only a token that names it in full leads there.",
         _ => $"Nobody listens on the endpoint '{endpointId}'.",
     };
-
-    private RequestWatch? Observe(TcpCaller caller)
-    {
-        if (!observer.IsOn)
-            return null;
-        var watch = new RequestWatch(observer);
-        watch.BeginOther(caller.Protocol, caller.Address);
-        watch.Identify(caller.Token, caller.Destination);
-        return watch;
-    }
 
     private AdmissionVerdict Judge(string endpointId, TcpCaller caller, out EndpointUpstreams? endpoint, out AdmissionFacts facts)
     {
@@ -166,8 +161,8 @@ internal sealed partial class TcpRelay(
             return new(default, default, verdict.Error, reason, verdict.Endpoint);
         }
 
-        var error = access.Limits.TryEnter(endpoint!, caller.Connection, caller.Address, out var permit);
-        var detail = error == ProxyError.None ? "" : $"Too many connections to the endpoint '{endpointId}', of this client or of all.";
+        var error = access.Limits.TryEnter(endpoint!, caller.Connection, caller.Address, out var permit, ClientAccess.LimitOf(caller.Token));
+        var detail = error == ProxyError.None ? "" : $"Too many connections to the endpoint '{endpointId}', of this client, of its token or of all.";
         return new(default, permit, error, detail, endpoint, Client: facts.Admitted);
     }
 
@@ -186,8 +181,7 @@ internal sealed partial class TcpRelay(
         var (endpoint, watch, permit) = (admitted.Endpoint!, admitted.Watch, admitted.Permit);
         watch?.BeginConnectionSpan(endpoint.EndpointId, "tcp " + endpoint.EndpointId, caller.Address);
         var destination = new Destination(endpoint, admitted.Client, AgentKeys.OfAddress(policy.Session, endpoint, caller.SureAddress));
-        var subject = options.SendSubject && caller.Token is { Subject.Length: > 0 } token ? token.Subject : null;
-        var client = new StreamClient(ForwardedClient.AsCaller(caller.Peer, caller.Address), caller.Destination, subject);
+        var client = new StreamClient(ForwardedClient.AsCaller(caller.Peer, caller.Address), caller.Destination, options.SubjectToSend(caller.Token));
         var result = await connector.ConnectRawAsync(destination, client, watch?.Context ?? default, waitOver, cancellationToken);
         endpoint.Traffic.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, status: 0, result.Error);
         if (result.IsConnected)

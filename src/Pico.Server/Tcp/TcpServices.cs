@@ -1,9 +1,14 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
+using Pico.Server.Limits;
 using Pico.Server.Node;
+using Pico.Server.Proxy;
+using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
+using Pico.Server.Proxy.General;
 using Pico.Server.Tcp.Door;
 using Pico.Server.Tcp.Forward;
 using Pico.Server.Tcp.Sni;
@@ -18,6 +23,9 @@ internal static class TcpServices
         .AddSingleton<TcpRelay>()
         .AddSingleton<PortRelay>()
         .AddSingleton<ForwardAcceptor>()
+        .AddSingleton<OpenConnections>()
+        .AddSingleton<HttpEntrance>()
+        .AddSingleton<IConnectionListenerFactory>(static provider => provider.GetRequiredService<HttpEntrance>().Listener)
         .AddSingleton<IDoor, DoorAcceptor>()
         .AddSingleton<OpenEndpointWarning>()
         .AddSingleton<TlsPassthrough>();
@@ -26,10 +34,26 @@ internal static class TcpServices
     public static void UseForward(this IApplicationBuilder proxy)
     {
         proxy.ApplicationServices.GetRequiredService<OpenEndpointWarning>().Start();
+        var access = proxy.ApplicationServices.GetRequiredService<ClientAccess>();
         proxy.MapWhen(
-            context => context.Request.Path.StartsWithSegments("/pico/v1", StringComparison.Ordinal),
+            context => context.Request.Path.StartsWithSegments("/pico/v1", StringComparison.Ordinal) && !DoorRequest.Is(context, access),
             own => own.UseWebSockets(TunnelUpgrade.Options).RunPaths(
                 paths => paths.Get(TunnelUpgrade.ForwardPath, context => context.RequestServices.GetRequiredService<ForwardAcceptor>().AcceptAsync(context))));
+    }
+
+    /// <summary>Serves the connections that <see cref="HttpEntrance"/> hands to this listener.</summary>
+    public static void UseHttpEntrance(this ListenOptions listening)
+    {
+        var services = listening.ApplicationServices;
+        var (entrance, sniffer) = (services.GetRequiredService<HttpEntrance>(), services.GetRequiredService<ConnectionSniffer>());
+        var (connections, admission) = (services.GetRequiredService<ClientConnections>(), services.GetRequiredService<ClientAdmission>());
+        listening.Use(next => connection => ((HandedOverConnection)connection).RunAsync(next));
+        // A connection of the door is counted already, and a stream of forward is not.
+        listening.Use(next => connection =>
+            connection.Features.Get<ConnectionWork>() is null ? connections.OnConnectionAsync(connection, inClear: true, next) : next(connection));
+        listening.Use(next => connection => admission.ServeInnerAsync(connection, connection.Features.GetRequiredFeature<HttpCaller>().Caller.Address, next));
+        listening.Use(next => connection => entrance.OnConnectionAsync(connection, next));
+        listening.Use(next => connection => sniffer.OnConnectionAsync(connection, next));
     }
 
     /// <summary>Passes the TLS connections of this port through.</summary>

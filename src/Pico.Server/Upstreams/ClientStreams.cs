@@ -6,7 +6,8 @@ namespace Pico.Server.Upstreams;
 
 /// <summary>
 /// The idle streams that belong to one client connection alone, since the service has authenticated the connection behind them, or is about to: any other client
-/// would be answered as this one. They end with the client's connection, with their upstream, or when the service closes them. A feature of the connection.
+/// would be answered as this one. So do those that lead to the destination of a plain request at the door.
+/// They end with the client's connection, with their upstream, or when the service closes them. A feature of the connection.
 /// </summary>
 internal sealed class ClientStreams : IDisposable
 {
@@ -28,9 +29,10 @@ internal sealed class ClientStreams : IDisposable
     /// <param name="authenticates">The request has credentials for the connection.</param>
     /// <param name="oneAtATime">True if the client's requests are sequential, so one without credentials abandons the handshake. Concurrent requests leave the handshake alone.</param>
     /// <param name="result">The stream, or the error.</param>
-    public bool TryRent(EndpointUpstreams endpoint, bool authenticates, bool oneAtATime, out ConnectResult result)
+    /// <param name="key">Only a stream that was kept with the same key will do. One connection to the door can carry the requests of several logins.</param>
+    public bool TryRent(EndpointUpstreams endpoint, bool authenticates, bool oneAtATime, out ConnectResult result, string? key = null)
     {
-        while (TryTake(endpoint.EndpointId, authenticates, oneAtATime, out var entry))
+        while (TryTake(endpoint.EndpointId, key, authenticates, oneAtATime, out var entry))
         {
             if (!entry.Upstream.Idle.TryRelease(entry.Stream, out var idle))
             {
@@ -69,18 +71,19 @@ internal sealed class ClientStreams : IDisposable
     /// <param name="fate">Where it goes.</param>
     /// <param name="offer">What its last response has offered.</param>
     /// <param name="idleLifetime">For how long the service keeps its connection.</param>
-    public void Release(Upstream upstream, TunnelStream stream, StreamFate fate, AuthenticationOffer offer, TimeSpan idleLifetime)
+    /// <param name="key">See <see cref="TryRent"/>.</param>
+    public void Release(Upstream upstream, TunnelStream stream, StreamFate fate, AuthenticationOffer offer, TimeSpan idleLifetime, string? key = null)
     {
         if (fate == StreamFate.Share)
             upstream.Idle.Return(stream, idleLifetime);
         if (fate is StreamFate.Close or StreamFate.LoseHandshake)
             stream.CloseAfterReading();
         if (fate is StreamFate.KeepForClient or StreamFate.LoseHandshake)
-            Return(upstream, stream, offer);
+            Return(upstream, stream, offer, key);
     }
 
     /// <summary>Keeps a stream whose last response was read to its end, and offered <paramref name="offer"/>.</summary>
-    public void Return(Upstream upstream, TunnelStream stream, AuthenticationOffer offer)
+    public void Return(Upstream upstream, TunnelStream stream, AuthenticationOffer offer, string? key = null)
     {
         // A handshake whose connection has closed already is remembered: what would continue it must not go to another.
         if (!upstream.Idle.TryHold(stream) && offer != AuthenticationOffer.Step)
@@ -90,7 +93,7 @@ internal sealed class ClientStreams : IDisposable
         {
             if (_closed)
             {
-                oldest = new Entry(upstream, stream, false);
+                oldest = new Entry(upstream, stream, false, key);
             }
             else
             {
@@ -101,7 +104,7 @@ internal sealed class ClientStreams : IDisposable
                     _entries.RemoveAt(0);
                 }
 
-                _entries.Add(new Entry(upstream, stream, offer == AuthenticationOffer.Step));
+                _entries.Add(new Entry(upstream, stream, offer == AuthenticationOffer.Step, key));
             }
         }
 
@@ -124,7 +127,7 @@ internal sealed class ClientStreams : IDisposable
     }
 
     // A request with credentials prefers a stream in mid-handshake. Other requests prefer any other stream.
-    private bool TryTake(string endpointId, bool authenticates, bool oneAtATime, [NotNullWhen(true)] out Entry? entry)
+    private bool TryTake(string endpointId, string? key, bool authenticates, bool oneAtATime, [NotNullWhen(true)] out Entry? entry)
     {
         lock (_access)
         {
@@ -132,7 +135,7 @@ internal sealed class ClientStreams : IDisposable
             for (var i = (_entries?.Count ?? 0) - 1; i >= 0; i--)
             {
                 var candidate = _entries![i];
-                if (candidate.Upstream.EndpointId != endpointId || (candidate.IsInHandshake && !authenticates && !oneAtATime))
+                if (candidate.Upstream.EndpointId != endpointId || candidate.Key != key || (candidate.IsInHandshake && !authenticates && !oneAtATime))
                     continue;
                 if (found < 0)
                     found = i;
@@ -151,7 +154,7 @@ internal sealed class ClientStreams : IDisposable
         return entry is not null;
     }
 
-    private sealed record Entry(Upstream Upstream, TunnelStream Stream, bool IsInHandshake)
+    private sealed record Entry(Upstream Upstream, TunnelStream Stream, bool IsInHandshake, string? Key)
     {
         public void Close()
         {

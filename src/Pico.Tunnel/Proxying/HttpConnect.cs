@@ -18,6 +18,7 @@ public static class HttpConnect
     /// <summary>The answer to a request whose login is missing or not accepted.</summary>
     public static byte[] LoginRefused => Response(
         "407 Proxy Authentication Required\r\nProxy-Authenticate: Basic realm=\"pico\"",
+        "unauthorized",
         "Log in with the endpoint's ID as the user, and a token that names this ID as the password.");
 
     /// <summary>Parses a request; null while it is incomplete. It refuses another protocol at the first byte that differs.</summary>
@@ -42,28 +43,24 @@ public static class HttpConnect
     /// <summary>The answer to a request. It says nothing about the agent's network.</summary>
     /// <param name="reply">What the client is told.</param>
     /// <param name="text">A sentence in ASCII for the body of a failure, in place of the usual one.</param>
-    public static byte[] Answer(ProxyReply reply, string? text = null) => reply switch
+    /// <param name="code">The value of <c>x-pico-error</c> for a failure, in place of the usual one.</param>
+    public static byte[] Answer(ProxyReply reply, string? text = null, string? code = null)
     {
-        ProxyReply.Connected => "HTTP/1.1 200 Connection established\r\n\r\n"u8.ToArray(),
-        ProxyReply.Forbidden => Response("403 Forbidden", text ?? "The agent's list does not allow this destination, or its name is unknown."),
-        ProxyReply.Refused or ProxyReply.Unreachable => Response("502 Bad Gateway", text ?? "The agent cannot connect to this destination."),
-        ProxyReply.Timeout => Response("504 Gateway Timeout", text ?? "The destination does not answer the agent."),
-        ProxyReply.Limited => Response("429 Too Many Requests", text ?? "This client, or all clients of the endpoint together, have too many connections."),
-        _ => Response("503 Service Unavailable", text ?? "No agent takes the connection now."),
-    };
-
-    private static ProxyLogin? LoginOf(ReadOnlySpan<string> fields)
-    {
-        if (ValueOf(fields, "Proxy-Authorization:")?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is not [var scheme, var credentials])
-            return null;
-        if (scheme.Equals("Bearer", StringComparison.OrdinalIgnoreCase))
-            return new(ValueOf(fields, "x-pico-endpoint:") ?? "", credentials);
-
-        var decoded = new byte[credentials.Length];
-        if (!scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase) || !Convert.TryFromBase64String(credentials, decoded, out var length))
-            return null;
-        return Encoding.UTF8.GetString(decoded, 0, length).Split(':', 2) is [var user, var password] ? new(user, password) : null;
+        if (reply == ProxyReply.Connected)
+            return "HTTP/1.1 200 Connection established\r\n\r\n"u8.ToArray();
+        var (status, usualCode, usualText) = reply switch
+        {
+            ProxyReply.Forbidden => ("403 Forbidden", "destination_forbidden", "The agent's list does not allow this destination, or its name is unknown."),
+            ProxyReply.Refused or ProxyReply.Unreachable => ("502 Bad Gateway", "destination_unreachable", "The agent cannot connect to this destination."),
+            ProxyReply.Timeout => ("504 Gateway Timeout", "destination_unreachable", "The destination does not answer the agent."),
+            ProxyReply.Limited => ("429 Too Many Requests", "rate_limited", "This client, its token, or the endpoint has reached a limit of connections."),
+            _ => ("503 Service Unavailable", "no_available_upstreams", "No agent takes the connection now."),
+        };
+        return Response(status, code ?? usualCode, text ?? usualText);
     }
+
+    private static ProxyLogin? LoginOf(ReadOnlySpan<string> fields) =>
+        ProxyLogin.Parse(ValueOf(fields, "Proxy-Authorization:"), ValueOf(fields, "x-pico-endpoint:"));
 
     // A field that comes twice counts as missing: whoever passed the request on may have read the other one.
     private static string? ValueOf(ReadOnlySpan<string> fields, string nameAndColon)
@@ -95,8 +92,8 @@ public static class HttpConnect
 
     private static ProxyRequest BadRequest(string reason) => Refuse("400 Bad Request", $"Bad request: {reason}.", reason);
 
-    private static ProxyRequest Refuse(string status, string text, string reason) => new(0) { Refusal = new(Response(status, text), reason) };
+    private static ProxyRequest Refuse(string status, string text, string reason) => new(0) { Refusal = new(Response(status, "bad_request", text), reason) };
 
-    private static byte[] Response(string status, string text) =>
-        Encoding.ASCII.GetBytes($"HTTP/1.1 {status}\r\nContent-Type: text/plain\r\nContent-Length: {text.Length + 1}\r\nConnection: close\r\n\r\n{text}\n");
+    private static byte[] Response(string status, string code, string text) => Encoding.ASCII.GetBytes(
+        $"HTTP/1.1 {status}\r\nx-pico-error: {code}\r\nContent-Type: text/plain\r\nContent-Length: {text.Length + 1}\r\nConnection: close\r\n\r\n{text}\n");
 }

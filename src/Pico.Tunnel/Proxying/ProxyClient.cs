@@ -46,8 +46,9 @@ public sealed class ProxyClient(SpliceEnd client)
         return await ReadAsync(Socks5.ParseRequest, cancellationToken);
     }
 
-    /// <summary>The answer to the request, in the client's protocol. Only HTTP can carry <paramref name="text"/>.</summary>
-    public byte[] Answer(ProxyReply reply, string? text = null) => SpeaksSocks ? Socks5.Answer(reply) : HttpConnect.Answer(reply, text);
+    /// <summary>The answer to the request, in the client's protocol. Only HTTP can carry <paramref name="text"/> and <paramref name="code"/>.</summary>
+    public byte[] Answer(ProxyReply reply, string? text = null, string? code = null) =>
+        SpeaksSocks ? Socks5.Answer(reply) : HttpConnect.Answer(reply, text, code);
 
     /// <summary>Sends <paramref name="answer"/>. If that fails or is cancelled, the connection is aborted.</summary>
     public async Task SendAsync(byte[] answer, CancellationToken cancellationToken)

@@ -22,17 +22,15 @@ internal static class Admission
     /// <summary>True if the caller must verify the client's token before it calls <see cref="Decide"/>.</summary>
     public static bool NeedsToken(in AdmissionFacts facts)
     {
+        if (facts.Pass is not null)
+            return false;
         var anonymous = facts.Admitted with { Token = null };
-        return anonymous.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate) is AccessRefusal.Private or AccessRefusal.Token || PortNeedsToken(facts);
+        return PortNeedsToken(facts) || anonymous.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate) is AccessRefusal.Private or AccessRefusal.Token;
     }
 
     /// <summary>Decides whether the client is admitted, and for which endpoint it counts. That may be one that is <paramref name="offline"/>.</summary>
     public static AdmissionVerdict Decide(in AdmissionFacts facts, OfflineEndpoints offline)
     {
-        // Its host is a customer's. An endpoint that happens to have this name must get neither the request nor the token.
-        if (facts.HasDoorLogin)
-            return new(ProxyError.BadRequest, EndpointPolicy.None, null, null) { Problem = ProblemCase.MissesDoor };
-
         var refusal = facts.Admitted.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate);
         if (refusal == AccessRefusal.Private || facts.Policy.IsClosed)
         {
@@ -46,7 +44,9 @@ internal static class Admission
         var counts = facts.IsTcp || error is not (ProxyError.Unauthorized or ProxyError.TokenExpired or ProxyError.EndpointNotPermitted);
         return new(error, facts.Policy, counts ? facts.Endpoint : null, error == ProxyError.NoAvailableUpstreams ? offline.Find(facts.Name) : null)
         {
-            Problem = facts.Rule.TakesBasic ? ProblemCase.AsksForPassword : ProblemCase.Usual,
+            Problem = facts.Rule.TakesBasic ? ProblemCase.AsksForPassword
+                : error == ProxyError.Unauthorized && facts.MayAskForLogin ? ProblemCase.AsksForLogin
+                : ProblemCase.Usual,
         };
     }
 
@@ -58,7 +58,8 @@ internal static class Admission
             return refusal == AccessRefusal.Address ? ProxyError.AddressNotPermitted : ProxyError.EndpointNotPermitted;
         if (facts.RoutingError != ProxyError.None) // 3
             return facts.RoutingError;
-        return facts.IsTcp == (facts.Protocol == EndpointProtocol.Tcp) ? ProxyError.None : ProxyError.ProtocolMismatch; // 4
+        var fits = facts.IsTcp == (facts.Protocol == EndpointProtocol.Tcp) || facts.Pass?.Destination is not null; // 4
+        return fits ? ProxyError.None : ProxyError.ProtocolMismatch;
     }
 
     private static bool PortNeedsToken(in AdmissionFacts facts) =>

@@ -38,8 +38,14 @@ internal ref struct AdmissionFacts
     /// <summary>The client is at one of the endpoint's own ports.</summary>
     public bool IsAtOwnPort { get; set; }
 
-    /// <summary>The request has an absolute URL, and a token as its proxy login.</summary>
-    public bool HasDoorLogin { get; set; }
+    /// <summary>What the request has passed the door or <c>forward</c> with; null if it has not. <see cref="Name"/> and <see cref="Token"/> are then the pass's.</summary>
+    public DoorPass? Pass { get; set; }
+
+    /// <summary>
+    /// The client seems to take the port for a proxy: it sends an absolute URL by HTTP/1.1 to a port with a door, and has neither <c>Authorization</c> nor a
+    /// header of Pico's. git, Java and browsers send their login only after a 407.
+    /// </summary>
+    public bool MayAskForLogin { get; set; }
 
     /// <summary>The client asks for a TCP stream, and not for an HTTP response.</summary>
     public bool IsTcp { get; set; }

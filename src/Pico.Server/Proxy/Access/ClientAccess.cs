@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Pico.Options.Endpoints;
@@ -45,8 +46,26 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
         };
     }
 
-    /// <summary>True if a request at <paramref name="port"/> can carry a login for the door.</summary>
-    public bool HasDoor(PortOptions? port) => port is null && IsEnabled;
+    /// <summary>True if a request can log in at the door: it is at the proxy port, and has no <paramref name="pass"/> yet.</summary>
+    public bool HasDoor(PortOptions? port, DoorPass? pass) => port is null && pass is null && IsEnabled;
+
+    /// <summary>Makes what judges one login at the door. <paramref name="cancellationToken"/> ends its wait for keys.</summary>
+    public DoorLogin BeginLogin(CancellationToken cancellationToken) => new(gates.Proxy, cancellationToken);
+
+    /// <summary>The limits that <paramref name="token"/> carries for a client of the door or of <c>forward</c>; null if it has none.</summary>
+    public static JobLimit? LimitOf(VerifiedToken? token) => token is null or { MaxStreams: null, RateLimit: null }
+        ? null
+        : new(token.Identity, token.Subject.Length > 0 ? token.Subject : token.Fingerprint, token.MaxStreams ?? 0, token.RateLimit ?? 0);
+
+    /// <summary>
+    /// As <see cref="RequestLimits.TryEnter"/>, for an HTTP request. With a <paramref name="pass"/>, its token's limits count too, and every limit gives 429:
+    /// a job must be able to tell "send less" from "the customer is away".
+    /// </summary>
+    public ProxyError TryEnter(EndpointUpstreams endpoint, ConnectionClient? connection, IPAddress? forwarded, DoorPass? pass, out RequestPermit permit)
+    {
+        var error = limits.TryEnter(endpoint, connection, forwarded, out permit, LimitOf(pass?.Token));
+        return error == ProxyError.Overloaded && pass is not null ? ProxyError.RateLimited : error;
+    }
 
     /// <summary>What the access log is to say of a client that <paramref name="verdict"/> refuses.</summary>
     public RefusalNote Explain(in AdmissionFacts facts, in AdmissionVerdict verdict)

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Text;
 using System.Text;
 using Pico.Server.Proxy.Wire;
+using Pico.Tunnel.Proxying;
 
 namespace Pico.Server.Proxy.Access;
 
@@ -18,6 +19,9 @@ internal ref struct ClientCredential
     /// <summary>The header that is for Pico alone, so that a service can have an <c>Authorization</c> of its own.</summary>
     public const string HeaderName = "x-pico-authorization";
 
+    /// <summary>How many characters of a header's name <see cref="ShowsOtherWay"/> needs at most.</summary>
+    public const int TellingLength = 16;
+
     private ReadOnlySpan<byte> _value;
     private bool _isOwn;
 
@@ -30,13 +34,12 @@ internal ref struct ClientCredential
     /// <summary>It came in <c>Authorization</c>, which the service must not get then.</summary>
     public bool IsInAuthorization { get; private set; }
 
-    /// <summary>True if the bearer token or the password in <paramref name="value"/> begins as a JWT does, with <c>{"</c> in base64url.</summary>
-    public static bool HoldsJwt(ReadOnlySpan<byte> value)
-    {
-        var credential = new ClientCredential { _value = value };
-        credential.TakePassword();
-        return credential.Value.StartsWith("Bearer eyJ"u8);
-    }
+    /// <summary>True if this value of <c>Proxy-Authorization</c> is meant for the door, and not for another proxy.</summary>
+    public static bool IsDoorLogin(string? value) => ProxyLogin.Parse(value) is { HoldsJwt: true };
+
+    /// <summary>True if a header of this <paramref name="name"/> shows that the client does not mean to log in at the door.</summary>
+    public static bool ShowsOtherWay(ReadOnlySpan<char> name) =>
+        name.Equals("Authorization", StringComparison.OrdinalIgnoreCase) || name.StartsWith("x-pico-", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>If it is of the scheme Basic (RFC 7617), its password counts as a bearer token from now on. The user's name is ignored.</summary>
     public void TakePassword()

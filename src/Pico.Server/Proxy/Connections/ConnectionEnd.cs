@@ -1,4 +1,7 @@
 using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Connections;
 
@@ -10,4 +13,9 @@ internal static class ConnectionEnd
     /// time-out of its keep-alive.
     /// </summary>
     public static bool IsConnectionEnd(this Exception exception) => exception is IOException or OperationCanceledException or SocketException;
+
+    /// <summary>True if <paramref name="connection"/> is over in both directions, false if it is at most half-closed. Null if nothing tells.</summary>
+    public static bool? IsOver(this ConnectionContext connection) => connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket }
+        ? TcpState.IsOver(socket)
+        : connection.Features.Get<StreamConnection>()?.IsBroken;
 }

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Errors;
 using Pico.Server.Node;
+using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
 using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.Forwarded;
@@ -108,6 +109,9 @@ internal sealed partial class ConnectionSniffer(
     private ForwardedHop Hop(ConnectionContext connection)
     {
         var peer = Address(connection);
+        // Inside the door, a client speaks plain HTTP and only for itself, whatever carries its connection.
+        if (connection.Features.Get<DoorPass>() is not null)
+            return new ForwardedHop(peer, secure: false, trusted: false);
         var sender = connection.Features.Get<ProxySender>();
         var isSecure = sender is { IsClientSecure: true } || connection.Features.Get<ITlsConnectionFeature>() is not null;
         return options.ProxyProtocolFromHttpProxy && sender is not null && trusted.Contains(sender.Address)

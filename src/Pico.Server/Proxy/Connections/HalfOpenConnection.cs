@@ -1,8 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Connections.Features;
 using Pico.Server.Node;
-using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Connections;
 
@@ -89,5 +87,5 @@ internal sealed class HalfOpenConnection : LentConnection
             _closed.Cancel();
     }
 
-    private bool IsGone() => Inner.Features.Get<IConnectionSocketFeature>() is not { Socket: var socket } || TcpState.IsOver(socket);
+    private bool IsGone() => Inner.IsOver() != false;
 }

@@ -10,4 +10,7 @@ internal interface IDoor
 
     /// <summary>Serves a connection to its end. Nothing of it has been consumed.</summary>
     Task ServeAsync(ConnectionContext connection);
+
+    /// <summary>Refuses a connection that is over a limit, if its client speaks SOCKS5. False for any other: nothing of it has been consumed then.</summary>
+    Task<bool> TryRefuseAsync(ConnectionContext connection);
 }

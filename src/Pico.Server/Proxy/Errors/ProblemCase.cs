@@ -9,6 +9,15 @@ internal enum ProblemCase : byte
     /// <summary>A token is needed, and a browser is to ask for it as a password.</summary>
     AsksForPassword,
 
+    /// <summary>A token is needed, and the client is to log in as at a proxy. The status is 407.</summary>
+    AsksForLogin,
+
+    /// <summary>The same for a login that was refused. Every wrong login gets the same answer.</summary>
+    RefusesLogin,
+
+    /// <summary>The endpoint's agents, or their nodes, are too old to take a destination.</summary>
+    OldAgents,
+
     /// <summary>The service took the connection, and closed it without an answer.</summary>
     Unanswered,
 

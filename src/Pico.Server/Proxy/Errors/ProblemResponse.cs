@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
+using Microsoft.Net.Http.Headers;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 
@@ -21,6 +22,7 @@ internal static class ProblemResponse
     private const string RetryAfterSeconds = "1";
 
     private static readonly Prepared[] All = [.. Enum.GetValues<ProxyError>().Select(e => e == ProxyError.None ? default : new Prepared(e))];
+    private static readonly Prepared NoLogin = new(ProxyError.Unauthorized, default, ProblemCase.AsksForLogin);
 
     /// <summary>
     /// Writes a whole HTTP/1.1 response. <paramref name="headOnly"/>: the request was HEAD. <paramref name="close"/>: the connection ends after it.
@@ -52,7 +54,7 @@ internal static class ProblemResponse
         response.ContentType = ContentType;
         response.ContentLength = prepared.Body.Length;
         response.Headers[ProxyErrors.HeaderName] = prepared.Code;
-        response.Headers.WWWAuthenticate = prepared.Challenge;
+        response.Headers[prepared.ChallengeName] = prepared.Challenge;
         if (prepared.IsForNow)
             response.Headers.RetryAfter = RetryAfterSeconds;
         // Where a malformed request ends is not known, and what is too large is not read to its end.
@@ -63,8 +65,13 @@ internal static class ProblemResponse
             : response.Body.WriteAsync(prepared.Body, context.RequestAborted).AsTask();
     }
 
+    /// <summary>The status that <paramref name="error"/> is answered with in this case.</summary>
+    public static int StatusOf(ProxyError error, ProblemCase problem) =>
+        problem is ProblemCase.AsksForLogin or ProblemCase.RefusesLogin ? StatusCodes.Status407ProxyAuthenticationRequired : ProxyErrors.Status(error);
+
     private static Prepared Prepare(ProxyError error, in TokenResult token, ProblemCase problem) =>
-        error is ProxyError.Unauthorized or ProxyError.TokenExpired && token.Reason is { Length: > 0 } ? new Prepared(error, token, problem)
+        problem is ProblemCase.AsksForLogin or ProblemCase.RefusesLogin ? NoLogin
+        : error is ProxyError.Unauthorized or ProxyError.TokenExpired && token.Reason is { Length: > 0 } ? new Prepared(error, token, problem)
         : problem is not (ProblemCase.Usual or ProblemCase.AsksForPassword) ? new Prepared(error, default, problem)
         : All[(int)error];
 
@@ -73,22 +80,26 @@ internal static class ProblemResponse
         public readonly int Status;
         public readonly bool IsForNow;
         public readonly string Code;
+        public readonly string ChallengeName;
         public readonly string? Challenge;
         public readonly ReadOnlyMemory<byte> Head;
         public readonly ReadOnlyMemory<byte> Body;
 
         public Prepared(ProxyError error, in TokenResult token = default, ProblemCase problem = ProblemCase.Usual)
         {
-            Status = ProxyErrors.Status(error);
+            Status = StatusOf(error, problem);
             Code = ProxyErrors.Code(error);
-            Challenge = Status != StatusCodes.Status401Unauthorized ? null : problem == ProblemCase.AsksForPassword ? "Basic realm=\"pico\"" : AuthProblems.Challenge(token);
+            ChallengeName = problem == ProblemCase.AsksForLogin ? HeaderNames.ProxyAuthenticate : HeaderNames.WWWAuthenticate;
+            Challenge = error is not (ProxyError.Unauthorized or ProxyError.TokenExpired) ? null
+                : problem is ProblemCase.AsksForPassword or ProblemCase.AsksForLogin ? "Basic realm=\"pico\""
+                : AuthProblems.Challenge(token);
             IsForNow = error is ProxyError.RateLimited or ProxyError.Overloaded;
             var (title, detail) = ProblemTexts.Of(error, problem);
             Body = WriteBody(title, Status, Code, string.IsNullOrEmpty(token.Reason) ? detail : token.Reason);
 
             var reason = Status == 499 ? "Client Closed Request" : ReasonPhrases.GetReasonPhrase(Status);
             Head = Encoding.ASCII.GetBytes(
-                $"HTTP/1.1 {Status} {reason}\r\nContent-Type: {ContentType}\r\nContent-Length: {Body.Length}\r\n{ProxyErrors.HeaderName}: {Code}\r\n{(IsForNow ? $"Retry-After: {RetryAfterSeconds}\r\n" : "")}{(Challenge is null ? "" : $"WWW-Authenticate: {Challenge}\r\n")}");
+                $"HTTP/1.1 {Status} {reason}\r\nContent-Type: {ContentType}\r\nContent-Length: {Body.Length}\r\n{ProxyErrors.HeaderName}: {Code}\r\n{(IsForNow ? $"Retry-After: {RetryAfterSeconds}\r\n" : "")}{(Challenge is null ? "" : $"{ChallengeName}: {Challenge}\r\n")}");
         }
 
         private static ReadOnlyMemory<byte> WriteBody(string title, int status, string code, string detail)

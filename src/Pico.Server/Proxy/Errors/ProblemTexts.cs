@@ -16,8 +16,14 @@ internal static class ProblemTexts
         ProblemCase.WithoutTls => ("The port speaks TLS", "The request came as plain HTTP, but this port speaks TLS. Use https:// or wss://."),
         ProblemCase.MissesDoor => (
             "The request cannot pass the door",
-            "As a proxy, this port takes only SOCKS5, or CONNECT as a connection's first request, and only if the server has proxy.auth. "
-            + "For an http:// URL, use SOCKS5, or make the client send CONNECT (curl --proxytunnel)."),
+            "This port is a proxy only if the server has proxy.auth. It then takes SOCKS5, plain requests for http:// URLs, and CONNECT as a connection's "
+            + "first request. For an https:// URL, make the client send CONNECT."),
+        ProblemCase.AsksForLogin => (
+            "The door needs a login",
+            "Log in with the endpoint's ID as the user, and a token that names this ID in full as the password. The server's log says why a login is refused."),
+        ProblemCase.OldAgents => (
+            "The agents are too old for the door",
+            "The endpoint's agents, or the nodes that hold their tunnels, are older than 0.3.0. Upgrade them."),
         ProblemCase.LargeHead => (
             "The response's head is too large",
             "The service's status line and headers are larger than proxy.max-response-head-size allows. Raise that option on the server, "
@@ -98,7 +104,7 @@ internal static class ProblemTexts
             "The endpoint's service has sent the request back to the endpoint, again and again. Check the address that the agent forwards to: it must be the service's own, "
             + "not the proxy port of Pico or of something that leads there.",
         ProxyError.RateLimited =>
-            "The client, or all clients of the endpoint together, sent more requests than allowed, or have too many open. Wait as long as Retry-After says, "
+            "The client, its token, or all clients of the endpoint together sent more requests than allowed, or have too many open. Wait as long as Retry-After says, "
             + "then send the request again.",
         ProxyError.Overloaded =>
             "A limit on streams or connections is reached, or the node is draining. Send the request again after a moment.",

@@ -7,6 +7,7 @@ namespace Pico.Server.Proxy.Forwarded;
 internal sealed class ForwardedHop
 {
     private readonly DroppedHeaders? _dropped;
+    private readonly IPAddress? _peer;
     private readonly IPAddress? _sender;
     private readonly bool _isBehindProxyProtocol;
     private volatile bool _isDropKnown;
@@ -18,7 +19,7 @@ internal sealed class ForwardedHop
     /// <param name="dropped">Logs the dropped headers of untrusted peers.</param>
     public ForwardedHop(IPAddress? peer, bool secure, bool trusted, IPAddress? sender = null, DroppedHeaders? dropped = null)
     {
-        _dropped = dropped;
+        (_peer, _dropped) = (peer, dropped);
         _sender = sender ?? peer;
         _isBehindProxyProtocol = sender is not null;
         IsTrusted = trusted;
@@ -30,6 +31,10 @@ internal sealed class ForwardedHop
 
     /// <summary>The hop of a trusted proxy that speaks HTTP and sends the PROXY protocol, too: <paramref name="client"/> is whom that names, <paramref name="sender"/> the proxy itself.</summary>
     public static ForwardedHop OfHttpProxy(IPAddress? client, bool secure, IPAddress? sender) => new(client, secure, trusted: true) { Sender = new ForwardedNode(sender) };
+
+    /// <summary>The same hop for a request whose URL begins with <c>http://</c>, whatever its connection is.</summary>
+    public ForwardedHop WithoutTls() =>
+        IsSecure ? new(_peer, secure: false, IsTrusted, _isBehindProxyProtocol ? _sender : null, _dropped) { Sender = Sender } : this;
 
     /// <summary>True if what the peer says of its client is kept and added to; false if it is dropped.</summary>
     public bool IsTrusted { get; }

@@ -30,6 +30,9 @@ internal readonly record struct ContextAdmission(
     /// <summary>The endpoint, if the request is refused because that is offline.</summary>
     public OfflineEndpoint? Offline { get; init; }
 
+    /// <summary>What it has passed the door or <c>forward</c> with; null if it has not.</summary>
+    public DoorPass? Pass { get; init; }
+
     /// <summary>How a refusal is worded.</summary>
     public ProblemCase Problem { get; init; }
 
@@ -38,9 +41,9 @@ internal readonly record struct ContextAdmission(
 
     /// <summary>Collects the facts and decides. It takes Pico's token off the headers, and adds this hop to those of a request that it admits.</summary>
     public static ValueTask<ContextAdmission> DecideAsync(HttpContext context, ClientAccess access, EndpointFinder endpoints) =>
-        RequestDoubts.Has(context.Request)
-            ? ValueTask.FromResult(new ContextAdmission(ProxyError.BadRequest, EndpointPolicy.None))
-            : DecideAsync(context, access, endpoints, token: default);
+        RequestDoubts.Has(context.Request) ? ValueTask.FromResult(new ContextAdmission(ProxyError.BadRequest, EndpointPolicy.None))
+        : DoorRequest.Is(context, access) ? LogInAsync(context, access, endpoints)
+        : DecideAsync(context, access, endpoints, DoorRequest.MayAskForLogin(context, access), token: default);
 
     /// <summary>Has the admitted request of <paramref name="context"/> aborted when its permission is withdrawn. Null if it cannot be.</summary>
     public StreamWatch? Watch(HttpContext context, OpenStreams streams)
@@ -67,22 +70,29 @@ internal readonly record struct ContextAdmission(
         byte[] Value(ForwardedHeader header) => Encoding.Latin1.GetBytes(context.Request.Headers[ForwardedHeaderNames.Name(header)].ToString());
     }
 
-    private static ValueTask<ContextAdmission> DecideAsync(HttpContext context, ClientAccess access, EndpointFinder endpoints, TokenResult token)
+    private static ValueTask<ContextAdmission> DecideAsync(
+        HttpContext context, ClientAccess access, EndpointFinder endpoints, bool mayAskForLogin, TokenResult token)
     {
-        var (headers, port) = (context.Request.Headers, context.Features.Get<PortOptions>());
-        var routingError = endpoints.Find(headers, port, out var name, out var endpoint);
+        var (headers, port, pass) = (context.Request.Headers, context.Features.Get<PortOptions>(), context.Features.Get<DoorPass>());
+        if (pass is not null)
+        {
+            token = TokenResult.Valid(pass.Token);
+            DoorRequest.HideLogin(headers);
+        }
+
+        var routingError = endpoints.Find(headers, pass?.EndpointId ?? port?.EndpointId, out var name, out var endpoint);
         var policy = endpoint?.Policy ?? EndpointPolicy.None;
         var hops = endpoint is null ? default : RequestPassage.CountHops(headers, endpoint.EndpointId);
         var facts = access.FactsOf(port, name.Span, endpoint, policy, hops.IsLoop ? ProxyError.LoopDetected : routingError);
         facts.IsPreflight = IsPreflight(context);
-        facts.HasDoorLogin = access.HasDoor(port) && HasProxyToken(context);
+        (facts.Pass, facts.MayAskForLogin) = (pass, mayAskForLogin);
         facts.Client = policy.NeedsClientAddress || access.Streams.IsEnabled ? ClientOf(context) : null;
         if (!token.IsJudged && Admission.NeedsToken(facts))
         {
             var verifying = access.AdmitAsync(context, needsToken: true, ClientAccess.TakesBasic(endpoint, policy));
             // If this thread was held up, a whole fetch of keys may lie behind a completed task.
             if (!verifying.IsCompletedSuccessfully || (endpoint is not null && !ReferenceEquals(endpoint.Policy, policy)))
-                return DecideAgainAsync(context, access, endpoints, verifying);
+                return DecideAgainAsync(context, access, endpoints, mayAskForLogin, verifying);
             token = verifying.Result;
         }
 
@@ -94,6 +104,7 @@ internal readonly record struct ContextAdmission(
         return ValueTask.FromResult(new ContextAdmission(verdict.Error, verdict.Policy, verdict.Endpoint, token, facts.Admitted)
         {
             Offline = verdict.Offline,
+            Pass = pass,
             Problem = verdict.Problem,
             Note = verdict.Error == ProxyError.None ? default : access.Explain(facts, verdict),
         });
@@ -101,11 +112,11 @@ internal readonly record struct ContextAdmission(
 
     // The endpoint and its rule can change while keys are fetched.
     private static async ValueTask<ContextAdmission> DecideAgainAsync(
-        HttpContext context, ClientAccess access, EndpointFinder endpoints, ValueTask<TokenResult> verifying)
+        HttpContext context, ClientAccess access, EndpointFinder endpoints, bool mayAskForLogin, ValueTask<TokenResult> verifying)
     {
         try
         {
-            return await DecideAsync(context, access, endpoints, await verifying);
+            return await DecideAsync(context, access, endpoints, mayAskForLogin, await verifying);
         }
         catch (OperationCanceledException)
         {
@@ -113,11 +124,17 @@ internal readonly record struct ContextAdmission(
         }
     }
 
-    // HTTP/2 has no other form of a request than that of an absolute URL.
-    private static bool HasProxyToken(HttpContext context) =>
-        context.Request.Headers.ProxyAuthorization is { Count: > 0 } values
-        && (HttpProtocol.IsHttp2(context.Request.Protocol) || OriginTarget.IsAbsolute(context))
-        && values.Any(static value => ClientCredential.HoldsJwt(Encoding.Latin1.GetBytes(value ?? "")));
+    private static async ValueTask<ContextAdmission> LogInAsync(HttpContext context, ClientAccess access, EndpointFinder endpoints)
+    {
+        try
+        {
+            return await DoorRequest.LogInAsync(context, access) ?? await DecideAsync(context, access, endpoints, mayAskForLogin: false, token: default);
+        }
+        catch (OperationCanceledException)
+        {
+            return new(ProxyError.ClientGone, EndpointPolicy.None);
+        }
+    }
 
     private static bool IsPreflight(HttpContext context) =>
         context.Request is { Method: "OPTIONS", Headers: { Origin.Count: > 0, AccessControlRequestMethod.Count: > 0, Upgrade.Count: 0 } }

@@ -14,7 +14,6 @@ using Pico.Server.Proxy.General.H2c;
 using Pico.Server.Proxy.General.Http1Client;
 using Pico.Server.Proxy.General.Upgrades;
 using Pico.Server.Proxy.Routing;
-using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
 using Pico.Tunnel.Protocol;
 
@@ -32,6 +31,8 @@ internal sealed partial class GeneralPath(
     ClientAccess access, EndpointFinder endpoints, Http1Forwarder http1, H2cForwarder h2c, RequestObserver observer, NodeLifecycle lifecycle, TimeProvider time,
     ILogger<GeneralPath> logger)
 {
+    private LogThrottle _refusedLogins;
+
     /// <summary>Serves one request; the end of the pipeline.</summary>
     public async Task InvokeAsync(HttpContext context)
     {
@@ -49,11 +50,13 @@ internal sealed partial class GeneralPath(
 
         var admission = await ContextAdmission.DecideAsync(context, access, endpoints); // 1
         var (error, _, endpoint, token, _) = admission;
-        watch?.Identify(token.Token);
+        watch?.Identify(token.Token ?? (admission.Problem == ProblemCase.RefusesLogin ? token.Holder : null), admission.Pass?.Destination);
+        if (admission.Problem == ProblemCase.RefusesLogin && _refusedLogins.TryTake(time))
+            LogLoginRefused(context.Connection.RemoteIpAddress, token.Reason);
         watch?.Explain(admission.Note);
         var permit = default(RequestPermit);
         if (error == ProxyError.None)
-            error = FitsBody(context) ? Enter(context, endpoint!, out permit) : ProxyError.BodyTooLarge; // 2
+            error = FitsBody(context) ? Enter(context, admission, out permit) : ProxyError.BodyTooLarge; // 2
         var work = context.Features.Get<ConnectionWork>();
         var isLong = IsLong(context);
         work?.Begin(isLong);
@@ -104,11 +107,11 @@ internal sealed partial class GeneralPath(
         return !(context.Request.ContentLength > most);
     }
 
-    private ProxyError Enter(HttpContext context, EndpointUpstreams endpoint, out RequestPermit permit)
+    private ProxyError Enter(HttpContext context, in ContextAdmission admitted, out RequestPermit permit)
     {
         var connection = context.Features.Get<ConnectionClient>();
         IPAddress? client = access.Limits.ProxiesToAsk(connection) is { } proxies ? ContextObservation.FindClient(context, proxies) : null;
-        return access.Limits.TryEnter(endpoint, connection, client, out permit);
+        return access.TryEnter(admitted.Endpoint!, connection, client, admitted.Pass, out permit);
     }
 
     private Task<ForwardResult> ForwardAsync(HttpContext context, in ContextAdmission admitted, RequestWatch? watch)
@@ -119,6 +122,7 @@ internal sealed partial class GeneralPath(
         return admitted.Endpoint!.Protocol switch // 3
         {
             EndpointProtocol.Http => http1.ForwardAsync(context, admitted, watch),
+            EndpointProtocol.Tcp when admitted.Pass?.Destination is not null => http1.ForwardAsync(context, admitted, watch),
             EndpointProtocol.H2C => h2c.ForwardAsync(context, admitted, watch),
             _ => Task.FromResult(new ForwardResult(ProxyError.ProtocolMismatch)),
         };
@@ -161,7 +165,7 @@ internal sealed partial class GeneralPath(
             context.Abort();
         }
 
-        return ProxyErrors.Status(result.Error);
+        return ProblemResponse.StatusOf(result.Error, result.Case);
     }
 
     /// <summary>
@@ -179,6 +183,9 @@ internal sealed partial class GeneralPath(
 
     [LoggerMessage(2120, LogLevel.Debug, "Request {RequestId} for endpoint '{EndpointId}' failed: {Error}. {Detail}")]
     private partial void LogFailed(string requestId, string endpointId, string error, string detail);
+
+    [LoggerMessage(2124, LogLevel.Information, "The door refused a plain request from {Address}: {Reason}")]
+    private partial void LogLoginRefused(IPAddress? address, string reason);
 
     [LoggerMessage(2122, LogLevel.Information, "Endpoint {EndpointId}: {Error}. {Detail}")]
     private partial void LogServiceFault(string endpointId, ProxyError error, string detail);

@@ -21,6 +21,11 @@ internal static class OriginTarget
     /// <summary>True if the target, which <see cref="TryGet"/> has accepted, is an absolute URL.</summary>
     public static bool IsAbsolute(HttpContext context) => context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget is not (['/', ..] or "*");
 
+    /// <summary>True if an absolute target, or a request of HTTP/2, has the scheme <c>http</c>.</summary>
+    public static bool IsPlainHttp(HttpContext context) => HttpProtocol.IsHttp2(context.Request.Protocol)
+        ? context.Request.Scheme.Equals("http", StringComparison.OrdinalIgnoreCase)
+        : context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.StartsWith("http://", StringComparison.OrdinalIgnoreCase);
+
     /// <summary>Gives it, or false for a target that no service could be asked for.</summary>
     public static bool TryGet(HttpContext context, out string target)
     {

@@ -133,7 +133,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
         _timeouts.LookIn(1);
     }
 
-    private bool IsSocketClosed => _connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } && TcpState.IsOver(socket);
+    private bool IsSocketClosed => _connection.IsOver() == true;
 
     /// <summary>
     /// Extends the deadline to <paramref name="ticks"/> from now if the client has acknowledged more bytes. Returns false once the deadline has

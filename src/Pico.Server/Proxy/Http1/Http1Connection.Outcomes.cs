@@ -94,7 +94,7 @@ internal sealed partial class Http1Connection
         var close = IsLast || !_intake.IsWellFormed || !_intake.Request.KeepsAlive || _intake.Request.IsHttp10 || !_intake.Body.IsComplete || _pump.IsRunning;
         var problem = _intake.Error == ProxyError.None ? _outcome.Case : _intake.Problem;
         ProblemResponse.WriteHttp11(_output, error, isHead, close, _path.Heartbeat.Time.GetUtcNow(), _intake.Token, problem);
-        OnEnd(ProxyErrors.Status(error), error);
+        OnEnd(ProblemResponse.StatusOf(error, problem), error);
         _timeouts.BeginLinger(Http1Timeouts.MaxLingerTicks);
         var flush = await _output.FlushAsync();
         if (flush.IsCompleted || flush.IsCanceled)

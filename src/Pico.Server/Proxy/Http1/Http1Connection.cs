@@ -6,6 +6,7 @@ using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Observing;
 using Pico.Server.Observing.Tracing;
+using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.Ports;
@@ -44,6 +45,7 @@ internal sealed partial class Http1Connection
     private readonly ClientFin _fin;
     private readonly ClientStreams _own;
     private readonly ConnectionClient? _client;
+    private readonly DoorPass? _pass;
     private readonly RequestWatch _watch;
     private RequestPermit _permit;
     private StreamWatch? _permission; // made by the first exchange, if permissions can be withdrawn
@@ -67,7 +69,11 @@ internal sealed partial class Http1Connection
         _output = connection.Transport.Output;
         _watch = new RequestWatch(path.Observer);
         var fields = new HeaderList();
-        var client = new IntakeClient((connection.RemoteEndPoint as IPEndPoint)?.Address, _client?.Proxies, hop) { Port = connection.Features.Get<PortOptions>() };
+        var client = new IntakeClient((connection.RemoteEndPoint as IPEndPoint)?.Address, _client?.Proxies, hop)
+        {
+            Port = connection.Features.Get<PortOptions>(),
+            Pass = _pass = connection.Features.Get<DoorPass>(),
+        };
         _intake = new RequestIntake(path.Access, path.Endpoints, new ForwardedTrail(hop), fields, path.Options.MaxRequestHeadSize, _watch, client);
         _relay = new ResponseRelay(_output, fields, path.Options.MaxResponseHeadSize, _watch);
         _socketWatch = connection.Features.Get<ConnectionWork>()?.Watch;
@@ -224,7 +230,7 @@ internal sealed partial class Http1Connection
     private ProxyError Admit()
     {
         var client = _path.Access.Limits.ProxiesToAsk(_client) is { } proxies ? _intake.FindClient(proxies) : null;
-        return _path.Access.Limits.TryEnter(_intake.Endpoint!, _client, client, out _permit);
+        return _path.Access.TryEnter(_intake.Endpoint!, _client, client, _pass, out _permit);
     }
 
     private IntakeStep TakeRequest(ReadResult read)

@@ -2,6 +2,8 @@ using System.Buffers;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http;
+using Pico.Server.Proxy.Access;
+using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.Wire;
 using HttpMethod = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpMethod;
 
@@ -88,6 +90,44 @@ internal sealed class RequestHead(HeaderList fields)
         foreach (var name in ExchangeRules.SignsOfAProxy)
         {
             if (Has(head, name))
+                return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>True if the request may go no further (RFC 9110 7.6.2).</summary>
+    public bool IsOverHere(ReadOnlySpan<byte> head)
+    {
+        foreach (ref readonly var field in CountsForwards ? Fields : [])
+        {
+            if (field.Known == KnownHeader.MaxForwards && MaxForwards.TryParse(field.Value(head), out var left) && left == 0)
+                return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>True if it has a login for the door.</summary>
+    public bool HasDoorLogin(ReadOnlySpan<byte> head)
+    {
+        foreach (ref readonly var field in Fields)
+        {
+            if (field.Known == KnownHeader.ProxyAuthorization && ClientCredential.IsDoorLogin(Encoding.Latin1.GetString(field.Value(head))))
+                return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>True if it has a header that shows that the client does not mean to log in at the door. Allocates nothing.</summary>
+    public bool ShowsOtherWay(ReadOnlySpan<byte> head)
+    {
+        Span<char> name = stackalloc char[ClientCredential.TellingLength];
+        foreach (ref readonly var field in Fields)
+        {
+            var start = field.Name(head)[..Math.Min(field.Name(head).Length, name.Length)];
+            if (ClientCredential.ShowsOtherWay(name[..Encoding.Latin1.GetChars(start, name)]))
                 return true;
         }
 

@@ -219,7 +219,7 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
             return Refuse(status == HeadStatus.TooLarge ? ProxyError.HeadTooLarge : ProxyError.BadRequest);
         if (Request.Method == HttpMethod.Connect || !RequestTarget.TryParse(Request.Target(head), Request.Method == HttpMethod.Options, out var target))
         {
-            Problem = Request.Method == HttpMethod.Connect && client.Port is null ? ProblemCase.MissesDoor : ProblemCase.Usual;
+            Problem = Request.Method == HttpMethod.Connect && client.EndpointId is null ? ProblemCase.MissesDoor : ProblemCase.Usual;
             return Refuse(ProxyError.BadRequest);
         }
 
@@ -252,20 +252,23 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
     private IntakeStep Admit(ReadOnlySpan<byte> head, in RequestTarget target, out RefusalNote note)
     {
         note = default;
-        // The general path answers requests that end here, and admits them itself.
-        if ((target.Path.StartsWith("/pico/v1/"u8) && client.Port is null) || IsOverHere(head))
+        // The general path answers requests that end here, and has the one place that takes a door's login off a request. It admits them itself.
+        var mayLogIn = target.IsAbsolute && access.HasDoor(client.Port, client.Pass);
+        var hasLogin = (mayLogIn || client.Pass is not null) && Request.HasDoorLogin(head);
+        if ((target.Path.StartsWith("/pico/v1/"u8) && client.EndpointId is null) || hasLogin || Request.IsOverHere(head))
             return IntakeStep.HandOver;
 
         var routingError = FindEndpoint(head, target.IsAbsolute ? target.Authority : Request.Host(head), out var name, out var endpoint);
         Policy = endpoint?.Policy ?? EndpointPolicy.None;
         var facts = access.FactsOf(client.Port, name.Span, endpoint, Policy, routingError);
         facts.IsPreflight = Request.IsPreflight(head);
-        facts.HasDoorLogin = target.IsAbsolute && access.HasDoor(client.Port) && HasProxyToken(head);
+        facts.MayAskForLogin = mayLogIn && !Request.IsHttp10 && !Request.ShowsOtherWay(head);
+        facts.Pass = client.Pass;
         facts.Client = Policy.NeedsClientAddress || access.Streams.IsEnabled ? RequestObservation.ClientOf(Request, head, trail, client) : null;
         if (Admission.NeedsToken(facts) && !TryTakeToken(head, ClientAccess.TakesBasic(endpoint, Policy)))
             return IntakeStep.Verify;
 
-        facts.Token = Token;
+        facts.Token = Token = client.Pass is { } pass ? TokenResult.Valid(pass.Token) : Token;
         Client = facts.Admitted;
         var verdict = Admission.Decide(facts, endpoints.Offline);
         (var error, Policy, Endpoint, Offline) = verdict;
@@ -278,31 +281,6 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
         if (facts.Protocol == EndpointProtocol.H2C)
             return IntakeStep.HandOver;
         return IsBodyTooLarge ? Refuse(ProxyError.BodyTooLarge) : IntakeStep.Relay;
-    }
-
-    private bool HasProxyToken(ReadOnlySpan<byte> head)
-    {
-        foreach (ref readonly var field in Request.Fields)
-        {
-            if (field.Known == KnownHeader.ProxyAuthorization && ClientCredential.HoldsJwt(field.Value(head)))
-                return true;
-        }
-
-        return false;
-    }
-
-    /// <summary>True if the request may go no further (RFC 9110 7.6.2).</summary>
-    private bool IsOverHere(ReadOnlySpan<byte> head)
-    {
-        if (!Request.CountsForwards)
-            return false;
-        foreach (ref readonly var field in Request.Fields)
-        {
-            if (field.Known == KnownHeader.MaxForwards && MaxForwards.TryParse(field.Value(head), out var left) && left == 0)
-                return true;
-        }
-
-        return false;
     }
 
     /// <summary>Judges the client's token; false if it is to be verified first.</summary>
@@ -334,7 +312,7 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
     {
         name = default;
         endpoint = null;
-        var isNamed = client.Port is { } port && name.TrySet(port.EndpointId);
+        var isNamed = client.EndpointId is { } id && name.TrySet(id);
         var mayLoop = false;
         foreach (ref readonly var field in Request.Fields)
         {

@@ -2,6 +2,7 @@ using System.Net;
 using Pico.Server.Node;
 using Pico.Server.Observing;
 using Pico.Server.Observing.AccessLogs;
+using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.Ports;
 using Pico.Server.Proxy.Wire;
@@ -16,6 +17,12 @@ internal sealed record IntakeClient(IPAddress? Peer, TrustedNetworks? Proxies, F
 {
     /// <summary>The port that names the client's endpoint; null on the proxy port.</summary>
     public PortOptions? Port { get; init; }
+
+    /// <summary>What the connection has passed the door or <c>forward</c> with; null for any other.</summary>
+    public DoorPass? Pass { get; init; }
+
+    /// <summary>The endpoint that all of its requests go to; null if each names its own.</summary>
+    public string? EndpointId => Pass?.EndpointId ?? Port?.EndpointId;
 }
 
 /// <summary>Shows a request's head, and its response's, to who watches it, while their bytes are there.</summary>

@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Errors;
-using Pico.Server.Proxy.Ports;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
 
@@ -21,11 +20,11 @@ internal sealed class EndpointFinder(EndpointResolver resolver, RouteTable route
         return Find(error, ref name, out endpoint);
     }
 
-    /// <summary>Finds it for a request whose headers are strings. A <paramref name="port"/> names it whatever they say.</summary>
-    public ProxyError Find(IHeaderDictionary headers, PortOptions? port, out EndpointName name, out EndpointUpstreams? endpoint)
+    /// <summary>Finds it for a request whose headers are strings. <paramref name="bound"/> is its ID whatever they say, unless that is null.</summary>
+    public ProxyError Find(IHeaderDictionary headers, string? bound, out EndpointName name, out EndpointUpstreams? endpoint)
     {
         name = default;
-        var error = port is not null && name.TrySet(port.EndpointId) ? ProxyError.None : resolver.Resolve(headers[EndpointResolver.HeaderName], headers.Host, ref name);
+        var error = bound is not null && name.TrySet(bound) ? ProxyError.None : resolver.Resolve(headers[EndpointResolver.HeaderName], headers.Host, ref name);
         return Find(error, ref name, out endpoint);
     }
 

@@ -1,11 +1,13 @@
+using System.Buffers;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
-using Pico.Server.Auth;
+using Pico.Options;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Proxy;
+using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Errors;
 using Pico.Tunnel.Proxying;
@@ -17,21 +19,29 @@ namespace Pico.Server.Tcp.Door;
 /// <code>
 ///   accepted ─1▶ login: endpoint ID and token ─2▶ destination ─3▶ admission, limits and a stream, as for forward ─4▶ bytes both ways
 /// </code>
-/// A connection belongs to the endpoint of its login for its whole life. Nothing that the client sends later is parsed.
+/// A connection belongs to the endpoint of its login for its whole life. What the client sends later is parsed only for an HTTP endpoint
+/// (<see cref="HttpEntrance"/>).
 /// </summary>
 internal sealed partial class DoorAcceptor(
-    TcpRelay relay, AuthGates gates, ProxyOptions options, NodeLifecycle lifecycle, TimeProvider time, ILogger<DoorAcceptor> logger) : IDoor
+    TcpRelay relay, HttpEntrance http, ClientAccess access, ProxyOptions options, NodeLifecycle lifecycle, TimeProvider time, ILogger<DoorAcceptor> logger) : IDoor
 {
+    /// <summary>How many connections that are over a limit may be waited for at once, to learn what they speak.</summary>
+    private const int MaxOverLimit = 64;
+
+    /// <summary>How long that may take, and then again the talk with a client of SOCKS5.</summary>
+    private static readonly TimeSpan OverLimitTimeout = TimeSpan.FromSeconds(2);
+
     private LogThrottle _refusals;
+    private int _overLimit;
 
     /// <inheritdoc/>
-    public bool IsOpen => gates.Proxy.IsEnabled;
+    public bool IsOpen => access.IsEnabled;
 
     /// <inheritdoc/>
     public async Task ServeAsync(ConnectionContext connection)
     {
         var client = new PortClient(connection, options, time);
-        var login = new DoorLogin(gates.Proxy, lifecycle.Stopped);
+        var login = access.BeginLogin(lifecycle.Stopped);
         var request = await client.ReadRequestAsync(login.AdmitAsync, options.RequestHeadTimeout, lifecycle.Stopped); // 1, 2
         if (request?.Target is not null && client.SpeaksSocks && !await login.AdmitAgainAsync())
             await client.RefuseAsync(ProxyReply.Forbidden);
@@ -56,22 +66,62 @@ internal sealed partial class DoorAcceptor(
             return;
         }
 
+        if (http.TryAdmit(login.Endpoint, caller) is { } admitted)
+        {
+            await client.AcceptAsync();
+            await http.ServeAsync(connection, admitted);
+            return;
+        }
+
         var relayed = await relay.ConnectAsync(login.Endpoint, caller, lifecycle.Stopped, lifecycle.Stopped); // 3
         if (relayed.Error != ProxyError.None)
         {
-            ReportRefusal(caller, relayed.Detail);
-            await client.RefuseAsync(relayed.Reply, TextOf(relayed));
+            var subject = caller.Token is { Subject.Length: > 0 } token ? token.Subject : "it";
+            ReportRefusal(caller, PrintableText.Of($"{subject} asked '{login.Endpoint}' for {caller.Destination}. {relayed.Detail}"));
+            await client.RefuseAsync(relayed.Reply, TextOf(relayed), relayed.Code);
             return;
         }
 
         await client.RunAsync(relay, relayed, lifecycle.Stopped); // 4
     }
 
+    /// <inheritdoc/>
+    public async Task<bool> TryRefuseAsync(ConnectionContext connection)
+    {
+        try
+        {
+            if (Interlocked.Increment(ref _overLimit) > MaxOverLimit || !await SpeaksSocksAsync(connection))
+                return false;
+            // SOCKS5 has a reply for it only after the request. The login opens nothing, so it is not judged.
+            var client = new PortClient(connection, options, time);
+            if (await client.ReadRequestAsync(admit: null, OverLimitTimeout, lifecycle.Stopped) is { Target: not null })
+                await client.RefuseAsync(ProxyReply.Limited);
+            return true;
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _overLimit);
+        }
+    }
+
+    private async Task<bool> SpeaksSocksAsync(ConnectionContext connection)
+    {
+        var isSocks = false;
+        await ConnectionPeeker.PeekAsync(connection.Transport.Input, Look, OverLimitTimeout, time);
+        return isSocks;
+
+        long Look(ReadOnlySequence<byte> start)
+        {
+            isSocks = !start.IsEmpty && Socks5.Begins(start.FirstSpan[0]);
+            return start.IsEmpty ? -1 : 0;
+        }
+    }
+
     // Fixed sentences only: an agent's own words could tell of the customer's network.
     private static string? TextOf(in RelayedStream relayed) => relayed switch
     {
         { Connected.HasOnlyOldUpstreams: true } => "The endpoint's agents, or the nodes that hold their tunnels, are too old for the door.",
-        { Error: ProxyError.ProtocolMismatch } => "The endpoint takes HTTP requests. The door leads only to TCP endpoints.",
+        { Error: ProxyError.Overloaded, Reply: ProxyReply.Unavailable } => "The endpoint's agents take no more connections now.",
         { Error: ProxyError.AddressNotPermitted or ProxyError.NoAvailableUpstreams } => $"{ProblemTexts.Title(relayed.Error)}.",
         _ => null,
     };

@@ -8,6 +8,7 @@ using Pico.Server.Node;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.General;
+using Pico.Server.Tcp.Door;
 using Pico.Server.Upstreams.Tunnels;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -22,7 +23,8 @@ namespace Pico.Server.Tcp.Forward;
 /// The request lasts as long as the client's tunnel. When the token expires the client is told to go, and can open nothing more; what it has open lives on.
 /// When the token is revoked, the request is aborted, and with it the tunnel.
 /// </summary>
-internal sealed partial class ForwardAcceptor(ClientAccess access, TcpRelay relay, NodeIdentity node, NodeLifecycle lifecycle, TimeProvider time, ILoggerFactory loggers)
+internal sealed partial class ForwardAcceptor(
+    ClientAccess access, TcpRelay relay, HttpEntrance http, NodeIdentity node, NodeLifecycle lifecycle, TimeProvider time, ILoggerFactory loggers)
 {
     private readonly ILogger _logger = loggers.CreateLogger<ForwardAcceptor>();
     private readonly ConcurrentDictionary<TunnelConnection, byte> _tunnels = new();
@@ -47,7 +49,7 @@ internal sealed partial class ForwardAcceptor(ClientAccess access, TcpRelay rela
 
         using var over = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         context.Features.Get<ConnectionWork>()?.Begin(isLong: true);
-        var handler = new ForwardTunnelHandler(relay, CallerOf(context, admitted.Token), loggers.CreateLogger<ForwardTunnelHandler>(), over.Token);
+        var handler = new ForwardTunnelHandler(relay, http, CallerOf(context, admitted.Token), loggers.CreateLogger<ForwardTunnelHandler>(), over.Token);
         var hello = node.Hello() with { TakesDestinations = true };
         try
         {

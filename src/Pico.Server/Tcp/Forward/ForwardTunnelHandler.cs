@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Server.Errors;
+using Pico.Server.Tcp.Door;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -8,11 +9,11 @@ using Pico.Tunnel.Splicing;
 namespace Pico.Server.Tcp.Forward;
 
 /// <summary>
-/// What a forward client asks of this node on its tunnel: each stream that it opens names a TCP endpoint, and is joined with a stream to one
-/// of the endpoint's services, if the client's token permits that. <paramref name="over"/> fires when the tunnel is.
+/// What a forward client asks of this node on its tunnel: each stream that it opens names an endpoint, and is joined with a stream to one
+/// of its services or served by <see cref="HttpEntrance"/>, if the client's token permits that. <paramref name="over"/> fires when the tunnel is.
 /// </summary>
-internal sealed partial class ForwardTunnelHandler(TcpRelay relay, TcpCaller caller, ILogger<ForwardTunnelHandler> logger, CancellationToken over)
-    : ITunnelHandler
+internal sealed partial class ForwardTunnelHandler(
+    TcpRelay relay, HttpEntrance http, TcpCaller caller, ILogger<ForwardTunnelHandler> logger, CancellationToken over) : ITunnelHandler
 {
     /// <inheritdoc/>
     public void OnOpen(TunnelStream stream, StreamOpen open) =>
@@ -47,6 +48,13 @@ internal sealed partial class ForwardTunnelHandler(TcpRelay relay, TcpCaller cal
                 }
 
                 var asking = caller with { Destination = open.Destination is "" ? null : open.Destination };
+                if (http.TryAdmit(open.EndpointId, asking) is { } admitted)
+                {
+                    stream.Accept();
+                    await http.ServeAsync(stream, admitted);
+                    return;
+                }
+
                 var relayed = await relay.ConnectAsync(open.EndpointId, asking, over, over);
                 if (relayed.Error != ProxyError.None)
                 {

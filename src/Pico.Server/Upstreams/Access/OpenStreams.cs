@@ -124,7 +124,7 @@ internal sealed partial class OpenStreams
         await WallClock.WaitUntilAsync(date, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (cancellationToken.IsCancellationRequested)
             return;
-        var endpointId = watch.Upstream?.EndpointId ?? "";
+        var endpointId = watch.EndpointId;
         if (TryReview(watch, static watch => watch.Review()) is { } withdrawal && _cutOffLines.TryTake(_time))
             LogCutOff(_logger, endpointId, withdrawal.Reason);
     }

@@ -12,12 +12,13 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
     private readonly Lock _lock = new();
     private WatchedEndpoint? _endpoint; // under _lock
     private Upstream? _upstream; // under _lock; null while nothing passes
+    private bool _isActive; // under _lock; false between two requests
     private bool _isOver; // under _lock
     private EndCause _cause; // under _lock
     private DateTimeOffset? _cutOffAt; // under _lock
     private CancellationTokenSource? _cutOffWait; // under _lock; there while _cutOffAt is
 
-    /// <summary>The client; null for a relayed stream, whose client only the other node knows. Set it before <see cref="Follow"/>.</summary>
+    /// <summary>The client; null for a relayed stream, whose client only the other node knows. Set it before the watch follows anything.</summary>
     public AdmittedClient? Client { get; set; }
 
     /// <summary>The node for which the stream is relayed; null if the client is this node's.</summary>
@@ -26,24 +27,30 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
     /// <summary>Where the stream leads at this moment; null while nothing passes.</summary>
     public Upstream? Upstream => Volatile.Read(ref _upstream);
 
+    /// <summary>The endpoint that it has followed last; empty if there is none.</summary>
+    public string EndpointId => Volatile.Read(ref _endpoint)?.Id ?? "";
+
     /// <summary>Watches what passes <paramref name="upstream"/> from now on. False if the permission has ended since admission: nothing may be sent.</summary>
-    public bool Follow(Upstream upstream)
+    public bool Follow(Upstream upstream) => Follow(upstream.EndpointId, upstream);
+
+    /// <summary>The same for a connection whose requests each choose their own upstream, so that <paramref name="upstream"/> is null.</summary>
+    public bool Follow(string endpointId, Upstream? upstream = null)
     {
         lock (_lock)
         {
             if (_isOver)
                 return false;
-            if (_endpoint?.Id != upstream.EndpointId)
+            if (_endpoint?.Id != endpointId)
             {
                 streams.Leave(_endpoint, this);
-                _endpoint = streams.Join(upstream.EndpointId, this);
+                _endpoint = streams.Join(endpointId, this);
             }
 
-            _upstream = upstream;
-            if (FindWithdrawal(upstream) is not null)
+            (_isActive, _upstream) = (true, upstream);
+            if (FindWithdrawal() is not null)
             {
                 streams.Renew(_endpoint); // a wider rule admits clients a moment before its review
-                if (EndFor(FindWithdrawal(upstream)) is not null)
+                if (EndFor(FindWithdrawal()) is not null)
                     return false;
             }
 
@@ -56,14 +63,14 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
     public void Rest()
     {
         lock (_lock)
-            _upstream = null;
+            (_isActive, _upstream) = (false, null);
     }
 
     /// <summary>Ends the user, once, if this node's own lists refuse it now. Gives the reason if it did.</summary>
     public Withdrawal? Review()
     {
         lock (_lock)
-            return _upstream is { } upstream ? EndFor(FindWithdrawal(upstream)) : null;
+            return _isActive ? EndFor(FindWithdrawal()) : null;
     }
 
     /// <summary>The same for the <paramref name="rule"/> of another node, if the stream passes that node.</summary>
@@ -84,10 +91,10 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
     {
         lock (_lock)
         {
-            if (_upstream is not { } upstream)
+            if (!_isActive)
                 return _cause;
             streams.Renew(_endpoint!);
-            return FindWithdrawal(upstream)?.Cause ?? EndCause.None;
+            return FindWithdrawal()?.Cause ?? EndCause.None;
         }
     }
 
@@ -97,7 +104,7 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
         lock (_lock)
         {
             streams.Leave(_endpoint, this);
-            (_isOver, _endpoint, _upstream) = (true, null, null);
+            (_isOver, _isActive, _endpoint, _upstream) = (true, false, null, null);
             WaitForCutOff(null);
         }
     }
@@ -116,19 +123,20 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
         _ = streams.ReviewAtAsync(this, date.Value, _cutOffWait.Token);
     }
 
-    private Withdrawal? FindWithdrawal(Upstream upstream)
+    private Withdrawal? FindWithdrawal()
     {
         if (Client?.Token is { } token && streams.FindWithdrawal(token) is { } withdrawal)
             return withdrawal;
         var terms = _endpoint!.Terms;
-        return terms.FindWithdrawal(upstream) ?? Withdrawal.Of(Client?.FindRefusal(upstream.EndpointId, terms.Rule, terms.IsPrivate(upstream)));
+        var (ofTerms, isPrivate) = _upstream is { } upstream ? (terms.FindWithdrawal(upstream), terms.IsPrivate(upstream)) : (terms.Closure, false);
+        return ofTerms ?? Withdrawal.Of(Client?.FindRefusal(_endpoint.Id, terms.Rule, isPrivate));
     }
 
     private Withdrawal? EndFor(Withdrawal? withdrawal)
     {
         if (withdrawal is null)
             return null;
-        (_isOver, _upstream, _cause) = (true, null, withdrawal.Cause);
+        (_isOver, _isActive, _upstream, _cause) = (true, false, null, withdrawal.Cause);
         end(withdrawal.Cause);
         return withdrawal;
     }

@@ -127,7 +127,7 @@ public sealed class DoorAccessTests
 
     [Theory(Timeout = 120_000)]
     [InlineData(Socks, "1")]
-    [InlineData(Connect, "503")]
+    [InlineData(Connect, "429")]
     public async Task EndpointsLimit_RefusesItsOwnClientsOnly_UntilAConnectionEnds(string protocol, string refusal)
     {
         await using var scene = await DoorScene.StartAsync(o => o.Proxy.Limits.RequestsPerEndpoint = 1);

@@ -63,7 +63,7 @@ public sealed class DoorProtocolTests
     [Theory(Timeout = 120_000)]
     [InlineData(Socks, "2", "1")]
     [InlineData(Connect, "403", "503")]
-    public async Task Destination_MattersOnlyToAProxyEndpoint_AndAnHttpEndpointIsNotReached(string protocol, string forbidden, string unavailable)
+    public async Task Destination_MattersOnlyToAProxyEndpoint(string protocol, string forbidden, string unavailable)
     {
         await using var scene = await DoorScene.StartAsync();
         await scene.AddCustomerAsync("proxy");
@@ -71,7 +71,7 @@ public sealed class DoorProtocolTests
         await scene.AddCustomerAsync("web", address: $"http://{scene.Service}");
 
         Assert.Equal(forbidden, await scene.AskAsync(protocol, "proxy-net", scene.Token("proxy-net"), "127.0.0.1:1"));
-        Assert.Equal(unavailable, await scene.AskAsync(protocol, "web-net", scene.Token("web-net")));
+        Assert.Equal(Open, await scene.AskAsync(protocol, "web-net", scene.Token("web-net")));
         Assert.Equal(unavailable, await scene.AskAsync(protocol, "away-net", scene.Token("away-net")));
         await using var caller = await scene.DialAsync();
         Assert.Equal(Open, await caller.AskAsync(protocol, "plain-net", scene.Token("plain-net"), "db.corp:5432"));

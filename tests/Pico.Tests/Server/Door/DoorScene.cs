@@ -86,13 +86,17 @@ internal sealed class DoorScene : IAsyncDisposable
     }
 
     /// <summary>A token for an hour that fits a SOCKS5 password. Without <paramref name="endpoint"/> it has no claim for endpoints.</summary>
-    public string Token(string? endpoint, string subject = "ann", bool cutOff = false)
+    public string Token(string? endpoint, string subject = "ann", bool cutOff = false, int? maxStreams = null, int? rateLimit = null)
     {
         var pico = new Dictionary<string, object>();
         if (endpoint is not null)
             pico["endpoints"] = new[] { endpoint };
         if (cutOff)
             pico["cutOff"] = true;
+        if (maxStreams is not null)
+            pico["maxStreams"] = maxStreams;
+        if (rateLimit is not null)
+            pico["rateLimit"] = rateLimit;
         var payload = JsonSerializer.Serialize(new { sub = subject, exp = Date.GetUtcNow().AddHours(1).ToUnixTimeSeconds(), pico });
         var credentials = new SigningCredentials(TokenMint.SigningKey("ES256"), "ES256") { CryptoProviderFactory = new() { CacheSignatureProviders = false } };
         return new JsonWebTokenHandler { SetDefaultTimesOnTokenCreation = false }.CreateToken(payload, credentials);

@@ -14,8 +14,8 @@ public sealed class EndCauseTests
 {
     private const string Forward = "forward", Lean = "HTTP/1.1", General = "HTTP/2", Grpc = "HTTP/2 to HTTP/2";
 
-    // The rows of "What ends access", and what ends a client's token.
-    private static readonly Dictionary<string, (string Code, Action<DoorScene> Make)> Changes = new()
+    /// <summary>The rows of "What ends access", and what ends a client's token.</summary>
+    internal static readonly Dictionary<string, (string Code, Action<DoorScene> Make)> Changes = new()
     {
         ["record deleted"] = ("access_withdrawn", s => s.Customers.Change("acme", _ => null)),
         ["suspended"] = ("customer_suspended", s => s.Customers.Change("acme", r => r with { IsSuspended = true })),

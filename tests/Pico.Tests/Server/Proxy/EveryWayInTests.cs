@@ -30,7 +30,7 @@ public sealed class EveryWayInTests
         new("two hosts", $"{Get}Host: other.test\r\n", Bad) { HandedOver = "400", Http2 = Unsayable },
         new("fragment", "GET /#f HTTP/1.1\r\nHost: orders.test\r\n", Bad),
         new("user in the URL", "GET http://user@orders.test/ HTTP/1.1\r\nHost: orders.test\r\n", Bad) { Http2 = "reset" },
-        new("CONNECT", "CONNECT orders.test:80 HTTP/1.1\r\nHost: orders.test:80\r\n", Bad) { Http2 = Unsayable, FreshWithAuth = "407" },
+        new("CONNECT", "CONNECT orders.test:80 HTTP/1.1\r\nHost: orders.test:80\r\n", Bad) { Http2 = Unsayable, FreshWithAuth = "407 unauthorized" },
 
         // Framing that a service could read in another way.
         new("lookalike of a length", $"{Get}Content_Length: 5\r\n", Bad),
@@ -65,13 +65,25 @@ public sealed class EveryWayInTests
         // A login for the door must not reach an endpoint that happens to have the name of the URL's host. Only the proxy port has a door.
         new("door's bearer", $"GET http://orders.corp/ HTTP/1.1\r\nHost: orders.corp\r\nProxy-Authorization: Bearer {Jwt}\r\n", "200")
         {
-            WithAuth = Bad,
+            WithAuth = "407 unauthorized",
             OwnPort = "200",
         },
         new("door's password", $"GET http://orders.corp/ HTTP/1.1\r\nHost: orders.corp\r\n{DoorCaller.Basic("acme-net", Jwt)}", "200")
         {
-            WithAuth = Bad,
+            WithAuth = "407 unauthorized",
             OwnPort = "200",
+        },
+        new("URL without a login", "GET http://orders.corp/ HTTP/1.1\r\nHost: orders.corp\r\n", "200")
+        {
+            Token = "",
+            WithAuth = "407 unauthorized",
+            Http2WithAuth = "401 unauthorized",
+            OwnPortWithAuth = "401 unauthorized",
+        },
+        new("URL with a wrong token", "GET http://orders.corp/ HTTP/1.1\r\nHost: orders.corp\r\n", "200")
+        {
+            Token = DoorCaller.Basic("ann", "x").Replace("Proxy-", "", StringComparison.Ordinal),
+            WithAuth = "401 unauthorized",
         },
         new("other proxy's password", $"GET http://orders.corp/ HTTP/1.1\r\nHost: orders.corp\r\n{DoorCaller.Basic("ann", "x")}", "200"),
     ];
@@ -150,6 +162,10 @@ public sealed class EveryWayInTests
 
         public string? FreshWithAuth { get; init; }
 
+        public string? Http2WithAuth { get; init; }
+
+        public string? OwnPortWithAuth { get; init; }
+
         public string? HandedOver { get; init; }
 
         public string? Http2 { get; init; }
@@ -159,8 +175,8 @@ public sealed class EveryWayInTests
         public string OutcomeOf(string way, bool hasAuth) => way switch
         {
             WaysIn.HandedOver => HandedOver,
-            WaysIn.Http2 => Http2,
-            WaysIn.OwnPort => OwnPort,
+            WaysIn.Http2 => (hasAuth ? Http2WithAuth : null) ?? Http2,
+            WaysIn.OwnPort => (hasAuth ? OwnPortWithAuth : null) ?? OwnPort,
             _ => hasAuth ? FreshWithAuth : null,
         } ?? (hasAuth ? WithAuth : null) ?? Outcome;
     }

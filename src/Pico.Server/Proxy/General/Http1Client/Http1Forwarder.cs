@@ -5,10 +5,12 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
+using Pico.Options.Endpoints;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Observing;
 using Pico.Server.Observing.Tracing;
+using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.General.Upgrades;
@@ -29,6 +31,7 @@ namespace Pico.Server.Proxy.General.Http1Client;
 ///          ◀─────────────────── 4  head ◀──────────┴─────┘   (4 and 5 while 3 still sends)
 ///   6  the stream goes back to the idle ones, or is closed
 /// </code>
+/// A plain request at the door can go to a TCP endpoint. Its stream leads to the URL's host, and serves only this client, login and destination.
 /// </summary>
 internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics metrics, ProxyOptions options, TimeProvider time)
 {
@@ -37,7 +40,9 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
     /// <summary>Forwards <paramref name="context"/>; never throws.</summary>
     public async Task<ForwardResult> ForwardAsync(HttpContext context, ContextAdmission admitted, RequestWatch? watch)
     {
-        var (endpoint, policy, fin) = (admitted.Endpoint!, admitted.Policy, GeneralPath.FinOf(context));
+        var (endpoint, fin, key) = (admitted.Endpoint!, GeneralPath.FinOf(context), admitted.Pass?.StreamKey);
+        var job = endpoint.Protocol == EndpointProtocol.Tcp ? JobOf(context, admitted.Pass!) : null;
+        var policy = job is null ? admitted.Policy : AsForConnections(admitted.Policy);
         var upgrade = UpgradeRequest.Of(context);
         var framing = upgrade is null ? RequestFramings.Of(context) : RequestFraming.None;
         var head = new ArrayBufferWriter<byte>(UsualHead);
@@ -57,9 +62,14 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
         {
             var trace = watch?.BeginUpstream(endpoint.EndpointId) ?? default;
             ConnectResult connected = default;
-            var isOwn = !repeats && own.IsUsed && own.TryRent(endpoint, authenticates, oneAtATime: !HttpProtocol.IsHttp2(context.Request.Protocol), out connected);
+            var isOwn = !repeats && own.IsUsed && own.TryRent(endpoint, authenticates, !HttpProtocol.IsHttp2(context.Request.Protocol), out connected, key);
             if (!isOwn)
-                connected = await connector.ConnectAsync(destination, ExchangeRules.ReuseFor(kind, repeats), client, trace, context.RequestAborted); // 2
+            {
+                connected = job is null // 2
+                    ? await connector.ConnectAsync(destination, ExchangeRules.ReuseFor(kind, repeats), client, trace, context.RequestAborted)
+                    : await connector.ConnectRawAsync(destination, job, trace, context.RequestAborted, context.RequestAborted);
+            }
+
             if (!connected.IsConnected)
                 return new(connected.Error, connected.Detail) { Outcome = ExchangeRules.Judge(connected) };
 
@@ -87,7 +97,7 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
             var facts = new ExchangeFacts(kind, result.Error)
             {
                 IsReused = connected.IsReused,
-                IsOwn = isOwn,
+                IsOwn = isOwn || job is not null,
                 IsInHandshake = connected.IsInHandshake,
                 HasAnswerBegun = exchange.HasBegun,
                 IsUndelivered = result.Error == ProxyError.UpstreamUnreachable && connected.Stream.HasDeliveredNothingSince(writtenBefore),
@@ -97,7 +107,7 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
                 IsHeadTooLarge = exchange.IsHeadTooLarge,
                 IsLineInTrouble = trouble is not null,
             };
-            own.Release(connected.Upstream, connected.Stream, ExchangeRules.FateOf(facts), exchange.Offer, exchange.IdleLifetime); // 6
+            own.Release(connected.Upstream, connected.Stream, ExchangeRules.FateOf(facts), exchange.Offer, exchange.IdleLifetime, key); // 6
             connected.Upstream.EndRequest();
             watch?.EndUpstream(result.Error);
             if (!ExchangeRules.MayRepeat(facts) || (framing.HasBody() && !sent.IsWhole))
@@ -183,6 +193,15 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
                 exchange.KeepsStream &= await sending;
             }
         }
+    }
+
+    private StreamClient JobOf(HttpContext context, DoorPass pass) => new(ClientAddress(context), pass.Destination, options.SubjectToSend(pass.Token));
+
+    // A TCP endpoint has no response-timeout that its owner could raise. So such a request may take as long as it could behind CONNECT.
+    private EndpointPolicy AsForConnections(EndpointPolicy policy)
+    {
+        var silence = policy.IdleTimeout ?? options.StreamIdleTimeout;
+        return policy with { IdleTimeout = silence, ResponseTimeout = silence };
     }
 
     private static Action PassFinTo(ClientFin fin, TunnelStream stream) => () => fin.PassTo(stream);

@@ -5,10 +5,10 @@ using Pico.Server.Observing;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Proxying;
 
-namespace Pico.Server.Tcp.Door;
+namespace Pico.Server.Proxy.Access;
 
 /// <summary>
-/// The login of one client at the door. The password must be a token that names the user in full.
+/// The login of one connection or plain request at the door. The password must be a token that names the user in full.
 /// It never looks at the routes, so neither its answer nor its time tells which endpoints exist.
 /// </summary>
 /// <param name="gate">Verifies the tokens of clients.</param>

@@ -1,0 +1,8 @@
+namespace Pico.Server.Limits;
+
+/// <summary>The limits that a job's token carries. Each node counts them for all clients whose tokens have the same <paramref name="Key"/>.</summary>
+/// <param name="Key">Tells tokens apart.</param>
+/// <param name="Name">What the log calls the job.</param>
+/// <param name="AtOnce">How many connections and running requests it may have; 0: any number.</param>
+/// <param name="PerSecond">How many it may begin in a second; 0: any number.</param>
+internal sealed record JobLimit(string Key, string Name, int AtOnce, int PerSecond);

@@ -1,0 +1,16 @@
+using Pico.Server.Auth;
+
+namespace Pico.Server.Proxy.Access;
+
+/// <summary>
+/// Says that HTTP requests have passed the door or <c>forward</c>. They go to this endpoint whatever they name, and are admitted with this token.
+/// It is a feature of a connection that leads to an HTTP endpoint, or of one plain request with a login.
+/// </summary>
+/// <param name="EndpointId">The endpoint, in lower case.</param>
+/// <param name="Token">The client's token, which names the endpoint in full.</param>
+/// <param name="Destination">For a plain request, the host and port of its URL. Only such a request can go to a TCP endpoint.</param>
+internal sealed record DoorPass(string EndpointId, VerifiedToken Token, string? Destination = null)
+{
+    /// <summary>Equal for two requests only if they have the same login and destination, so that one stream may serve both.</summary>
+    public string StreamKey => $"{Token.Fingerprint} {Destination}";
+}

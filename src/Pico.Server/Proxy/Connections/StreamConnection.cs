@@ -1,0 +1,57 @@
+using System.Buffers;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Pico.Tunnel;
+using Pico.Tunnel.Buffers;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Streams;
+
+namespace Pico.Server.Proxy.Connections;
+
+/// <summary>A stream of a <c>forward</c> client as a connection, so that the node can read HTTP from it. A feature of itself.</summary>
+internal sealed class StreamConnection : DefaultConnectionContext, IMemoryPoolFeature
+{
+    private readonly TunnelStream _stream;
+    private readonly PipedStream _pipes;
+    private long _received;
+
+    /// <summary>A connection on <paramref name="stream"/>. The caller keeps <paramref name="closed"/> until <see cref="RunAsync"/> has ended.</summary>
+    public StreamConnection(TunnelStream stream, CancellationTokenSource closed)
+    {
+        _stream = stream;
+        Transport = _pipes = new PipedStream(stream, MemoryPool, closed, static e => new ConnectionResetException(e.Message, e));
+        ConnectionClosed = closed.Token;
+        Features.Set(this);
+        Features.Set<IMemoryPoolFeature>(this);
+    }
+
+    /// <inheritdoc/>
+    public MemoryPool<byte> MemoryPool => BlockPool.Medium;
+
+    /// <summary>True once the stream was reset, or its tunnel is lost.</summary>
+    public bool IsBroken => _stream.Error != StreamError.None;
+
+    /// <summary>The bytes that the client has sent, and those that it was sent.</summary>
+    public (long In, long Out) Bytes => (Volatile.Read(ref _received), _stream.Written);
+
+    /// <summary>Moves bytes until <paramref name="serving"/> has ended, and the client has its last bytes or has had <paramref name="patience"/> for them.</summary>
+    public async Task RunAsync(Task serving, TimeSpan patience, TimeProvider time)
+    {
+        var moving = _pipes.RunAsync(bytes => Interlocked.Add(ref _received, bytes), static _ => { });
+        await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _pipes.CompleteAsync();
+        await moving.WaitAsync(patience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _stream.Abort(StreamError.ServiceReset); // with this error, forward still delivers what it has got
+        await moving;
+        await serving;
+    }
+
+    /// <inheritdoc/>
+    public override void Abort(ConnectionAbortedException? abortReason)
+    {
+        // Kestrel gives no reason when it only answers the client's end.
+        if (abortReason is not null)
+            _stream.Abort(StreamError.ServiceReset);
+        _pipes.StopSending();
+    }
+}

@@ -1,0 +1,68 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.Net.Http.Headers;
+using Pico.Options.Endpoints;
+using Pico.Server.Auth;
+using Pico.Server.Errors;
+using Pico.Server.Proxy.Access;
+using Pico.Server.Proxy.Errors;
+using Pico.Server.Proxy.Forwarded;
+using Pico.Server.Proxy.Ports;
+using Pico.Server.Proxy.Routing;
+using Pico.Tunnel.Proxying;
+
+namespace Pico.Server.Proxy.General;
+
+/// <summary>
+/// A plain request for an <c>http://</c> URL with a door's login, which is what <c>HTTP_PROXY</c> makes most clients send.
+/// The login names the endpoint. The URL's host is a customer's, and never routes: an endpoint can happen to have that name.
+/// </summary>
+internal static class DoorRequest
+{
+    /// <summary>True if the request of <paramref name="context"/> is one. HTTP/2 has no other form of a request than that of an absolute URL.</summary>
+    public static bool Is(HttpContext context, ClientAccess access) =>
+        context.Request.Headers.ProxyAuthorization is { Count: > 0 } values
+        && HasDoor(context, access)
+        && (HttpProtocol.IsHttp2(context.Request.Protocol) || OriginTarget.IsAbsolute(context))
+        && values.Any(ClientCredential.IsDoorLogin);
+
+    /// <inheritdoc cref="AdmissionFacts.MayAskForLogin"/>
+    public static bool MayAskForLogin(HttpContext context, ClientAccess access) =>
+        HttpProtocol.IsHttp11(context.Request.Protocol) && OriginTarget.IsAbsolute(context) && HasDoor(context, access)
+        && !context.Request.Headers.Keys.Any(static name => ClientCredential.ShowsOtherWay(name));
+
+    /// <summary>Takes the login off the request, and judges it. Gives the refusal, or null after it has given the request its <see cref="DoorPass"/>.</summary>
+    public static async ValueTask<ContextAdmission?> LogInAsync(HttpContext context, ClientAccess access)
+    {
+        var headers = context.Request.Headers;
+        headers.Remove(HeaderNames.ProxyAuthorization, out var values);
+        // A field that comes twice counts as missing: whoever passed the request on may have read the other one.
+        var endpoint = headers[EndpointResolver.HeaderName] is [var named] ? named : null;
+        var login = access.BeginLogin(context.RequestAborted);
+        if (!await login.AdmitAsync((values is [var value] ? ProxyLogin.Parse(value, endpoint) : null) ?? new("", "")))
+        {
+            var refused = TokenResult.Refused(TokenFailure.Malformed, login.Reason) with { Holder = login.Token };
+            return new(login.Error, EndpointPolicy.None, Token: refused) { Problem = ProblemCase.RefusesLogin, Note = login.Note };
+        }
+
+        // The node would send what is meant to be encrypted in clear.
+        if (!OriginTarget.IsPlainHttp(context))
+            return new(ProxyError.BadRequest, EndpointPolicy.None, Token: TokenResult.Valid(login.Token!)) { Problem = ProblemCase.MissesDoor, Note = login.Note };
+
+        context.Features.Set(new DoorPass(login.Endpoint.ToLowerInvariant(), login.Token!, DestinationOf(headers.Host.ToString())));
+        context.Features.Set(context.Features.Get<ForwardedHop>()?.WithoutTls()); // the service must go by the URL's scheme, and not by the proxy's
+        return null;
+    }
+
+    /// <summary>Takes a door's login off a request that is inside the door already. A client can send it with every request.</summary>
+    public static void HideLogin(IHeaderDictionary headers)
+    {
+        if (headers.ProxyAuthorization is { Count: > 0 } values && values.Any(ClientCredential.IsDoorLogin))
+            headers.Remove(HeaderNames.ProxyAuthorization);
+    }
+
+    private static bool HasDoor(HttpContext context, ClientAccess access) =>
+        access.HasDoor(context.Features.Get<PortOptions>(), context.Features.Get<DoorPass>());
+
+    private static string DestinationOf(string authority) =>
+        authority.EndsWith(':') ? $"{authority}80" : authority.LastIndexOf(':') > authority.LastIndexOf(']') ? authority : $"{authority}:80";
+}

@@ -1,0 +1,116 @@
+using System.Net;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http.Features;
+using Pico.Server.Errors;
+using Pico.Server.Observing;
+using Pico.Server.Proxy;
+using Pico.Server.Proxy.Access;
+using Pico.Server.Proxy.Connections;
+using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Transports;
+
+namespace Pico.Server.Tcp.Door;
+
+/// <summary>A client of the door or of <c>forward</c> that may reach an HTTP endpoint. It is a feature of its connection.</summary>
+/// <param name="Caller">Who it is.</param>
+/// <param name="Endpoint">Where its requests go.</param>
+/// <param name="Client">What a later rule judges.</param>
+/// <param name="CountBytes">Reads how many bytes it has sent, and how many it was sent.</param>
+internal sealed record HttpCaller(TcpCaller Caller, EndpointUpstreams Endpoint, AdmittedClient Client, Func<(long In, long Out)>? CountBytes = null);
+
+/// <summary>
+/// Leads a connection of the door or of <c>forward</c> to an HTTP endpoint. Its bytes are not relayed, since the endpoint's settings hold for each request:
+/// <code>
+///   connection ─1▶ admitted? ─2▶ in-memory listener ─3▶ bound to endpoint, token and address ─4▶ sniffer, as on the proxy port
+/// </code>
+/// </summary>
+internal sealed class HttpEntrance(RouteTable routes, ClientAccess access, OpenConnections open, RequestObserver observer, TimeProvider time)
+{
+    /// <summary>How long a client of <c>forward</c> has to take its last response and close, after the node has ended its connection.</summary>
+    private static readonly TimeSpan LastBytes = TimeSpan.FromMinutes(5);
+
+    /// <summary>Where the connections reach Kestrel.</summary>
+    public HandoverListener Listener { get; } = new() { EndPoint = HandoverEndPoint.Door };
+
+    /// <summary>
+    /// Null unless <paramref name="endpointId"/> speaks HTTP, the caller's token names it in full, and its rule admits the caller.
+    /// <see cref="TcpRelay"/> then serves the caller, or says why not.
+    /// </summary>
+    public HttpCaller? TryAdmit(string endpointId, TcpCaller caller) // 1
+    {
+        if (caller.Token?.Endpoints.Name(endpointId) != true || !routes.TryRoute(endpointId, out var endpoint) || endpoint.Protocol == EndpointProtocol.Tcp)
+            return null;
+        var client = new AdmittedClient(caller.SureAddress, caller.Token, IsAtOwnPort: false);
+        return client.MayReach(endpointId, endpoint.Policy) ? new(caller, endpoint, client) : null;
+    }
+
+    /// <summary>Serves a connection of the door, whose request has its answer, to its end.</summary>
+    public Task ServeAsync(ConnectionContext connection, HttpCaller admitted)
+    {
+        var socket = connection.Features.GetRequiredFeature<IConnectionSocketFeature>().Socket;
+        (long In, long Out) last = default;
+        connection.Features.Set(admitted with { CountBytes = Count });
+        return Listener.RunAsync(connection); // 2
+
+        // The kernel counts anyway, so requests pay nothing for it. A closed socket tells nothing any more.
+        (long, long) Count() => TcpState.TryGetAcknowledged(socket, out var sent, out _) && TcpState.CountBytes(socket) is { } all ? last = (all - sent, sent) : last;
+    }
+
+    /// <summary>Serves an accepted stream of <c>forward</c> to its end.</summary>
+    public async Task ServeAsync(TunnelStream stream, HttpCaller admitted)
+    {
+        using var closed = new CancellationTokenSource();
+        await using var connection = new StreamConnection(stream, closed);
+        connection.Features.Set(admitted with { CountBytes = () => connection.Bytes });
+        await connection.RunAsync(Listener.RunAsync(connection), LastBytes, time); // 2
+    }
+
+    /// <summary>Connection middleware of <see cref="Listener"/>. It ends the connection when its permission is withdrawn, also between two requests.</summary>
+    public async Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next) // 3
+    {
+        var (caller, endpoint, client, countBytes) = connection.Features.GetRequiredFeature<HttpCaller>();
+        connection.RemoteEndPoint = caller.SureAddress is { } address ? new IPEndPoint(address, caller.Peer?.Port ?? 0) : null;
+        connection.Features.Set(new DoorPass(endpoint.EndpointId, caller.Token!));
+        var (watch, work) = (caller.Observe(observer), connection.Features.GetRequiredFeature<ConnectionWork>());
+        using var permission = access.Streams.NeedsWatch(caller.Token) ? access.Streams.Watch(cause => work.Cut("The permission was withdrawn.", cause)) : null;
+        using var over = new CancellationTokenSource();
+        try
+        {
+            permission?.Client = client;
+            if (permission?.Follow(endpoint.EndpointId) == false)
+                return;
+            using var listed = open.Add(endpoint.EndpointId, caller, countBytes!);
+            _ = CloseWhenUnservedAsync(connection, endpoint, over.Token);
+            await next(connection); // 4
+        }
+        finally
+        {
+            await over.CancelAsync();
+            var cause = ExchangeRules.FindCause(permission, StreamError.None, work);
+            var bytes = countBytes!();
+            watch?.AddIn(bytes.In);
+            watch?.AddOut(bytes.Out);
+            watch?.Explain(cause);
+            watch?.End(endpoint.EndpointId, status: 0, cause == EndCause.None ? ProxyError.None : ProxyError.ClientGone);
+        }
+    }
+
+    // Only the tunnel's node knows why an endpoint's agents are gone, and it can end only a running request. An idle connection is simply asked to close.
+    private static async Task CloseWhenUnservedAsync(ConnectionContext connection, EndpointUpstreams endpoint, CancellationToken over)
+    {
+        var changed = endpoint.Changed;
+        do
+        {
+            await changed.WaitAsync(over).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            changed = endpoint.Changed;
+        }
+        while (!endpoint.Upstreams.IsEmpty && !over.IsCancellationRequested);
+
+        if (!over.IsCancellationRequested)
+            connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+    }
+}
