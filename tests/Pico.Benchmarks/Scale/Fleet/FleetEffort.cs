@@ -3,21 +3,32 @@ using Pico.Benchmarks.Scale.Reports;
 
 namespace Pico.Benchmarks.Scale.Fleet;
 
-/// <summary>What a fleet has spent since this object was made. A node that is started after that counts with all of its CPU.</summary>
-internal sealed class FleetEffort(StandingFleet fleet, bool areNodesDown = false)
+/// <summary>What a fleet has spent since this object was made.</summary>
+internal sealed class FleetEffort(StandingFleet fleet)
 {
     /// <summary>A fleet is at rest when nobody has dialled for so long.</summary>
     private static readonly TimeSpan Calm = TimeSpan.FromSeconds(3);
 
+    private static readonly TimeSpan LogDelay = TimeSpan.FromMilliseconds(100);
+
     private const int MaxCalmWaits = 20;
 
     private readonly int _dials = fleet.Balancer.Dials;
-    private readonly int _handshakes = fleet.Balancer.Handshakes;
-    private readonly double _nodes = areNodesDown ? 0 : SumCpu(fleet.Nodes.Select(node => node.ProcessId));
     private readonly double _agents = SumCpu(fleet.Agents.Select(agent => agent.Id));
+    private int _handshakes = fleet.Balancer.Handshakes;
+    private double _nodes = SumCpu(fleet.Nodes.Select(node => node.ProcessId));
 
     /// <summary>The connections that an agent has made to the balancer, on average.</summary>
     public double DialsPerAgent => (double)(fleet.Balancer.Dials - _dials) / fleet.Agents.Count;
+
+    /// <summary>Ends all nodes as a crash does. Their next processes count with all of their CPU.</summary>
+    public async Task KillNodesAsync(CancellationToken cancellationToken)
+    {
+        await Task.WhenAll(fleet.Nodes.Select(node => node.KillAsync().AsTask()));
+        // The kernel closes a killed node's port last, so the quickest dials still connect. Nobody shakes hands with them.
+        await Task.Delay(LogDelay, fleet.Context.Time, cancellationToken);
+        (_handshakes, _nodes) = (fleet.Balancer.Handshakes, 0);
+    }
 
     /// <summary>The CPU of the nodes and of an agent so far.</summary>
     /// <param name="what">The case.</param>

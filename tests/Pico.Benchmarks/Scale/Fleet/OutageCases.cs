@@ -69,8 +69,8 @@ internal static class OutageCases
         {
             var what = $"all nodes killed{Held(isHeld)}";
             fleet.Context.Say(what);
-            var effort = new FleetEffort(fleet, areNodesDown: true);
-            await fleet.KillNodesAsync();
+            var effort = new FleetEffort(fleet);
+            await effort.KillNodesAsync(cancellationToken);
             fleet.CloseSessions();
             var start = time.GetTimestamp();
             var starting = Task.WhenAll(fleet.Nodes.Select(node => node.RestartAsync(cancellationToken)));

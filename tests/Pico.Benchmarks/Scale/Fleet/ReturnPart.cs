@@ -78,8 +78,8 @@ internal static class ReturnPart
     private static async Task<FleetEffort> KillAsync(StandingFleet fleet, CancellationToken cancellationToken)
     {
         await Task.Delay(Standing, fleet.Context.Time, cancellationToken);
-        var effort = new FleetEffort(fleet, areNodesDown: true);
-        await fleet.KillNodesAsync();
+        var effort = new FleetEffort(fleet);
+        await effort.KillNodesAsync(cancellationToken);
         return effort;
     }
 

@@ -132,9 +132,6 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
         _balancer = null;
     }
 
-    /// <summary>Ends all nodes as a crash does.</summary>
-    public Task KillNodesAsync() => Task.WhenAll(Nodes.Select(node => node.KillAsync().AsTask()));
-
     /// <summary>Waits until the nodes have logged both endpoints of each agent with two tunnels twice since their start. Gives how long that took.</summary>
     public async Task<TimeSpan> WaitUntilRegisteredAsync(CancellationToken cancellationToken)
     {
