@@ -97,7 +97,8 @@ internal sealed partial class TunnelSet(
     public DialMode TakeDialMode() => Interlocked.Exchange(ref _hasDialed, true) ? DialMode.Patient : DialMode.Brief;
 
     /// <summary>Dials and handshakes; the session registers from then on. Throws <see cref="TunnelException"/>.</summary>
-    public async Task<TunnelSession> ConnectAsync(Credential credential, DialMode mode, bool acceptsDuplicate, bool isMoving, CancellationToken cancellationToken)
+    public async Task<TunnelSession> ConnectAsync(
+        Credential credential, DialMode mode, bool acceptsDuplicate, bool isMoving, CancellationToken cancellationToken)
     {
         var dialed = await Dialer.DialAsync(credential, mode, cancellationToken);
         var hello = Introduce() with { AcceptsDuplicate = acceptsDuplicate, IsMoving = isMoving };

@@ -47,7 +47,7 @@ internal sealed partial class ResumeRouter
         });
     }
 
-    /// <summary>Null if the connection has found its tunnel. Else why not, and the connection is still unanswered. Throws <see cref="TunnelException"/>.</summary>
+    /// <summary>Null if the connection has found its tunnel. Else why not, and it is still unanswered. Throws <see cref="TunnelException"/>.</summary>
     /// <param name="handshake">The agent's connection.</param>
     /// <param name="agent">Its HELLO.</param>
     /// <param name="address">Where it comes from.</param>

@@ -12,7 +12,7 @@ internal sealed record FleetSizes
     /// <summary>The agents beside the one with the large pool.</summary>
     public int Agents { get; init; } = 500;
 
-    /// <summary>The idle sessions of each.</summary>
+    /// <summary>The idle sessions of each. Without any, the nodes open no ports for them.</summary>
     public int SessionsEach { get; init; } = 20;
 
     /// <summary>The idle sessions of the large pool. Without any, its agent is left out.</summary>

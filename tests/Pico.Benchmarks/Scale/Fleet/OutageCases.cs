@@ -31,7 +31,7 @@ internal static class OutageCases
             var transfers = Task.WhenAll(busy.Select(session => TransferAsync(session, over.Task, time, cancellationToken)));
             var effort = new FleetEffort(fleet);
             var requests = new EndpointLoad(fleet.Nodes[1], BusyAgents, RequestsPerSecond, time);
-            TimeSpan resumed;
+            double resumed;
             ScaleFigure[] cpu;
             await using (requests)
             {
@@ -42,7 +42,7 @@ internal static class OutageCases
                 fleet.StartBalancer();
                 var start = time.GetTimestamp();
                 await fleet.WaitForAsync("pico_tunnels_resuming", waiting => waiting == 0, cancellationToken);
-                (resumed, cpu) = (time.GetElapsedTime(start), effort.ReadCpu(what));
+                (resumed, cpu) = (time.GetElapsedTime(start).TotalSeconds, effort.ReadCpu(what));
             }
 
             over.SetResult();
@@ -52,7 +52,7 @@ internal static class OutageCases
             Array.ForEach(busy, session => session.Dispose());
             figures.Add(ScaleFigure.AtMost($"{what}: sessions that ended, of {idle.Length + busy.Length - endedBefore:N0}", ended, 0, null, "N0", ""));
             double? share = seconds == ShortOutage ? MaxShare : null;
-            figures.Add(new($"{what}: from its return until no tunnel waits", $"{resumed.TotalSeconds:N1} s") { Number = resumed.TotalSeconds, MaxShare = share });
+            figures.Add(new($"{what}: from its return until no tunnel waits", $"{resumed:N1} s") { Number = resumed, MaxShare = share });
             figures.Add(new($"{what}: requests that failed", $"{requests.Failed:N0} of {requests.Sent:N0}") { Number = requests.Failed, MaxShare = share });
             figures.AddRange([.. cpu, .. counts]);
         }

@@ -71,11 +71,8 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
         for (var i = 0; i < Sizes.Nodes; i++)
         {
             string[] cluster = Sizes.Nodes == 1 ? [] : ["--cluster.key", key, "--cluster.join", join];
-            string[] options =
-            [
-                .. cluster, "--cluster.bind-addr", $"127.0.0.1:{ports[i].Gossip}",
-                "--proxy.ports", string.Join(',', _endpoints.Select(id => $"{id}={AddressOf(i, id)}")),
-            ];
+            string[] sessionPorts = Sizes.SessionsEach == 0 ? [] : ["--proxy.ports", string.Join(',', _endpoints.Select(id => $"{id}={AddressOf(i, id)}"))];
+            string[] options = ["--cluster.bind-addr", $"127.0.0.1:{ports[i].Gossip}", .. cluster, .. sessionPorts];
             Nodes.Add(await PicoNode.StartAsync($"node-{i + 1}", context, ports[i], options, cancellationToken));
             _parts.Push(Nodes[i]);
         }

@@ -31,7 +31,8 @@ internal static class IdlePart
             $"One server with {few.Tunnels:N0} agents, then a new one with {many.Tunnels:N0}. Each agent has one endpoint and one wss:// tunnel with a token. "
                 + "The agents run in processes of the benchmark, which begin at most 1,000 a second. "
                 + $"Memory is the growth of the server's resident memory until {2 * context.Sizes.Idle.TotalSeconds:N0} s after the last registration. "
-                + $"The idle CPU is that of the second half of this time. At the end every endpoint answered a request. The key exchange was {KeyExchange.Group}.",
+                + "The idle CPU is that of the second half of this time. At the end every endpoint answered a request. "
+                + $"The key exchange was {KeyExchange.Group}.",
             [
                 ScaleFigure.AtMost("server memory per idle tunnel", many.Kilobytes, RequiredKilobytes, AimedKilobytes, "0.0", " KB"),
                 Growth("time to register", cost => cost.Seconds / cost.Tunnels),

@@ -70,7 +70,8 @@ internal static class AgentsVerb
     }
 
     private static async Task<int> RunAsync(
-        string[] servers, string service, int first, int count, int tunnels, int endpoints, int perSecond, Credentials credentials, CancellationToken cancellation)
+        string[] servers, string service, int first, int count, int tunnels, int endpoints, int perSecond, Credentials credentials,
+        CancellationToken cancellation)
     {
         var ready = 0;
         using var pace = new PeriodicTimer(Pace, TimeProvider.System);
