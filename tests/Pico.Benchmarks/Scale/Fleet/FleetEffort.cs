@@ -44,7 +44,7 @@ internal sealed class FleetEffort(StandingFleet fleet)
         ];
     }
 
-    /// <summary>Waits until the dials have ended, also those that replace relayed tunnels, and counts them.</summary>
+    /// <summary>Waits until the dials have ended, and counts them.</summary>
     /// <param name="what">The case.</param>
     /// <param name="maxHandshakes">The goal for each tunnel.</param>
     /// <param name="cancellationToken">Ends the wait.</param>

@@ -14,6 +14,9 @@ internal static class OutageCases
     /// <summary>After the short outage, the time and the failed requests may be this share of the baseline's.</summary>
     private const double MaxShare = 0.5;
 
+    /// <summary>An agent replaces a tunnel that it has resumed through another node within this time.</summary>
+    private static readonly TimeSpan LatestReplacement = TimeSpan.FromSeconds(30);
+
     /// <summary>HAProxy is killed and stays away for a while. No session may end.</summary>
     public static async Task<IReadOnlyList<ScaleFigure>> RunBalancerAsync(StandingFleet fleet, bool isHeld, CancellationToken cancellationToken)
     {
@@ -47,6 +50,9 @@ internal static class OutageCases
 
             over.SetResult();
             await transfers;
+            // Without this wait the count lacks the replacements, and the next outage strikes tunnels that are still relayed.
+            if (fleet.Sizes.IsWhole)
+                await Task.Delay(LatestReplacement, time, cancellationToken);
             var counts = await effort.CountAsync(what, maxHandshakes: null, cancellationToken);
             var ended = await FleetSession.CountEndedAsync([.. idle, .. busy], cancellationToken) - endedBefore;
             Array.ForEach(busy, session => session.Dispose());
