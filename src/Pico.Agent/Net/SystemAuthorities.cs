@@ -17,9 +17,12 @@ internal static class SystemAuthorities
     private const string FolderVariable = "SSL_CERT_DIR";
     private const string UsualFolder = "/etc/ssl/certs";
 
+    // As in .NET. A file that is edited in place does not change the time of its folder.
+    private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(5);
+
     private static readonly Lock Gate = new();
     private static string[]? _places; // files and folders; null while .NET reads them itself
-    private static (string Version, X509Certificate2Collection Authorities)? _read; // under Gate
+    private static (string Version, long At, X509Certificate2Collection Authorities)? _read; // under Gate
 
     /// <summary>Call it before the process has checked a certificate or started threads that read variables. A library must not call it.</summary>
     public static void Hide()
@@ -42,9 +45,9 @@ internal static class SystemAuthorities
         var version = string.Join(' ', _places.Select(place => TimeOf(place).Ticks));
         lock (Gate)
         {
-            if (_read?.Version != version)
-                _read = (version, Read(_places));
-            return _read.Value.Authorities;
+            if (_read is not { } read || read.Version != version || TimeProvider.System.GetElapsedTime(read.At) > Lifetime)
+                _read = read = (version, TimeProvider.System.GetTimestamp(), Read(_places));
+            return read.Authorities;
         }
     }
 
