@@ -185,6 +185,8 @@ internal sealed class InviteSettings
             yield return ("public", $"'{stray}' is not the NAME of one of the endpoints");
         if (Form != InvitationForm.Agent && Endpoints.FirstOrDefault(e => e.Tls is { CaFile.Length: > 0 }) is { } trusting)
             yield return ("endpoints", $"the container would not have the file of {trusting.Id}'s setting ca; let the customer mount it and add the setting");
+        if (Form != InvitationForm.Agent && Endpoints.FirstOrDefault(e => e.Tls is { KeyFile.Length: > 0 }) is { } showing)
+            yield return ("endpoints", $"the container would not have {showing.Id}'s client certificate; let the customer mount it and add the settings");
         if (Form == InvitationForm.Kubernetes && Endpoints.FirstOrDefault(e => e.HasAddress && new Uri($"http://{e.Authority}").IsLoopback) is { } local)
             yield return ("endpoints", $"{local.Target} would be the agent's own pod; give the name of a Service, such as {local.Id}.shop:{local.Port}");
     }
