@@ -1,13 +1,17 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.Versioning;
 using Pico.AgentCommands;
 using Pico.IntegrationTests.Fixtures;
+using Pico.Options.Customers;
 
 namespace Pico.IntegrationTests.Controls;
 
 /// <summary>What <c>check</c> says of certificates and CA files that are wrong, each made by openssl.</summary>
 public sealed class CertificateCheckTests : IAsyncLifetime
 {
+    private static readonly TimeSpan StartPatience = BackgroundProcess.StartPatience;
+
     private readonly TempFolder _folder = new();
     private readonly RawService _service = RawService.Answering("HTTP/1.1 204 No Content\r\n\r\n");
     private CertificateAuthority _root = null!;
@@ -121,6 +125,29 @@ public sealed class CertificateCheckTests : IAsyncLifetime
         Assert.Matches("FAILED +service +none: .*wants? a client certificate", text);
 
         static string Shown(CertificateFiles files) => $"&client-certificate={files.Certificate}&client-key={files.Key}";
+    }
+
+    [Fact]
+    [SupportedOSPlatform("linux")]
+    public async Task ClientKey_ThatTheAgentMayNotRead_ComesFromTheCopyOfItsUnit()
+    {
+        await using var service = await NginxService.StartAsync($"ssl_verify_client on; ssl_client_certificate {_root.File}; return 204;", tls: _own);
+        var shown = await _root.IssueAsync("agent");
+        foreach (var file in (string[])[shown.Certificate, shown.Key])
+            File.Copy(file, _folder.File($"tls-{CustomerSecret.Hash(file)[..16]}"));
+        File.SetUnixFileMode(shown.Key, UnixFileMode.None);
+        string[] command =
+        [
+            .. Environment.IsPrivilegedProcess ? ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] : Array.Empty<string>(),
+            .. PicoProgram.Pico, "agent", "--server", $"ws://127.0.0.1:{Ports.Free()}",
+            $"erp/https://127.0.0.1:{service.Port}?ca={_root.File}&health=/&health-timeout=1m&client-certificate={shown.Certificate}&client-key={shown.Key}",
+        ];
+
+        await using var without = BackgroundProcess.Start("env", command);
+        await using var installed = BackgroundProcess.Start("env", [$"CREDENTIALS_DIRECTORY={_folder.Path}", .. command]);
+
+        await without.WaitUntilAsync("it fails", _ => Task.FromResult(without.Log.Contains("permission denied", StringComparison.Ordinal)), StartPatience);
+        await installed.WaitUntilAsync("it passes", _ => Task.FromResult(installed.Log.Contains("is healthy", StringComparison.Ordinal)), StartPatience);
     }
 
     private static Task<ServerProcess> StartServerAsync(CertificateFiles files, params string[] options) =>

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Pico.Benchmarks.Soak;
 using Pico.IntegrationTests.Fixtures;
+using Pico.Options.Customers;
 
 namespace Pico.IntegrationTests.Windows;
 
@@ -70,6 +71,13 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
 
         await InstallAsync(@"C:\ProgramData\pico-agent-acme\acme.yaml", part: "is stopped, and starts again");
         await RequestAsync();
+
+        // The vendor's file still has the first secret.
+        await RunAsync([Agent, "stop", "acme"]);
+        await File.WriteAllTextAsync(Path.Combine(wine.Drive, "acme.token"), CustomerSecret.Create());
+        await InstallAsync("acme.token", part: "has the new secret");
+        File.Delete(Path.Combine(wine.Drive, "acme.token"));
+        await RunAsync([Wine.Installer, Agent, "install", "acme.yaml", "--if-wider", "refuse"], exitCode: 1, "brings back a secret that was replaced before");
         await RunAsync([Agent, "uninstall", "acme"]);
         await AssertNothingIsLeftAsync("acme");
     }
