@@ -115,7 +115,9 @@ public sealed class TlsRotationTests
                 TestContext.Current.CancellationToken);
             // With TLS 1.3 the client's side is done before the server has judged.
             await tls.WriteAsync(Encoding.ASCII.GetBytes("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"), TestContext.Current.CancellationToken);
-            return await tls.ReadAsync(new byte[1], TestContext.Current.CancellationToken) == 1 ? tls.RemoteCertificate!.Subject : null;
+            var answer = new byte[4096];
+            var count = await tls.ReadAsync(answer, TestContext.Current.CancellationToken);
+            return count > 0 && answer.AsSpan().IndexOf("client_certificate_refused"u8) < 0 ? tls.RemoteCertificate!.Subject : null;
         }
         catch (Exception e) when (e is IOException or AuthenticationException)
         {
