@@ -32,7 +32,8 @@ public static class ForwardVerb
             [
                 ("psql -h localhost reaches the endpoint db", $"{program} forward 5432=db --server ws://pico.example.com:8000"),
                 ("Two ports, one of them to a destination", $"{program} forward 5432=acme-db 8443=acme-net/wiki.corp:443 --token-file /run/secrets/pico"),
-                ("For anyone who can reach this machine, through TLS with a token", $"{program} forward 0.0.0.0:6379=cache --server wss://pico.example.com --token-file /run/secrets/pico"),
+                ("For anyone who can reach this machine, through TLS with a token",
+                    $"{program} forward 0.0.0.0:6379=cache --server wss://pico.example.com --token-file /run/secrets/pico"),
             ],
             Docs = "docs/expose.md, docs/configuration.md",
         },

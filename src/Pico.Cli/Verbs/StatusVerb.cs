@@ -39,7 +39,8 @@ internal static class StatusVerb
         RunAsync)
         .Argument(
             "what", StatusSettings.Sections, s => s.Section, (s, v) => s.Section = v,
-            "customers, customer NAME, agents, connections, events, nodes, endpoints, endpoint ID, upstreams, tunnels, ports, gossip, or all (the default): the overview.",
+            "customers, customer NAME, agents, connections, events, nodes, endpoints, endpoint ID, upstreams, tunnels, ports, gossip, "
+            + "or all (the default): the overview.",
             required: false)
         .Argument("id", OptionTypes.AnyText, s => s.Id, (s, v) => s.Id = v, "The name, for 'status endpoint' or 'status customer'.", required: false)
         .With(StatusCheckVerb.Create())

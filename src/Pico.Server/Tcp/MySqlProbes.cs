@@ -25,7 +25,7 @@ internal sealed partial class MySqlProbes(ILogger logger)
     // The services that have greeted like one of the two, by endpoint and destination.
     private readonly ConditionalWeakTable<EndpointUpstreams, ConcurrentDictionary<string, Probes>> _probes = [];
 
-    /// <summary>Records a connection that has ended. <paramref name="isProxy"/> is true if it is <paramref name="destination"/> that chose the service.</summary>
+    /// <summary>Records a connection that has ended. <paramref name="isProxy"/> is true if its destination chose the service.</summary>
     public void Record(EndpointUpstreams endpoint, bool isProxy, string? destination, SpliceBytes bytes)
     {
         if ((isProxy ? destination : "") is not { } service)

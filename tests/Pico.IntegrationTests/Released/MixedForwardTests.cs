@@ -41,7 +41,8 @@ public sealed class MixedForwardTests
 
         var listed = (await PicoProgram.RunAsync("status", "connections", "--server", $"{today.Admin}")).Succeeded().Text;
         Assert.Matches($@"\nnet +{target} .* forward +today .*\nincomplete: +no answer from then \(nodes before 0.4.0", listed);
-        Assert.Contains("older than this pico", (await PicoProgram.RunAsync("status", "connections", "--server", $"{then.Admin}")).Error, StringComparison.Ordinal);
+        var unknown = await PicoProgram.RunAsync("status", "connections", "--server", $"{then.Admin}");
+        Assert.Contains("older than this pico", unknown.Error, StringComparison.Ordinal);
     }
 
     private static async Task<BackgroundProcess> ForwardAsync(ServerProcess server, params string[] ports)
