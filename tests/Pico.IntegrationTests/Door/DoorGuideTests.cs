@@ -7,9 +7,8 @@ namespace Pico.IntegrationTests.Door;
 /// <summary>Runs the commands and programs of the door's pages, through a node that relays. <c>DoorClientTests</c> runs the one in C#.</summary>
 public sealed class DoorGuideTests
 {
-    private static readonly Tool Java = new("java", "default-jdk-headless");
+    internal static readonly Tool Java = new("java", "default-jdk-headless");
     private static readonly Tool Ncat = new("ncat", "ncat");
-    private static readonly Tool ProxyChains = new("proxychains4", "proxychains4");
 
     [Slow]
     [Fact(Timeout = 900_000)]
@@ -24,16 +23,19 @@ public sealed class DoorGuideTests
         await StartSshAsync(network, acme);
         await StartPostgresAsync(acme);
 
-        Assert.Equal("acme", await OutputAsync(network, Guide.Script("Give a job a token")));
-        var token = await OutputAsync(network, Guide.Script("End sessions at expiry") + "echo $TOKEN");
-        Assert.Equal("acme acme acme acme acme", await OutputAsync(network, Guide.Script("curl"), token));
-        Assert.Equal("build host of acme", await OutputAsync(network, Guide.Script("ssh"), token));
+        Assert.Equal("acme", await network.OutputAsync(Guide.Script("Give a job a token")));
+        var token = await network.OutputAsync(Guide.Script("End sessions at expiry") + "echo $TOKEN");
         File.Copy(network.WikiTls.Certificate, network.Vendor.Folder.File("acme-ca.pem"));
+        Assert.Equal("acme acme acme acme", await network.OutputAsync(Guide.Script("curl"), token));
+        Assert.Equal("build host of acme", await network.OutputAsync(Guide.Script("ssh"), token));
         network.Vendor.Folder.Write("wiki.py", Guide.Blocks("Python", "python")[0]);
-        Assert.Equal("acme", await OutputAsync(network, $"{Tool.Python.Require()} wiki.py", token));
+        Assert.Equal("acme", await network.OutputAsync($"{Tool.Python.Require()} wiki.py", token));
         network.Vendor.Folder.Write("Wiki.java", Guide.Blocks("Java", "java")[0]);
-        Assert.Equal("acme", await OutputAsync(network, TrustWikiInJava(network) + Guide.Script("Java"), token));
-        Assert.Equal("postgres", await OutputAsync(network, Guide.Script("PostgreSQL"), token));
+        Assert.Equal("acme", await network.OutputAsync(TrustWikiInJava(network) + Guide.Script("Java"), token));
+        var postgres = Guide.Blocks("PostgreSQL");
+        var forward = postgres[0].Replace("pico-agent", $"exec {string.Join(' ', PicoProgram.Pico)}", StringComparison.Ordinal);
+        await network.Vendor.StartAsync("Forwarding ", "env", $"TOKEN={token}", Tool.Bash.Require(), "-c", forward);
+        Assert.Equal("postgres", await network.OutputAsync(postgres[1]));
 
         await network.Door.WaitForLogAsync("\"destination\":\"db.corp:5432\"");
         var logged = Lines(network.Door)[0];
@@ -42,9 +44,10 @@ public sealed class DoorGuideTests
         Assert.All(Lines(network.Door), line => Assert.Equal("hub", line.GetProperty("relayNode").GetString()));
 
         // Only the node with TLS lacks proxy.send-subject.
-        await agent.WaitUntilAsync("ten connections are recorded", () => Lines(agent).Length == 10);
-        var subjects = Lines(agent).CountBy(line => line.TryGetProperty("subject", out var subject) ? subject.GetString()! : "");
-        Assert.Equal(new Dictionary<string, int> { ["job-42"] = 1, ["ann@example.com"] = 8, [""] = 1 }, subjects.ToDictionary());
+        await agent.WaitForLogAsync("\"destination\":\"db.corp:5432\"");
+        var subjects = Lines(agent).Select(line => line.TryGetProperty("subject", out var subject) ? subject.GetString()! : "");
+        Assert.Equal(["job-42", ""], subjects.Where(subject => subject != "ann@example.com"));
+        Assert.Contains("ann@example.com", subjects);
         Assert.DoesNotContain("eyJ", network.Log + agent.Log, StringComparison.Ordinal);
     }
 
@@ -66,30 +69,23 @@ public sealed class DoorGuideTests
 
         (await acme.RunAsync($"{client} initiate")).Succeeded();
 
-        var used = await OutputAsync(network, $"{client} use \"{Guide.Blocks("MongoDB", "text")[0].Trim()}\"", await network.MintAsync("--endpoints acme-net"));
+        var used = await network.OutputAsync($"{client} use \"{Guide.Blocks("MongoDB", "text")[0].Trim()}\"", await network.MintAsync("--endpoints acme-net"));
 
         Assert.Equal("members m0.mongo.corp:27017 m1.mongo.corp:27017 m2.mongo.corp:27017\nanother primary\ndocuments 2", used);
     }
 
     private static async Task RequireClientsAsync()
     {
-        foreach (var tool in new[] { Java, Ncat, ProxyChains, Tool.Psql, Tool.Ssh, Tool.Sshd })
+        foreach (var tool in new[] { Java, Ncat, Tool.Psql, Tool.Ssh, Tool.Sshd })
             tool.Require();
         if ((await Command.RunAsync(Tool.Python, "-c", "import requests")).ExitCode != 0)
             throw Tool.Missing("The module requests", "python3-requests");
     }
 
-    private static async Task<string> OutputAsync(DoorNetwork network, string script, string token = "")
-    {
-        var result = await network.RunAsync(script, token);
-        Assert.True(result.ExitCode == 0, $"{script}\nended with {result.ExitCode}.\n{result.Error}\n{result.Text}\n{network.Log}");
-        return result.Text.Trim();
-    }
-
     private static JsonElement[] Lines(BackgroundProcess program) =>
         [.. program.Log.Split('\n').Where(line => line.StartsWith('{')).Select(line => JsonElement.Parse(line))];
 
-    private static string TrustWikiInJava(DoorNetwork network) => $"""
+    internal static string TrustWikiInJava(DoorNetwork network) => $"""
         openssl pkcs12 -export -in {network.WikiTls.Certificate} -inkey {network.WikiTls.Key} -passout pass:secret -out trust.p12
         export JAVA_TOOL_OPTIONS='-Djavax.net.ssl.trustStore=trust.p12 -Djavax.net.ssl.trustStorePassword=secret -XX:TieredStopAtLevel=1'
 

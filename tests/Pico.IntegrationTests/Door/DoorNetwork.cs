@@ -84,7 +84,11 @@ internal sealed class DoorNetwork : IAsyncDisposable
             events {}
             http {
               access_log off;
-              server { listen 80; listen 443 ssl; ssl_certificate {{WikiTls.Certificate}}; ssl_certificate_key {{WikiTls.Key}}; return 200 "{{name}} "; }
+              server {
+                listen 80; listen 443 ssl; ssl_certificate {{WikiTls.Certificate}}; ssl_certificate_key {{WikiTls.Key}};
+                location / { return 200 "{{name}} "; }
+                location /repository.git/ { root {{site.Folder.Path}}; }
+              }
             }
             """);
         await site.StartAsync("event method", Tool.Nginx.Require(), "-p", site.Folder.Path, "-c", nginx, "-e", "stderr");
@@ -106,6 +110,14 @@ internal sealed class DoorNetwork : IAsyncDisposable
 
     /// <summary>Runs <paramref name="script"/> at the vendor's, with <c>pico</c> and what else is in the folder <c>bin</c> on the PATH.</summary>
     public Task<CommandResult> RunAsync(string script, string token = "") => Vendor.RunAsync($"set -e; export PATH=$PWD/bin:$PATH TOKEN={token}\n{script}");
+
+    /// <summary>The output of <paramref name="script"/>, which must succeed.</summary>
+    public async Task<string> OutputAsync(string script, string token = "")
+    {
+        var result = await RunAsync(script, token);
+        Assert.True(result.ExitCode == 0, $"{script}\nended with {result.ExitCode}.\n{result.Error}\n{result.Text}\n{Log}");
+        return result.Text.Trim();
+    }
 
     /// <summary>Makes a short token with the clients' key.</summary>
     public async Task<string> MintAsync(string options) =>

@@ -21,12 +21,20 @@ internal sealed class PrometheusProcess : IAsyncDisposable
     public BackgroundProcess Process { get; }
 
     /// <summary>Starts it. <paramref name="jobs"/>: the names of jobs with their targets (<c>host:port</c>).</summary>
-    public static async Task<PrometheusProcess> StartAsync(IEnumerable<(string Job, string[] Targets)> jobs, string rules)
+    public static Task<PrometheusProcess> StartAsync(IEnumerable<(string Job, string[] Targets)> jobs, string rules) =>
+        StartAsync(jobs.Select(job => (job.Job, job.Targets, "")), rules);
+
+    /// <summary>The same with more settings for each job, as YAML's <c>key: value, key: value</c>.</summary>
+    public static async Task<PrometheusProcess> StartAsync(IEnumerable<(string Job, string[] Targets, string Settings)> jobs, string rules)
     {
         var folder = new TempFolder();
         var configuration = new StringBuilder("global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [rules.yaml]\nscrape_configs:\n");
-        foreach (var (job, targets) in jobs)
-            configuration.Append(CultureInfo.InvariantCulture, $"  - {{job_name: {job}, static_configs: [{{targets: [{string.Join(", ", targets.Select(t => $"'{t}'"))}]}}]}}\n");
+        foreach (var (job, targets, settings) in jobs)
+        {
+            var quoted = string.Join(", ", targets.Select(t => $"'{t}'"));
+            configuration.Append(CultureInfo.InvariantCulture, $"  - {{job_name: {job}, static_configs: [{{targets: [{quoted}]}}], {settings}}}\n");
+        }
+
         folder.Write("rules.yaml", rules);
         var file = folder.Write("prometheus.yaml", configuration.ToString());
         var address = new Uri($"http://127.0.0.1:{Ports.Free()}/");

@@ -14,9 +14,11 @@ namespace Pico.Tests.Server.Door;
 public sealed class DoorClientTests
 {
     [Theory(Timeout = 180_000)]
-    [InlineData("socks5")]
-    [InlineData("http")]
-    public async Task HttpClient_ReachesAServiceWithTls(string scheme)
+    [InlineData("socks5", "https")]
+    [InlineData("socks5", "http")]
+    [InlineData("http", "https")]
+    [InlineData("http", "http")]
+    public async Task HttpClient_ReachesAService(string scheme, string serviceScheme)
     {
         using var certificate = TestCertificate.Create("localhost");
         using var service = new TcpListener(IPAddress.Loopback, 0);
@@ -38,14 +40,15 @@ public sealed class DoorClientTests
         };
         using var client = new HttpClient(handler);
         handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) => certificate.Equals(shown);
-        var asking = client.GetStringAsync($"https://{service.LocalEndpoint}/", Stop);
+        var asking = client.GetStringAsync($"{serviceScheme}://{service.LocalEndpoint}/", Stop);
 
         using var accepted = await service.AcceptTcpClientAsync(Stop);
-        await using var tls = new SslStream(accepted.GetStream());
+        await using Stream served = serviceScheme == "https" ? new SslStream(accepted.GetStream()) : accepted.GetStream();
         var context = SslStreamCertificateContext.Create(certificate, null, offline: true);
-        await tls.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificateContext = context }, Stop);
-        await tls.ExpectAsync("GET / HTTP/1.1");
-        await tls.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nwiki"u8.ToArray(), Stop);
+        if (served is SslStream tls)
+            await tls.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificateContext = context }, Stop);
+        await served.ExpectAsync("GET / HTTP/1.1");
+        await served.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nwiki"u8.ToArray(), Stop);
         Assert.Equal("wiki", await asking);
         await site.Cluster[0].StatusAsync(status => status.Tunnels[0].Streams == 1); // so it did not go around the door
     }
