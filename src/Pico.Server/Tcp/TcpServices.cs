@@ -23,7 +23,7 @@ internal static class TcpServices
         .AddSingleton<TcpRelay>()
         .AddSingleton<PortRelay>()
         .AddSingleton<ForwardAcceptor>()
-        .AddSingleton<OpenConnections>()
+        .AddSingleton(static provider => provider.GetRequiredService<TcpRelay>().Connections)
         .AddSingleton<HttpEntrance>()
         .AddSingleton<IConnectionListenerFactory>(static provider => provider.GetRequiredService<HttpEntrance>().Listener)
         .AddSingleton<IDoor, DoorAcceptor>()

@@ -12,7 +12,7 @@ namespace Pico.Server.Admin.Fleet;
 /// Pages of the open connections, the oldest first. For the cluster, each node filters its own and gives one page after the same cursor.
 /// So a question moves at most one page from each node, however many connections there are.
 /// </summary>
-internal sealed class ConnectionList(TcpRelay relay, PeerReports peers, CustomerBook customers, NodeIdentity node)
+internal sealed class ConnectionList(OpenConnections open, PeerReports peers, CustomerBook customers, NodeIdentity node)
 {
     /// <summary>Its path.</summary>
     public const string Path = "/status/connections";
@@ -76,7 +76,7 @@ internal sealed class ConnectionList(TcpRelay relay, PeerReports peers, Customer
         var (subject, search) = (query.Text(AdminParameter.Subject), query.Text(AdminParameter.Search));
         var (endpoint, customer) = (query.Text(AdminParameter.Endpoint), query.Text(AdminParameter.Customer));
         var (selection, total, matching) = (new PageSelection<OpenConnection>(limit, after), 0, 0);
-        foreach (var connection in relay.Connections.All)
+        foreach (var connection in open.All)
         {
             total++;
             var isWanted = (subject is null || connection.Caller.Token?.Names.Contains(subject) == true)

@@ -84,6 +84,25 @@ public sealed class ConnectionListTests
         await Eventually.TrueAsync(async () => (await PageAsync(scene.Server, "")).Items is [{ Entrance: "port" }]);
     }
 
+    [Fact(Timeout = 180_000)]
+    public async Task List_HasConnectionsToAnHttpEndpoint_OfTheDoorAndOfForward()
+    {
+        await using var scene = await DoorScene.StartAsync();
+        await scene.AddCustomerAsync("acme", address: $"http://{scene.Service}");
+        var token = scene.Token("acme-net");
+        await using var atDoor = await scene.DialAsync();
+        Assert.Equal(DoorCaller.Open, await atDoor.AskAsync(DoorCaller.Connect, "acme-net", token, "wiki.corp:80"));
+        await using var forward = await TestAgent.ConnectAsync(scene.Server.Server.ProxyAddress, path: "/pico/v1/forward", token: token);
+        await using var stream = await forward.Tunnel.OpenAsync(new StreamOpen { EndpointId = "acme-net", Protocol = EndpointProtocol.Tcp }, Stop);
+
+        var request = "GET / HTTP/1.1\r\nHost: wiki.corp\r\n"u8.ToArray(); // unfinished, since the service speaks no HTTP
+        await atDoor.Stream.WriteAsync(request, Stop);
+        await stream.WriteAsync(request, Stop);
+
+        await Eventually.TrueAsync(async () => (await PageAsync(scene.Server, "subject=ann")).Items.Count(c => c.BytesIn >= request.Length) == 2);
+        Assert.Equal(["door", "forward"], (await PageAsync(scene.Server, "endpoint=acme-net")).Items.Select(c => c.Entrance).Order());
+    }
+
     [Theory]
     [InlineData("ann@example.com")]
     [InlineData("ticket #4711")]
