@@ -51,7 +51,7 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
     // A heap that is too small for the plan still carries a few streams.
     private long Usable => Math.Max(Heap - ProgramBytes, 2 * MiB);
 
-    private long Budgets => Math.Min(Usable / 4, FullBudgets);
+    private long Budgets => IsLimited ? Math.Min(Usable / 4, FullBudgets) : FullBudgets;
 
     private long Scale(long full) => full * Budgets / FullBudgets;
 }

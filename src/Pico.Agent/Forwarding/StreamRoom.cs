@@ -1,17 +1,27 @@
+using Pico.Tunnel.Buffers;
+
 namespace Pico.Agent.Forwarding;
 
-/// <summary>Admits streams by what they can come to hold, and not by the memory that is in use: idle streams can all wake at once. Any thread.</summary>
+/// <summary>
+/// Admits streams. Under a memory limit it goes by what they can come to hold, because idle streams can all wake at once.
+/// Without one, it goes by the memory that is in use. Any thread.
+/// </summary>
 /// <param name="plan">How much room there is.</param>
 internal sealed class StreamRoom(MemoryPlan plan)
 {
+    private readonly MemoryReserve? _reserve = plan.IsLimited ? null : new(TimeProvider.System);
     private long _free = plan.Streams;
 
     /// <summary>The limit in words, to follow "its limit of".</summary>
-    public string Limit => $"memory: a heap of {plan.Heap >> 20} MiB carries {plan.Streams / MemoryPlan.StreamBytes} connections, or fewer with TLS";
+    public string Limit => _reserve is not null
+        ? $"{plan.Heap >> 20} MiB of memory"
+        : $"memory: a heap of {plan.Heap >> 20} MiB carries {plan.Streams / MemoryPlan.StreamBytes} connections, or fewer with TLS";
 
     /// <summary>Takes room for one stream; null if there is none. The caller disposes of it when nothing of the stream is left.</summary>
     public Place? TryTake(bool hasTls)
     {
+        if (_reserve is not null)
+            return _reserve.IsReached() ? null : new Place(this, 0);
         var bytes = hasTls ? MemoryPlan.TlsStreamBytes : MemoryPlan.StreamBytes;
         if (Interlocked.Add(ref _free, -bytes) >= 0)
             return new Place(this, bytes);

@@ -38,12 +38,13 @@ internal sealed class AllowList : IEquatable<AllowList>
         Array.Exists(_rules, rule => rule.Ports.Contains(port) && (rule.Network is not null || rule.HasName(name)));
 
     /// <summary>
-    /// The spelling of a destination's name for the resolver. It has a final dot if the client has written one, or if every rule for that name has.
+    /// The spelling of a destination's name for the resolver. It has a final dot if every rule for that name has.
+    /// The client's dot counts only without such a rule: <c>db.shop</c> may mean a Service, and <c>db.shop.</c> a stranger's domain.
     /// </summary>
     public string NameToResolve(Destination destination)
     {
         var rules = Array.FindAll(_rules, rule => rule.Ports.Contains(destination.Port) && rule.HasName(destination.Name));
-        var isAbsolute = destination.IsAbsolute || (rules.Length > 0 && Array.TrueForAll(rules, rule => rule.IsAbsolute));
+        var isAbsolute = rules.Length > 0 ? Array.TrueForAll(rules, rule => rule.IsAbsolute) : destination.IsAbsolute;
         return isAbsolute ? $"{destination.Name}." : destination.Name!;
     }
 

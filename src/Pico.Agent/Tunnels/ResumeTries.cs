@@ -29,6 +29,9 @@ internal sealed class ResumeTries(TimeSpan maxDelay, Func<double> random)
     /// <summary>After a close, a node may wait for only a few seconds. For so long, the pauses stay short.</summary>
     public static readonly TimeSpan HastyFor = TimeSpan.FromSeconds(10);
 
+    /// <summary>For so long, a node that is still joining may hold the HELLO of a tunnel that can wait.</summary>
+    public static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(2);
+
     private static readonly TimeSpan HastyPause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
 

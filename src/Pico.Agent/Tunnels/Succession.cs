@@ -15,12 +15,16 @@ internal sealed class Succession(Func<TunnelHello> introduce, Func<DialedTranspo
     private TunnelSession? _offered; // under _lock
     private bool _isClosed; // under _lock
 
+    /// <summary>Says whether the slot wants a new tunnel without a pause just now.</summary>
+    public Func<bool> IsWanted { get; set; } = static () => true;
+
     /// <summary>The HELLO for the next try to resume. It asks for a new tunnel otherwise, as long as the slot would take one.</summary>
     public TunnelHello CreateHello()
     {
         var hello = introduce();
+        var onlyResuming = new TunnelHello { Id = hello.Id, Name = hello.Name, Software = hello.Software };
         lock (_lock)
-            return _isClosed ? new TunnelHello { Id = hello.Id, Name = hello.Name, Software = hello.Software } : hello with { AcceptsNewTunnel = true };
+            return _isClosed || !IsWanted() ? onlyResuming : hello with { AcceptsNewTunnel = true };
     }
 
     /// <summary>Keeps the new tunnel for the slot. If the slot has gone on meanwhile, this closes it.</summary>

@@ -238,11 +238,14 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
     /// <summary>Gives the node's answer.</summary>
     private async Task<TunnelHello> SendHelloAsync(TunnelTransport transport, TimeSpan answerTimeout, CancellationToken over)
     {
+        var hello = succession.CreateHello();
+        if (hello.AcceptsNewTunnel && !tunnel.HasSomethingToSave)
+            (hello, answerTimeout) = (hello with { CanWait = true }, answerTimeout + ResumeTries.LongestHold);
         using var timeout = new CancellationTokenSource(answerTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, over);
         try
         {
-            return await tunnel.ResumeAsync(transport, succession.CreateHello(), either.Token);
+            return await tunnel.ResumeAsync(transport, hello, either.Token);
         }
         catch (OperationCanceledException e) when (!over.IsCancellationRequested)
         {

@@ -21,7 +21,7 @@ internal sealed partial class TunnelSlot
     /// <summary>A tunnel that moves is refused by nodes that have many themselves; so often in a row, and any other node will do.</summary>
     private const int FullBeforeAcceptance = 5;
 
-    /// <summary>Step 4 has no pause. After so many tunnels in a row that did not last, the slot does without it.</summary>
+    /// <summary>Step 4 has no pause. After so many tunnels in a row that did not last, the slot does without it until one lasts.</summary>
     private const int MaxBriefTunnels = 3;
 
     private static readonly TimeSpan DistinctProbeInterval = TimeSpan.FromMinutes(1);
@@ -108,8 +108,9 @@ internal sealed partial class TunnelSlot
             var succession = session.Resumer?.Succession;
             try
             {
-                if (_briefTunnels >= MaxBriefTunnels && succession is not null)
-                    await succession.DeclineAsync();
+                var since = session.Since;
+                if (_briefTunnels >= MaxBriefTunnels)
+                    succession?.IsWanted = () => _time.GetUtcNow() - since >= LastingAfter;
                 session = await HoldUntilNextAsync(session, stop);
             }
             finally

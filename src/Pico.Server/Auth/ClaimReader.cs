@@ -90,8 +90,13 @@ internal static class ClaimReader
             return NarrowByContainer(reading, claim, isExact: isLast && claim.Name == TokenClaims.Pico, isPiko);
         if (FindJoined(folded) is { } meant)
             return Narrow(reading, meant, Quote(claim.Name), claim.Value, isPiko);
-        return claim.Name.StartsWith($"{TokenClaims.Pico}.", StringComparison.OrdinalIgnoreCase) ? Warn(reading, Unknown(Quote(claim.Name))) : reading;
+        return LooksLikeOurs(claim.Name) ? Warn(reading, Unknown(Quote(claim.Name))) : reading;
     }
+
+    // Such as pico_endpoint_ids, or https://example.com/pico from an issuer that puts its own claims under a URL.
+    private static bool LooksLikeOurs(string name) =>
+        IsContainer(Fold(name.Split('.', '_', '-', ':', '/', ' ')[0]))
+        || (Fold(name.Split('/')[^1]) is var last && (IsContainer(last) || FindJoined(last) is not null));
 
     private static ClaimReading NarrowByContainer(ClaimReading reading, JsonProperty container, bool isExact, bool isPiko)
     {

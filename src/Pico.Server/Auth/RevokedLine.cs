@@ -34,6 +34,11 @@ internal readonly partial record struct RevokedLine(string[] Names, string? Doub
         Secret().Matches(line).Concat(Jwt().Matches(line)).Concat(NamedClaim().IsMatch(line) ? [] : Hash().Matches(Secret().Replace(line, " ")))
             .Select(item => Read(item.Value).Names[^1]);
 
+    /// <summary>
+    /// True if <paramref name="line"/> has words beside its secrets, tokens and hashes. Such a line may say which hash has replaced the revoked one.
+    /// </summary>
+    public static bool HasRemark(string line) => Remark().IsMatch(Hash().Replace(Secret().Replace(WholeJwt().Replace(line, " "), " "), " "));
+
     /// <summary>The subject or token ID in a line that <c>pico token inspect</c> has printed; null for any other line.</summary>
     public static string? FindClaim(string line) =>
         NamedClaim().Match(line) is not { Success: true } claim ? null
@@ -55,6 +60,12 @@ internal readonly partial record struct RevokedLine(string[] Names, string? Doub
 
     [GeneratedRegex(@"(?<![\w-])(?<header>eyJ[\w-]*)\.(?<payload>[\w-]+)\.")]
     private static partial Regex Jwt();
+
+    [GeneratedRegex(@"(?<![\w-])eyJ[\w.-]*")]
+    private static partial Regex WholeJwt();
+
+    [GeneratedRegex("""[^ ,;"'\[\]]""")]
+    private static partial Regex Remark();
 
     [GeneratedRegex("^[0-9a-f]{64}(?= [ *].)", RegexOptions.IgnoreCase)]
     private static partial Regex Checksum();

@@ -103,7 +103,7 @@ internal sealed partial class RevokedList : IDisposable
         {
             _ofFile = ofFile ?? _ofFile;
             _lines = [.. _ofFile, .. RevokedReader.Read(_feed.Text ?? "")];
-            _undecodable = Array.Find(_lines, line => line.IsUndecodable) is { } first ? $"line {first.Number} revokes nothing, since {first.Doubt}" : null;
+            _undecodable = Array.Find(_lines, line => line.IsUndecodable) is { } first ? $"line {first.Number} may miss its token, since {first.Doubt}" : null;
             WarnOfDoubts();
             var digest = ListDigest.Of(_lines.SelectMany(line => line.DigestNames).Distinct());
             var names = _lines.SelectMany(line => line.Names).ToFrozenSet(StringComparer.Ordinal);
@@ -151,7 +151,7 @@ internal sealed partial class RevokedList : IDisposable
     [LoggerMessage(2761, LogLevel.Information, "{Port}: {Count} subjects, token IDs or fingerprints are revoked")]
     private static partial void LogLoaded(ILogger logger, string port, int count);
 
-    [LoggerMessage(2769, LogLevel.Warning, "{Port}: line {Line} of the revoked list probably revokes nothing: {Doubt}")]
+    [LoggerMessage(2769, LogLevel.Warning, "{Port}: line {Line} of the revoked list may miss its token: {Doubt}")]
     private static partial void LogDoubt(ILogger logger, string port, int line, string doubt);
 
     [LoggerMessage(2712, LogLevel.Warning, "{Port}: the token {Fingerprint} is not revoked, but line {Line} of the revoked list resembles its name. "

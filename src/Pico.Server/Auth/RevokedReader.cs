@@ -43,7 +43,7 @@ internal static partial class RevokedReader
             var literals = parts.SelectMany(Literals).ToArray(); // 3
             if (plain.Length == 0 && literals.Length == 0 && !isUndecodable)
                 continue;
-            var names = items.SelectMany(item => RevokedLine.Read(item).Names.Concat(RevokedLine.FindFingerprints(item))).ToArray();
+            var names = items.SelectMany(item => RevokedLine.Read(item).Names.Concat(ListedIn(item))).ToArray();
             yield return new RevokedEntry(index + 1, string.Join(' ', items))
             {
                 Names = [.. plain.Concat(literals).Concat(names).Distinct()],
@@ -54,6 +54,8 @@ internal static partial class RevokedReader
             };
         }
     }
+
+    private static IEnumerable<string> ListedIn(string item) => RevokedLine.HasRemark(item) ? [] : RevokedLine.FindFingerprints(item);
 
     private static string Cut(string line) => $" {line.Replace('\t', ' ')}".Split(" #")[0].Trim();
 
@@ -95,6 +97,7 @@ internal static partial class RevokedReader
 
     private static string? FindDoubt(string item) =>
         RevokedLine.Read(item).Doubt is { } doubt ? doubt
+        : RevokedLine.HasRemark(item) && RevokedLine.FindFingerprints(item).Distinct().Skip(1).Any() ? "only its first hash counts: give one in each line"
         : RevokedLine.FindFingerprints(item).Any() ? null
         : item is ['[', _, .., ']'] ? "it is a list: give one subject, token ID or fingerprint in each line"
         : item.EndsWith('*') ? "* stands for nothing else here: give each subject in full"

@@ -166,10 +166,11 @@ internal sealed class TokenGate : IAsyncDisposable
 
         var keysVersion = _issuers.KeysVersion;
         var result = await _issuers.VerifyAsync(token, cancellationToken);
-        if (!result.IsValid)
-            return result;
-        _cache.Add(Encoding.UTF8.GetBytes(token), result.Token, keysVersion);
-        _warnings.Look(result.Token);
+        if (result.IsValid)
+            _cache.Add(Encoding.UTF8.GetBytes(token), result.Token, keysVersion);
+        // Another spelling of exp may be the reason for a refusal.
+        if ((result.Token ?? result.Holder) is { Fingerprint.Length: > 0 } signed)
+            _warnings.Look(signed);
         return result;
     }
 

@@ -182,7 +182,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         };
         // The handler has judged only the times in their exact spelling.
         return FindUntimely(claims.NotBefore?.UtcDateTime, claims.Expires?.UtcDateTime) is { } untimely
-            ? Refusal(untimely) with { Holder = verified }
+            ? Refusal(untimely) with { Holder = verified with { Fingerprint = Fingerprint(token) } }
             : TokenResult.Valid(verified);
     }
 

@@ -12,46 +12,41 @@ internal sealed class ClientAdmission(ProxyLimits options, LoadTable<ClientKey> 
 {
     /// <summary>
     /// Serves a connection that the client at <paramref name="address"/> has opened inside one that was admitted. Its requests count for that client,
-    /// whatever they say of themselves.
+    /// whatever they say of themselves. With <paramref name="refuse"/>, the connection itself counts too.
     /// </summary>
-    public async Task ServeInnerAsync(ConnectionContext connection, IPAddress? address, ConnectionDelegate next)
-    {
-        var load = address is null || trusted.Contains(address) ? null : clients.Rent(new ClientKey(address));
-        try
-        {
-            connection.Features.Set(new ConnectionClient(load, Proxies: null));
-            await next(connection);
-        }
-        finally
-        {
-            load?.Return();
-        }
-    }
+    public Task ServeInnerAsync(ConnectionContext connection, IPAddress? address, ConnectionDelegate next, ConnectionDelegate? refuse) =>
+        ServeAsync(connection, trusted.Contains(address) ? null : address, proxies: null, next, refuse);
 
     /// <summary>Serves the connection by <paramref name="next"/>, or refuses it by <paramref name="refuse"/>.</summary>
-    public async Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next, ConnectionDelegate refuse)
+    public Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next, ConnectionDelegate refuse)
     {
         var address = (connection.RemoteEndPoint as IPEndPoint)?.Address;
-        var isTrusted = trusted.Contains(address);
-        var load = address is null || isTrusted ? null : clients.Rent(new ClientKey(address));
+        return trusted.Contains(address) ? ServeAsync(connection, null, trusted, next, refuse) : ServeAsync(connection, address, null, next, refuse);
+    }
+
+    private async Task ServeAsync(
+        ConnectionContext connection, IPAddress? client, TrustedNetworks? proxies, ConnectionDelegate next, ConnectionDelegate? refuse)
+    {
+        var load = client is null ? null : clients.Rent(new ClientKey(client));
+        var count = refuse is null ? null : load?.Connections;
         try
         {
-            if (load is null || load.Connections.TryEnter(options.ConnectionsPerClient))
+            if (count is null || count.TryEnter(options.ConnectionsPerClient))
             {
                 try
                 {
-                    connection.Features.Set(new ConnectionClient(load, isTrusted ? trusted : null));
+                    connection.Features.Set(new ConnectionClient(load, proxies));
                     await next(connection);
                 }
                 finally
                 {
-                    load?.Connections.Exit();
+                    count?.Exit();
                 }
             }
             else
             {
-                metrics.Hit(Limit.ConnectionsPerClient, new ClientKey(address!).ToString());
-                await refuse(connection);
+                metrics.Hit(Limit.ConnectionsPerClient, new ClientKey(client!).ToString());
+                await refuse!(connection);
             }
         }
         finally

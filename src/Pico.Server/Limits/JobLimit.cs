@@ -5,4 +5,10 @@ namespace Pico.Server.Limits;
 /// <param name="Name">What the log calls the job.</param>
 /// <param name="AtOnce">How many connections and running requests it may have; 0: any number.</param>
 /// <param name="PerSecond">How many it may begin in a second; 0: any number.</param>
-internal sealed record JobLimit(string Key, string Name, int AtOnce, int PerSecond);
+internal sealed record JobLimit(string Key, string Name, int AtOnce, int PerSecond)
+{
+    private Rate? _rate;
+
+    /// <summary>The rate in the timestamps of <paramref name="time"/>, made once for all requests of a connection; null if there is none.</summary>
+    public Rate? RateIn(TimeProvider time) => _rate ??= Rate.PerSecond(PerSecond, time);
+}

@@ -39,7 +39,7 @@ internal sealed class RequestLimits(ProxyLimits options, LoadTable<ClientKey> cl
         if (job is null || _jobs.Value.Rent(job.Key) is not { } load)
             return TryEnterClient(endpoint, connection, forwarded, out permit);
 
-        var hit = Hit(load.Requests, job.AtOnce, Limit.RequestsPerJob, Rate.PerSecond(job.PerSecond, time), Limit.RatePerJob, time.GetTimestamp());
+        var hit = Hit(load.Requests, job.AtOnce, Limit.RequestsPerJob, job.RateIn(time), Limit.RatePerJob, time.GetTimestamp());
         if (hit is not null)
         {
             load.Return();

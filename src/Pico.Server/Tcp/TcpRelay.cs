@@ -6,7 +6,6 @@ using Pico.Server.Limits;
 using Pico.Server.Observing;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Access;
-using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
+using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Proxy;
@@ -51,7 +52,12 @@ internal static class TcpServices
         // A connection of the door is counted already, and a stream of forward is not.
         listening.Use(next => connection =>
             connection.Features.Get<ConnectionWork>() is null ? connections.OnConnectionAsync(connection, inClear: true, next) : next(connection));
-        listening.Use(next => connection => admission.ServeInnerAsync(connection, connection.Features.GetRequiredFeature<HttpCaller>().Caller.Address, next));
+        ConnectionDelegate refuse = connection => connections.RefuseAsync(connection, ProxyError.RateLimited);
+        listening.Use(next => connection =>
+        {
+            var address = connection.Features.GetRequiredFeature<HttpCaller>().Caller.Address;
+            return admission.ServeInnerAsync(connection, address, next, connection.Features.Get<StreamConnection>() is null ? null : refuse);
+        });
         listening.Use(next => connection => entrance.OnConnectionAsync(connection, next));
         listening.Use(next => connection => sniffer.OnConnectionAsync(connection, next));
     }

@@ -30,7 +30,9 @@ internal sealed class ClientStreams : IDisposable
     /// <param name="oneAtATime">True if the client's requests are sequential, so one without credentials abandons the handshake. Concurrent requests leave the handshake alone.</param>
     /// <param name="result">The stream, or the error.</param>
     /// <param name="key">Only a stream that was kept with the same key will do. One connection to the door can carry the requests of several logins.</param>
-    public bool TryRent(EndpointUpstreams endpoint, bool authenticates, bool oneAtATime, out ConnectResult result, string? key = null)
+    /// <param name="onlyRecent">True if the request cannot be sent again, so it must not meet a service that closes an idle connection.</param>
+    public bool TryRent(
+        EndpointUpstreams endpoint, bool authenticates, bool oneAtATime, out ConnectResult result, string? key = null, bool onlyRecent = false)
     {
         while (TryTake(endpoint.EndpointId, key, authenticates, oneAtATime, out var entry))
         {
@@ -43,7 +45,7 @@ internal sealed class ClientStreams : IDisposable
             }
 
             var mayBeFrozen = entry.Upstream.IsSilent ? endpoint.Upstreams.Length > 1 : idle >= Upstream.SilentAfter && endpoint.HasOtherAgent(entry.Upstream);
-            if (mayBeFrozen && !entry.IsInHandshake)
+            if ((mayBeFrozen || (onlyRecent && idle >= IdleStreams.RecentAge)) && !entry.IsInHandshake)
             {
                 _ = entry.Stream.DisposeAsync().AsTask(); // the client logs in again, at an agent that answers
                 continue;
@@ -79,14 +81,19 @@ internal sealed class ClientStreams : IDisposable
         if (fate is StreamFate.Close or StreamFate.LoseHandshake)
             stream.CloseAfterReading();
         if (fate is StreamFate.KeepForClient or StreamFate.LoseHandshake)
-            Return(upstream, stream, offer, key);
+            Return(upstream, stream, offer, key, idleLifetime);
     }
 
     /// <summary>Keeps a stream whose last response was read to its end, and offered <paramref name="offer"/>.</summary>
-    public void Return(Upstream upstream, TunnelStream stream, AuthenticationOffer offer, string? key = null)
+    public void Return(Upstream upstream, TunnelStream stream, AuthenticationOffer offer, string? key = null, TimeSpan idleLifetime = default)
     {
+        // A service's login lasts as long as its connection. A stream that is only kept for a destination ages as a shared one does.
+        var lifetime = key is null || offer == AuthenticationOffer.Step ? TimeSpan.MaxValue
+            : idleLifetime < IdleStreams.MaxAge ? idleLifetime
+            : IdleStreams.MaxAge;
+
         // A handshake whose connection has closed already is remembered: what would continue it must not go to another.
-        if (!upstream.Idle.TryHold(stream) && offer != AuthenticationOffer.Step)
+        if (!upstream.Idle.TryHold(stream, lifetime) && offer != AuthenticationOffer.Step)
             return;
         Entry? oldest = null;
         lock (_access)

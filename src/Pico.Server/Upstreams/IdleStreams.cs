@@ -32,7 +32,7 @@ internal sealed class IdleStreams(TimeProvider time)
     private ITimer? _timer;        // under _access; there while a stream is, or was at the last look
     private Entry[] _entries = []; // under _access; the oldest first
     private int _count;            // under _access
-    private Dictionary<TunnelStream, long>? _held; // under _access; those of ClientStreams, and since when
+    private Dictionary<TunnelStream, Entry>? _held; // under _access; those of ClientStreams
     private bool _closed;          // under _access
     private TimeSpan _usualLifetime = MaxAge; // under _access; for streams whose response named none
 
@@ -63,16 +63,16 @@ internal sealed class IdleStreams(TimeProvider time)
     }
 
     /// <summary>
-    /// Tracks an idle stream reserved for its owner. It cannot be rented, but closes with the pool or when the service closes it. False if it was
-    /// closed at once.
+    /// Tracks an idle stream reserved for its owner. It cannot be rented, but closes with the pool, when the service closes it,
+    /// or after <paramref name="lifetime"/>. False if it was closed at once.
     /// </summary>
-    public bool TryHold(TunnelStream stream)
+    public bool TryHold(TunnelStream stream, TimeSpan lifetime)
     {
         lock (_access)
         {
             if (!_closed && !stream.IsInputClosed)
             {
-                (_held ??= [])[stream] = time.GetTimestamp();
+                (_held ??= [])[stream] = new Entry(stream, time.GetTimestamp(), lifetime);
                 StartTimer();
                 return true;
             }
@@ -88,14 +88,15 @@ internal sealed class IdleStreams(TimeProvider time)
     public bool TryRelease(TunnelStream stream, out TimeSpan idle)
     {
         idle = TimeSpan.Zero;
+        Entry held;
         lock (_access)
         {
-            if (_held is null || !_held.Remove(stream, out var since))
+            if (_held is null || !_held.Remove(stream, out held))
                 return false;
-            idle = time.GetElapsedTime(since);
+            idle = time.GetElapsedTime(held.Since);
         }
 
-        if (IsUnused(stream))
+        if (idle < held.Lifetime && IsUnused(stream))
             return true;
         Dispose(stream);
         return false;
@@ -109,7 +110,7 @@ internal sealed class IdleStreams(TimeProvider time)
         {
             if (_held is { Count: > 0 })
             {
-                dropped = [.. _held.Keys.Where(static stream => stream.IsInputClosed)];
+                dropped = [.. _held.Keys.Where(stream => stream.IsInputClosed || time.GetElapsedTime(_held[stream].Since) >= _held[stream].Lifetime)];
                 foreach (var stream in dropped)
                     _held.Remove(stream);
             }
@@ -134,6 +135,13 @@ internal sealed class IdleStreams(TimeProvider time)
             Dispose(stream);
     }
 
+    /// <summary>Closes the streams that any client could rent.</summary>
+    public void Clear()
+    {
+        while (TryPop(StreamReuse.None, out var stream))
+            Dispose(stream);
+    }
+
     /// <summary>Closes all, and from now on whatever is returned.</summary>
     public void Close()
     {
@@ -144,8 +152,7 @@ internal sealed class IdleStreams(TimeProvider time)
             (held, _held) = (_held?.Keys.ToArray() ?? [], null);
         }
 
-        while (TryPop(StreamReuse.None, out var stream))
-            Dispose(stream);
+        Clear();
         foreach (var stream in held)
             Dispose(stream);
         Rest();

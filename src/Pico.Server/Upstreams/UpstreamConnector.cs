@@ -126,6 +126,9 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
             Ejected?.Invoke(upstream, error);
         }
 
+        // A full agent counts idle streams too, and they would keep its other endpoints out for a minute.
+        if (error == StreamError.TooManyStreams)
+            upstream.Idle.Clear();
         metrics.StreamRefused(error);
     }
 

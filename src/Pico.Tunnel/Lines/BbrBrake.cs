@@ -5,6 +5,7 @@ namespace Pico.Tunnel.Lines;
 /// BBR does not slow down when a router's queue overflows, and everybody else does. So once segments are lost behind a queue, the brake (1) lowers
 /// the limit in each step until the queue is gone, (2) goes back to a little less than the rate that made the queue, and (3) lets go, faster and faster.
 /// If the queue stays, it is not the tunnel's own. Then the brake (4) keeps its low limit, until another algorithm can take over gently.
+/// Nor is a queue the tunnel's own that comes back at ever lower rates. The brake (5) gives up then, before it has slowed the tunnel to a crawl.
 /// </summary>
 internal struct BbrBrake()
 {
@@ -25,15 +26,18 @@ internal struct BbrBrake()
     private const double Acceleration = 0.01;
     private const double MaxGrowth = 0.25;
 
+    private const int GreatestFall = 3;
+
     private uint _rateAtQueue;
+    private uint _bestRateAtQueue;
     private int _stepsWithQueue;
     private int _stepsWithoutQueue;
 
     /// <summary>In bytes per second.</summary>
     public uint Limit { get; private set; } = Off;
 
-    /// <summary>True if the queue has outlasted the brake, so other traffic keeps it full; and BBR has forgotten its former rate.</summary>
-    public readonly bool IsInVain => _stepsWithQueue >= StepsToDrain + StepsToForget;
+    /// <summary>True if other traffic makes the queue, and BBR has forgotten its former rate.</summary>
+    public readonly bool IsInVain => _stepsWithQueue >= StepsToDrain + StepsToForget || _rateAtQueue < _bestRateAtQueue / GreatestFall; // 4, 5
 
     /// <summary>A brake that begins to let go at <paramref name="limit"/>.</summary>
     public static BbrBrake From(double limit) => new() { Limit = Bounded(limit) };
@@ -53,6 +57,7 @@ internal struct BbrBrake()
         {
             if (_stepsWithQueue++ == 0)
                 Limit = _rateAtQueue = Bounded(Math.Min(Limit, rate));
+            _bestRateAtQueue = Math.Max(isHolding ? _bestRateAtQueue : 0, _rateAtQueue);
             (Limit, _stepsWithoutQueue) = (Bounded(Cut * Limit), 0); // 1
         }
         else if (_stepsWithQueue > 0)

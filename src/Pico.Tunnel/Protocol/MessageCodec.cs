@@ -38,7 +38,7 @@ internal static class MessageCodec
         public const byte Id = 1, Name = 2, Software = 3, Zone = 4, HeldNode = 5, AcceptsDuplicate = 6, IsMoving = 7, KnowsPolicies = 8;
         public const byte KnowsPrivacy = 9, IsDry = 10, KnowsDry = 11, ReturnsCredit = 12, CanResume = 13, Resumption = 14;
         public const byte ProbeInterval = 15, KnowsReclaim = 16, AcceptsLoneNode = 17, IsAlone = 18, AcceptsNewTunnel = 19, NotResumed = 20;
-        public const byte TakesDestinations = 21;
+        public const byte TakesDestinations = 21, CanWait = 22;
     }
 
     private static class ResumptionField
@@ -94,6 +94,7 @@ internal static class MessageCodec
         fields.Flag(HelloField.IsAlone, hello.IsAlone);
         fields.Flag(HelloField.AcceptsNewTunnel, hello.AcceptsNewTunnel);
         fields.Flag(HelloField.TakesDestinations, hello.TakesDestinations);
+        fields.Flag(HelloField.CanWait, hello.CanWait);
         Span<byte> inner = stackalloc byte[MaxNested];
         if (hello.Resumption is { } resumption)
             fields.Bytes(HelloField.Resumption, inner[..WriteResumption(inner, resumption)]);
@@ -137,6 +138,7 @@ internal static class MessageCodec
                 HelloField.AcceptsNewTunnel => hello with { AcceptsNewTunnel = fields.Flag() },
                 HelloField.NotResumed => hello with { NotResumed = ReadEnd(fields.Bytes(MaxNested)) },
                 HelloField.TakesDestinations => hello with { TakesDestinations = fields.Flag() },
+                HelloField.CanWait => hello with { CanWait = fields.Flag() },
                 _ => hello,
             };
         }

@@ -66,6 +66,9 @@ public sealed record TunnelHello
     /// <summary>From an agent that resumes: if the node cannot lead it to that tunnel, this HELLO asks for a new one.</summary>
     public bool AcceptsNewTunnel { get; init; }
 
+    /// <summary>With <see cref="AcceptsNewTunnel"/>: the old tunnel has nothing to lose, so a node that is still joining may answer when it is ready.</summary>
+    public bool CanWait { get; init; }
+
     /// <summary>From a node that answers <see cref="AcceptsNewTunnel"/> with a new tunnel: why it has not resumed the old one. Else null.</summary>
     public TunnelEnd? NotResumed { get; init; }
 

@@ -34,9 +34,12 @@ public sealed class PipedStream(TunnelStream stream, MemoryPool<byte> pool, Canc
     /// <inheritdoc/>
     public PipeWriter Output => _output.Writer;
 
+    /// <summary>After <see cref="RunAsync"/>, it ends when the stream has taken the server's last byte, or has broken.</summary>
+    public Task Sending { get; private set; } = Task.CompletedTask;
+
     /// <summary>
-    /// Moves bytes until the stream breaks, or until the server has written its last one and the peer has ended too. It also returns if the peer sends more
-    /// after the server's end. A silent peer is waited for: a reset could take the last bytes from a slow client.
+    /// Moves bytes until the stream breaks, or until the server has written its last one and the peer has ended too.
+    /// It also returns if the peer sends more after the server's end. A silent peer is waited for: a reset could take the last bytes from a slow client.
     /// </summary>
     /// <param name="countReceived">Gets the size of each piece that the peer has sent.</param>
     /// <param name="countSent">Gets the size of each piece that was sent to the peer.</param>
@@ -44,7 +47,7 @@ public sealed class PipedStream(TunnelStream stream, MemoryPool<byte> pool, Canc
     {
         // While the server does not read, the receiving loop waits for the pipe and would not see a reset.
         stream.OnBroken(static input => ((Pipe)input!).Writer.CancelPendingFlush(), _input);
-        return Task.WhenAll(ReceiveAsync(countReceived), SendAsync(countSent));
+        return Task.WhenAll(ReceiveAsync(countReceived), Sending = SendAsync(countSent));
     }
 
     /// <summary>Sends what the server has written so far, and nothing after that.</summary>

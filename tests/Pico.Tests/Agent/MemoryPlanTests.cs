@@ -34,11 +34,13 @@ public sealed class MemoryPlanTests
     }
 
     [Fact]
-    public void Machine_WithoutALimit_HasTheFullBudgets()
+    public void Machine_WithoutALimit_HasTheFullBudgets_AndCountsNoStreams()
     {
-        var plan = new MemoryPlan(1024 * MiB, IsLimited: false);
+        var plan = new MemoryPlan(256 * MiB, IsLimited: false);
+        var room = new StreamRoom(plan);
 
         Assert.Equal((20 * MiB, 20 * MiB, 4 * MiB), (plan.Windows, plan.Replay, plan.Reads));
+        Assert.All(Enumerable.Range(0, 10_000), _ => Assert.NotNull(room.TryTake(hasTls: true)));
     }
 
     [Fact]

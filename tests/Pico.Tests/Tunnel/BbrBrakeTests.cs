@@ -49,6 +49,21 @@ public sealed class BbrBrakeTests
         Assert.True(_brake.IsInVain);
     }
 
+    [Theory]
+    [InlineData(1, 4)]
+    [InlineData(3, 6)]
+    [InlineData(6, 10)]
+    public void Brake_BesideAQueueThatComesAndGoes_GivesUpBeforeTheTunnelCrawls(int stepsWithQueue, int period)
+    {
+        for (var step = 0; !_brake.IsInVain; step++)
+        {
+            Assert.InRange(step, 0, 1000);
+            _brake.Record(Math.Min(Rate, _brake.Limit), hasQueue: step % period < stepsWithQueue, hasLoss: step == 0);
+        }
+
+        Assert.InRange(_brake.Limit, Rate / 5, Rate / 3);
+    }
+
     [Fact]
     public void Limit_OfALineThatHasBecomeFaster_FollowsAndEnds()
     {

@@ -63,7 +63,7 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
     /// </summary>
     public ProxyError TryEnter(EndpointUpstreams endpoint, ConnectionClient? connection, IPAddress? forwarded, DoorPass? pass, out RequestPermit permit)
     {
-        var error = limits.TryEnter(endpoint, connection, forwarded, out permit, LimitOf(pass?.Token));
+        var error = limits.TryEnter(endpoint, connection, forwarded, out permit, pass?.Limit);
         return error == ProxyError.Overloaded && pass is not null ? ProxyError.RateLimited : error;
     }
 

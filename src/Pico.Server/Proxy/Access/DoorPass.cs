@@ -1,4 +1,5 @@
 using Pico.Server.Auth;
+using Pico.Server.Limits;
 
 namespace Pico.Server.Proxy.Access;
 
@@ -11,6 +12,9 @@ namespace Pico.Server.Proxy.Access;
 /// <param name="Destination">For a plain request, the host and port of its URL. Only such a request can go to a TCP endpoint.</param>
 internal sealed record DoorPass(string EndpointId, VerifiedToken Token, string? Destination = null)
 {
+    /// <summary>The limits that the token carries; null if it has none.</summary>
+    public JobLimit? Limit { get; } = ClientAccess.LimitOf(Token);
+
     /// <summary>Equal for two requests only if they have the same login and destination, so that one stream may serve both.</summary>
     public string StreamKey => $"{Token.Fingerprint} {Destination}";
 }

@@ -57,11 +57,7 @@ internal sealed class ConnectionWork(ConnectionContext connection)
     }
 
     /// <summary>For how long the looks have found only long HTTP streams that carry nothing. Always zero where the kernel counts no bytes.</summary>
-    public TimeSpan Look(TimeSpan now)
-    {
-        var socket = _speaksHttp && !EndsByItself ? connection.Features.Get<IConnectionSocketFeature>()?.Socket : null;
-        return _idle.Look(socket is null ? null : TcpState.CountBytes(socket), now);
-    }
+    public TimeSpan Look(TimeSpan now) => _idle.Look(_speaksHttp && !EndsByItself ? CountBytes() : null, now);
 
     /// <summary>The connection has ended.</summary>
     public void RecordClosed()
@@ -84,4 +80,9 @@ internal sealed class ConnectionWork(ConnectionContext connection)
         connection.Abort(new ConnectionAbortedException(reason));
         _onCut?.Invoke();
     }
+
+    private long? CountBytes() =>
+        connection.Features.Get<StreamConnection>() is { Bytes: var bytes } ? bytes.In + bytes.Out
+        : connection.Features.Get<IConnectionSocketFeature>()?.Socket is { } socket ? TcpState.CountBytes(socket)
+        : null;
 }

@@ -37,7 +37,9 @@ internal sealed class HandoverListener : IConnectionListenerFactory, IConnection
     {
         try
         {
-            await _waiting.Writer.WriteAsync(connection, cancellationToken);
+            // A client that has half-closed has cancelled the token, and still wants its answer.
+            if (!_waiting.Writer.TryWrite(connection))
+                await _waiting.Writer.WriteAsync(connection, cancellationToken);
             return true;
         }
         catch (Exception e) when (e is ChannelClosedException or OperationCanceledException)

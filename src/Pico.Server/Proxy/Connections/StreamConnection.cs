@@ -11,6 +11,9 @@ namespace Pico.Server.Proxy.Connections;
 /// <summary>A stream of a <c>forward</c> client as a connection, so that the node can read HTTP from it. A feature of itself.</summary>
 internal sealed class StreamConnection : DefaultConnectionContext, IMemoryPoolFeature
 {
+    /// <summary>A pool does not look at its idle connections, so it would answer the node's close only at its next request.</summary>
+    private static readonly TimeSpan TimeToClose = TimeSpan.FromSeconds(5);
+
     private readonly TunnelStream _stream;
     private readonly PipedStream _pipes;
     private long _received;
@@ -34,13 +37,14 @@ internal sealed class StreamConnection : DefaultConnectionContext, IMemoryPoolFe
     /// <summary>The bytes that the client has sent, and those that it was sent.</summary>
     public (long In, long Out) Bytes => (Volatile.Read(ref _received), _stream.Written);
 
-    /// <summary>Moves bytes until <paramref name="serving"/> has ended, and the client has its last bytes or has had <paramref name="patience"/> for them.</summary>
+    /// <summary>Moves bytes until <paramref name="serving"/> has ended, and the last ones are sent or <paramref name="patience"/> is over.</summary>
     public async Task RunAsync(Task serving, TimeSpan patience, TimeProvider time)
     {
         var moving = _pipes.RunAsync(bytes => Interlocked.Add(ref _received, bytes), static _ => { });
         await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _pipes.CompleteAsync();
-        await moving.WaitAsync(patience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _pipes.Sending.WaitAsync(patience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await moving.WaitAsync(TimeToClose, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stream.Abort(StreamError.ServiceReset); // with this error, forward still delivers what it has got
         await moving;
         await serving;

@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
+using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Observing;
 using Pico.Server.Proxy;
@@ -30,8 +31,10 @@ internal sealed record HttpCaller(TcpCaller Caller, EndpointUpstreams Endpoint, 
 /// </summary>
 internal sealed class HttpEntrance(RouteTable routes, ClientAccess access, OpenConnections open, RequestObserver observer, TimeProvider time)
 {
-    /// <summary>How long a client of <c>forward</c> has to take its last response and close, after the node has ended its connection.</summary>
+    /// <summary>How long a client of <c>forward</c> has to take its last response, after the node has ended its connection.</summary>
     private static readonly TimeSpan LastBytes = TimeSpan.FromMinutes(5);
+
+    private static readonly TimeSpan LongestTimer = TimeSpan.FromDays(49);
 
     /// <summary>Where the connections reach Kestrel.</summary>
     public HandoverListener Listener { get; } = new() { EndPoint = HandoverEndPoint.Door };
@@ -57,7 +60,8 @@ internal sealed class HttpEntrance(RouteTable routes, ClientAccess access, OpenC
         return Listener.RunAsync(connection); // 2
 
         // The kernel counts anyway, so requests pay nothing for it. A closed socket tells nothing any more.
-        (long, long) Count() => TcpState.TryGetAcknowledged(socket, out var sent, out _) && TcpState.CountBytes(socket) is { } all ? last = (all - sent, sent) : last;
+        (long, long) Count() =>
+            TcpState.TryGetAcknowledged(socket, out var sent, out _) && TcpState.CountBytes(socket) is { } all ? last = (all - sent, sent) : last;
     }
 
     /// <summary>Serves an accepted stream of <c>forward</c> to its end.</summary>
@@ -76,7 +80,9 @@ internal sealed class HttpEntrance(RouteTable routes, ClientAccess access, OpenC
         connection.RemoteEndPoint = caller.SureAddress is { } address ? new IPEndPoint(address, caller.Peer?.Port ?? 0) : null;
         connection.Features.Set(new DoorPass(endpoint.EndpointId, caller.Token!));
         var (watch, work) = (caller.Observe(observer), connection.Features.GetRequiredFeature<ConnectionWork>());
-        using var permission = access.Streams.NeedsWatch(caller.Token) ? access.Streams.Watch(cause => work.Cut("The permission was withdrawn.", cause)) : null;
+        using var permission = access.Streams.NeedsWatch(caller.Token)
+            ? access.Streams.Watch(cause => work.Cut("The permission was withdrawn.", cause))
+            : null;
         using var over = new CancellationTokenSource();
         try
         {
@@ -84,6 +90,7 @@ internal sealed class HttpEntrance(RouteTable routes, ClientAccess access, OpenC
             if (permission?.Follow(endpoint.EndpointId) == false)
                 return;
             using var listed = open.Add(endpoint.EndpointId, caller, countBytes!);
+            using var expiry = CloseAtExpiry(connection, caller.Token!);
             _ = CloseWhenUnservedAsync(connection, endpoint, over.Token);
             await next(connection); // 4
         }
@@ -97,6 +104,15 @@ internal sealed class HttpEntrance(RouteTable routes, ClientAccess access, OpenC
             watch?.Explain(cause);
             watch?.End(endpoint.EndpointId, status: 0, cause == EndCause.None ? ProxyError.None : ProxyError.ClientGone);
         }
+    }
+
+    // The proxy port would refuse the next request. So running ones finish, and the client has to log in again.
+    private ITimer? CloseAtExpiry(ConnectionContext connection, VerifiedToken token)
+    {
+        if (token.Expires - time.GetUtcNow() + token.ClockSkew is not { } left || left > LongestTimer)
+            return null;
+        var lifetime = connection.Features.Get<IConnectionLifetimeNotificationFeature>();
+        return time.CreateTimer(_ => lifetime?.RequestClose(), null, left > TimeSpan.Zero ? left : TimeSpan.Zero, Timeout.InfiniteTimeSpan);
     }
 
     // Only the tunnel's node knows why an endpoint's agents are gone, and it can end only a running request. An idle connection is simply asked to close.

@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Errors;
-using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Connections;

@@ -13,7 +13,7 @@ namespace Pico.Server.Upstreams.Tunnels;
 /// <summary>
 /// Leads a connection that resumes to its tunnel: (1) at this node, or (2) over the peer link to the node that has it.
 /// The agent has shown a valid credential. The tunnel keeps the rights of its first one, and no limit counts it a second time.
-/// (3) An agent that would take a new tunnel instead waits a moment at a node that is still joining. That node knows neither which nodes are gone,
+/// (3) An agent that has nothing to save waits a moment at a node that is still joining. That node knows neither which nodes are gone,
 /// nor whether it is alone, so each answer would cost the agent another handshake.
 /// </summary>
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "It has no timer and is linked to nothing.")]
@@ -72,7 +72,7 @@ internal sealed partial class ResumeRouter
     {
         var nodeId = agent.Resumption!.Node;
         using var timeout = new CancellationTokenSource(LinkTimeout, _time);
-        var mayWait = agent.AcceptsNewTunnel && !_lifecycle.TakesClients.IsCompleted;
+        var mayWait = agent is { AcceptsNewTunnel: true, CanWait: true } && !_lifecycle.TakesClients.IsCompleted;
         var found = await OpenAsync(nodeId, address, timeout.Token);
         if (found.Stream is not null || !mayWait)
             return found;

@@ -28,12 +28,13 @@ public sealed class DestinationTroubleTests : IDisposable
     [InlineData("db.corp.:PORT", "db.corp.", "db.corp.")]
     [InlineData("db.corp.:PORT", "DB.corp", "db.corp.")]
     [InlineData("*.corp.:PORT", "db.corp", "db.corp.")]
-    [InlineData("db.corp:PORT", "db.corp.", "db.corp.")]
+    [InlineData("db.corp:PORT", "db.corp.", "db.corp")]
+    [InlineData("other.corp:PORT", "db.corp.", "db.corp.")]
     [InlineData("db.corp:PORT", "db.corp", "db.corp")]
     [InlineData("db.corp.:PORT+*.corp:PORT", "db.corp", "db.corp")]
     [InlineData("db.corp.:PORT+db.corp:1", "db.corp", "db.corp.")]
     [InlineData("other.corp.:PORT", "db.corp", "db.corp")]
-    public async Task Name_WithAFinalDotInTheRuleOrTheRequest_IsLookedUpWithoutSearchDomains(string rules, string name, string expected)
+    public async Task Name_WithAFinalDotInItsRule_IsLookedUpWithoutSearchDomains(string rules, string name, string expected)
     {
         var asked = new List<string>();
         _resolve = written =>

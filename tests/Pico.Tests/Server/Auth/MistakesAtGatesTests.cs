@@ -97,6 +97,7 @@ public sealed class MistakesAtGatesTests : IDisposable
         var result = await gate.VerifyAsync($"Bearer {Sign(claims)}", Stop);
 
         Assert.Equal(failure, result.IsValid ? null : result.Failure);
+        Assert.Contains(Warnings, warning => warning.Contains("is another spelling", StringComparison.Ordinal));
     }
 
     [Theory(Timeout = 120_000)]
@@ -121,6 +122,21 @@ public sealed class MistakesAtGatesTests : IDisposable
         string[] fingerprints = [CustomerSecret.Fingerprint(CustomerSecret.Hash("one")), CustomerSecret.Fingerprint(CustomerSecret.Hash("two"))];
 
         Assert.Superset(fingerprints.ToHashSet(), Assert.Single(RevokedReader.Read(string.Join(", ", fingerprints))).Names.ToHashSet());
+    }
+
+    [Theory]
+    [InlineData(" replaced by ")]
+    [InlineData("# now ")]
+    [InlineData(" -> ")]
+    public void Line_WhoseRemarkNamesASecondHash_RevokesOnlyTheFirst_AndIsDoubted(string remark)
+    {
+        var (old, current) = (CustomerSecret.Fingerprint(CustomerSecret.Hash("one")), CustomerSecret.Fingerprint(CustomerSecret.Hash("two")));
+
+        var line = Assert.Single(RevokedReader.Read(old + remark + current));
+
+        Assert.Contains(old, line.Names);
+        Assert.DoesNotContain(current, line.Names);
+        Assert.Contains("only its first hash", line.Doubt, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -155,7 +171,7 @@ public sealed class MistakesAtGatesTests : IDisposable
         var encoding = Encoding.GetEncoding(first);
         await using var gate = await StartAsync([.. encoding.Preamble, .. encoding.GetBytes("other\r\n"), .. Encoding.GetEncoding(second).GetBytes(added)]);
 
-        Assert.Equal(isBroken, gate.Revoked.FileError?.StartsWith("line 2 revokes nothing, since it cannot be decoded", StringComparison.Ordinal) == true);
+        Assert.Equal(isBroken, gate.Revoked.FileError?.StartsWith("line 2 may miss its token, since it cannot be decoded", StringComparison.Ordinal) == true);
         Assert.Equal(isBroken, Warnings.Length > 0);
         Assert.Equal(TokenFailure.Revoked, (await gate.VerifyAsync($"Bearer {Sign("""{"sub": "other"}""")}", Stop)).Failure);
     }

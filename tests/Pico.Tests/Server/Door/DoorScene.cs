@@ -86,7 +86,7 @@ internal sealed class DoorScene : IAsyncDisposable
     }
 
     /// <summary>A token for an hour that fits a SOCKS5 password. Without <paramref name="endpoint"/> it has no claim for endpoints.</summary>
-    public string Token(string? endpoint, string subject = "ann", bool cutOff = false, int? maxStreams = null, int? rateLimit = null)
+    public string Token(string? endpoint, string subject = "ann", bool cutOff = false, int? maxStreams = null, int? rateLimit = null, int seconds = 3600)
     {
         var pico = new Dictionary<string, object>();
         if (endpoint is not null)
@@ -97,7 +97,7 @@ internal sealed class DoorScene : IAsyncDisposable
             pico["maxStreams"] = maxStreams;
         if (rateLimit is not null)
             pico["rateLimit"] = rateLimit;
-        var payload = JsonSerializer.Serialize(new { sub = subject, exp = Date.GetUtcNow().AddHours(1).ToUnixTimeSeconds(), pico });
+        var payload = JsonSerializer.Serialize(new { sub = subject, exp = Date.GetUtcNow().AddSeconds(seconds).ToUnixTimeSeconds(), pico });
         var credentials = new SigningCredentials(TokenMint.SigningKey("ES256"), "ES256") { CryptoProviderFactory = new() { CacheSignatureProviders = false } };
         return new JsonWebTokenHandler { SetDefaultTimesOnTokenCreation = false }.CreateToken(payload, credentials);
     }

@@ -166,9 +166,40 @@ public sealed class HttpEntranceTests : IAsyncDisposable
         var stopping = scene.Server.Server.StopAsync(Stop);
 
         Assert.EndsWith("wiki", await client.ReadToEndAsync(), StringComparison.Ordinal);
-        await client.DisposeAsync();
-        await stopping;
+        await stopping; // a pool does not close its side
         await scene.Log.WaitForAsync("everything was finished", DoorScene.Patience);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(Connect)]
+    [InlineData(Forward)]
+    public async Task Connection_WhoseTokenExpires_IsClosed(string entrance)
+    {
+        await using var scene = await DoorScene.StartAsync(o => o.Proxy.Auth.ClockSkew = TimeSpan.Zero);
+        await using var wiki = await Wiki.StartAsync("wiki");
+        await scene.AddCustomerAsync("acme", address: $"http://{wiki.Address}");
+        await using var client = new DoorCaller(await OpenAsync(scene, entrance, scene.Token("acme-net", seconds: 3)));
+
+        await client.SendAsync("GET / HTTP/1.1\r\nHost: wiki.corp\r\n\r\n");
+
+        Assert.EndsWith("wiki", await client.ReadToEndAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task ForwardClient_HasNoMoreStreamsThanAClientMayHaveConnections()
+    {
+        await using var scene = await DoorScene.StartAsync(o => o.Proxy.Limits.ConnectionsPerClient = 2);
+        await using var wiki = await Wiki.StartAsync("wiki");
+        await scene.AddCustomerAsync("acme", address: $"http://{wiki.Address}");
+        await using var forward = await TestAgent.ConnectAsync(scene.Server.Server.ProxyAddress, path: "/pico/v1/forward", token: scene.Token("acme-net"));
+
+        foreach (var outcome in new[] { "200", "429" })
+        {
+            var client = new DoorCaller((await forward.Tunnel.OpenAsync(AcmeNet, Stop)).AsStream());
+            _clients.Add(client);
+            await client.SendAsync("GET / HTTP/1.1\r\nHost: wiki.corp\r\n\r\n");
+            Assert.StartsWith(outcome, await WaysIn.ReadOutcomeAsync(client), StringComparison.Ordinal);
+        }
     }
 
     public async ValueTask DisposeAsync()

@@ -96,6 +96,24 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 180_000)]
+    public async Task Node_ThatIsAboutToBeReady_AnswersATunnelWithARequestAtOnce_AndDoesNotCallItGone()
+    {
+        await using var own = await StartServerAsync(time: new TestClock(TimeProvider.System.GetUtcNow())); // it waits for ever
+        using var balancer = new TestBalancer(own.Server.UpstreamAddress);
+        await using var agent = await StartAgentAsync(balancer, own);
+        await using var fresh = await StartServerAsync(options => JoinNobody(options, []), new TestClock(TimeProvider.System.GetUtcNow()));
+        var posting = PostAsync(own, "/held");
+        await _arrived.Task.WaitAsync(Cancel);
+
+        await MoveAsync(balancer, fresh);
+        balancer.Target = own.Server.UpstreamAddress;
+        await _clock.ElapseAsync(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(100));
+        _released.SetResult();
+
+        Assert.Equal(HttpStatusCode.OK, await posting);
+    }
+
+    [Fact(Timeout = 180_000)]
     public async Task Node_ThatCannotJoin_OpensANewTunnel_AndTheOldOneKeepsItsRequest()
     {
         await using var own = await StartServerAsync(time: new TestClock(TimeProvider.System.GetUtcNow())); // it waits for ever

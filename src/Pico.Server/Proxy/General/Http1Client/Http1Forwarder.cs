@@ -62,11 +62,13 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
         {
             var trace = watch?.BeginUpstream(endpoint.EndpointId) ?? default;
             ConnectResult connected = default;
-            var isOwn = !repeats && own.IsUsed && own.TryRent(endpoint, authenticates, !HttpProtocol.IsHttp2(context.Request.Protocol), out connected, key);
+            var reuse = ExchangeRules.ReuseFor(kind, repeats);
+            var (oneAtATime, onlyRecent) = (!HttpProtocol.IsHttp2(context.Request.Protocol), key is not null && reuse == StreamReuse.Recent);
+            var isOwn = !repeats && own.IsUsed && own.TryRent(endpoint, authenticates, oneAtATime, out connected, key, onlyRecent);
             if (!isOwn)
             {
                 connected = job is null // 2
-                    ? await connector.ConnectAsync(destination, ExchangeRules.ReuseFor(kind, repeats), client, trace, context.RequestAborted)
+                    ? await connector.ConnectAsync(destination, reuse, client, trace, context.RequestAborted)
                     : await connector.ConnectRawAsync(destination, job, trace, context.RequestAborted, context.RequestAborted);
             }
 
@@ -113,7 +115,8 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
             if (!ExchangeRules.MayRepeat(facts) || (framing.HasBody() && !sent.IsWhole))
             {
                 sent.End();
-                return result with { Outcome = ExchangeRules.Judge(facts), Detail = trouble ?? result.Detail, HeadAt = clock.AnsweredAt, StreamError = streamError };
+                var outcome = ExchangeRules.Judge(facts);
+                return result with { Outcome = outcome, Detail = trouble ?? result.Detail, HeadAt = clock.AnsweredAt, StreamError = streamError };
             }
 
             metrics.Retried();
