@@ -6,7 +6,9 @@ namespace Pico.Tunnel;
 /// <summary>What the tunnel's owner needs to choose it for a stream, and to open one.</summary>
 public sealed partial class TunnelConnection
 {
-    /// <summary>What the open streams break with when the tunnel ends. An owner that ends it on purpose sets this first, so that their users learn why.</summary>
+    /// <summary>
+    /// What the open streams break with when the tunnel ends. An owner that ends it on purpose sets this first, so that their users learn why.
+    /// </summary>
     public StreamError BreaksStreamsWith { get; set; } = StreamError.TunnelLost;
 
     /// <summary>A round trip of this length is a reason for time-outs.</summary>

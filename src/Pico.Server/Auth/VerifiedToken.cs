@@ -44,10 +44,14 @@ internal sealed record VerifiedToken
     /// <summary>Its ServiceAccount as <c>namespace/name</c>, never shortened; empty for other tokens.</summary>
     public string Account { get; init; } = "";
 
-    /// <summary>The claim <c>pico.maxStreams</c>: requests and connections at once, through an agent's tunnel or of a job; null: no limit of the token's own.</summary>
+    /// <summary>
+    /// The claim <c>pico.maxStreams</c>: requests and connections at once, through an agent's tunnel or of a job; null: no limit of the token's own.
+    /// </summary>
     public int? MaxStreams { get; init; }
 
-    /// <summary>The claim <c>pico.rateLimit</c>: requests and connections per second, through an agent's tunnel or of a job; null: no limit of the token's own.</summary>
+    /// <summary>
+    /// The claim <c>pico.rateLimit</c>: requests and connections per second, through an agent's tunnel or of a job; null: no limit of the token's own.
+    /// </summary>
     public int? RateLimit { get; init; }
 
     /// <summary>What its author should change in its claims (<see cref="ClaimReading.Warnings"/>).</summary>

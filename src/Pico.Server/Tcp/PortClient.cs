@@ -74,7 +74,9 @@ internal sealed class PortClient
         return Task.CompletedTask;
     }
 
-    /// <summary>Tells a client that has sent a request that its connection is open. If that fails, the connection is aborted, and its next user ends at once.</summary>
+    /// <summary>
+    /// Tells a client that has sent a request that its connection is open. If that fails, the connection is aborted, and its next user ends at once.
+    /// </summary>
     public async Task AcceptAsync()
     {
         if (_proxy is null)

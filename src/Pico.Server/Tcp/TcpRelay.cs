@@ -103,7 +103,8 @@ internal sealed partial class TcpRelay(
                 if (end == StreamError.None)
                     return;
                 LogBroken(upstream.EndpointId, end);
-                relayed.Watch?.Explain(end == StreamError.Draining ? EndCause.NodeStopped : ExchangeRules.FindCause(permission, stream.Error, relayed.Caller.Work));
+                relayed.Watch?.Explain(
+                    end == StreamError.Draining ? EndCause.NodeStopped : ExchangeRules.FindCause(permission, stream.Error, relayed.Caller.Work));
             }
         }
         finally

@@ -33,7 +33,9 @@ internal sealed class RawConnections(TimeProvider time)
     /// <summary>How many the drain has closed although they were in use.</summary>
     public int ClosedInUse { get; private set; }
 
-    /// <summary>As <see cref="StreamSplice.RunAsync"/>, for a connection that a drain may close. The result is <see cref="StreamError.Draining"/> then.</summary>
+    /// <summary>
+    /// As <see cref="StreamSplice.RunAsync"/>, for a connection that a drain may close. The result is <see cref="StreamError.Draining"/> then.
+    /// </summary>
     public async Task<StreamError> SpliceAsync(SpliceEnd client, SpliceEnd service, TimeSpan idleTimeout, SpliceBytes bytes, CancellationToken cancellationToken)
     {
         var connection = new Connection(client, service, bytes);

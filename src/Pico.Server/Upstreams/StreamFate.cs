@@ -12,6 +12,8 @@ internal enum StreamFate : byte
     /// <summary>It is kept for this client alone.</summary>
     KeepForClient,
 
-    /// <summary>It is closed in the middle of a login. The client's next step must go to no other connection, where it would count as a wrong password.</summary>
+    /// <summary>
+    /// It is closed in the middle of a login. The client's next step must go to no other connection, where it would count as a wrong password.
+    /// </summary>
     LoseHandshake,
 }

@@ -13,7 +13,8 @@ namespace Pico.Tunnel.Streams;
 /// (3) The peer's end or reset closes the connection. (4) The server's end becomes a half-close after the last byte.
 /// </summary>
 /// <remarks>
-/// The server cannot read the stream's own buffers. A stream gives window only for consumed bytes, and a parser may look at a whole body before it consumes any.
+/// The server cannot read the stream's own buffers.
+/// A stream gives window only for consumed bytes, and a parser may look at a whole body before it consumes any.
 /// </remarks>
 /// <param name="stream">The stream.</param>
 /// <param name="pool">Where the pipes get their buffers. An empty pipe holds none.</param>

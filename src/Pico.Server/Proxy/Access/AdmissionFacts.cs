@@ -38,7 +38,9 @@ internal ref struct AdmissionFacts
     /// <summary>The client is at one of the endpoint's own ports.</summary>
     public bool IsAtOwnPort { get; set; }
 
-    /// <summary>What the request has passed the door or <c>forward</c> with; null if it has not. <see cref="Name"/> and <see cref="Token"/> are then the pass's.</summary>
+    /// <summary>
+    /// What the request has passed the door or <c>forward</c> with; null if it has not. <see cref="Name"/> and <see cref="Token"/> are then the pass's.
+    /// </summary>
     public DoorPass? Pass { get; set; }
 
     /// <summary>

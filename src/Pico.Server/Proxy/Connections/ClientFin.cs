@@ -33,7 +33,9 @@ internal sealed class ClientFin(TimeProvider time)
         PassOnIfLate();
     }
 
-    /// <summary>A request's head was read at the timestamp <paramref name="now"/>. <paramref name="isWhole"/>: nothing more of the request is to come.</summary>
+    /// <summary>
+    /// A request's head was read at the timestamp <paramref name="now"/>. <paramref name="isWhole"/>: nothing more of the request is to come.
+    /// </summary>
     public void BeginRequest(long now, bool isWhole)
     {
         Volatile.Write(ref _service, null);
@@ -46,7 +48,9 @@ internal sealed class ClientFin(TimeProvider time)
     /// <summary>The same for a service that speaks HTTP/2, which has no half-close after a request. A late FIN calls <paramref name="cancel"/>.</summary>
     public void PassTo(Action cancel) => Follow(cancel);
 
-    /// <summary>The exchange is over. Gives <see cref="HasClientLeft"/>. If that is false, the stream will not be touched, and may serve another client.</summary>
+    /// <summary>
+    /// The exchange is over. Gives <see cref="HasClientLeft"/>. If that is false, the stream will not be touched, and may serve another client.
+    /// </summary>
     public bool Release()
     {
         // The exchange is a fence, as in Record: either that sees no stream, or this sees the FIN.

@@ -104,7 +104,8 @@ internal static class ProblemTexts
             "The endpoint's service has sent the request back to the endpoint, again and again. Check the address that the agent forwards to: it must be the service's own, "
             + "not the proxy port of Pico or of something that leads there.",
         ProxyError.RateLimited =>
-            "The client, its token, or all clients of the endpoint together sent more requests than allowed, or have too many open. Wait as long as Retry-After says, "
+            "The client, its token, or all clients of the endpoint together sent more requests than allowed, or have too many open. "
+            + "Wait as long as Retry-After says, "
             + "then send the request again.",
         ProxyError.Overloaded =>
             "A limit on streams or connections is reached, or the node is draining. Send the request again after a moment.",

@@ -46,7 +46,11 @@ internal static class DoorRequest
 
         // The node would send what is meant to be encrypted in clear.
         if (!OriginTarget.IsPlainHttp(context))
-            return new(ProxyError.BadRequest, EndpointPolicy.None, Token: TokenResult.Valid(login.Token!)) { Problem = ProblemCase.MissesDoor, Note = login.Note };
+            return new(ProxyError.BadRequest, EndpointPolicy.None, Token: TokenResult.Valid(login.Token!))
+            {
+                Problem = ProblemCase.MissesDoor,
+                Note = login.Note,
+            };
 
         context.Features.Set(new DoorPass(login.Endpoint.ToLowerInvariant(), login.Token!, DestinationOf(headers.Host.ToString())));
         context.Features.Set(context.Features.Get<ForwardedHop>()?.WithoutTls()); // the service must go by the URL's scheme, and not by the proxy's

@@ -324,7 +324,9 @@ internal sealed partial class Http1Connection
         _pump.Start(_stream, mayRepeat ? _sent : null);
     }
 
-    /// <summary>Collects the facts of a try whose response has ended with <paramref name="step"/>. No time-out or FIN touches a clean stream after that.</summary>
+    /// <summary>
+    /// Collects the facts of a try whose response has ended with <paramref name="step"/>. No time-out or FIN touches a clean stream after that.
+    /// </summary>
     private ExchangeFacts EndTry(RequestKind kind, RelayStep step, in ConnectResult found)
     {
         var isWhole = step == RelayStep.Done && _slot.TryEnd() && _intake.Body.IsComplete && _pumpEnd == ProxyError.None && !_pump.HasDiscarded;

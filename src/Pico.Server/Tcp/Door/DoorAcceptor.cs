@@ -23,7 +23,8 @@ namespace Pico.Server.Tcp.Door;
 /// (<see cref="HttpEntrance"/>).
 /// </summary>
 internal sealed partial class DoorAcceptor(
-    TcpRelay relay, HttpEntrance http, ClientAccess access, ProxyOptions options, NodeLifecycle lifecycle, TimeProvider time, ILogger<DoorAcceptor> logger) : IDoor
+    TcpRelay relay, HttpEntrance http, ClientAccess access, ProxyOptions options, NodeLifecycle lifecycle, TimeProvider time,
+    ILogger<DoorAcceptor> logger) : IDoor
 {
     /// <summary>How many connections that are over a limit may be waited for at once, to learn what they speak.</summary>
     private const int MaxOverLimit = 64;

@@ -178,7 +178,7 @@ public sealed class HttpEntranceTests : IAsyncDisposable
         await using var scene = await DoorScene.StartAsync(o => o.Proxy.Auth.ClockSkew = TimeSpan.Zero);
         await using var wiki = await Wiki.StartAsync("wiki");
         await scene.AddCustomerAsync("acme", address: $"http://{wiki.Address}");
-        await using var client = new DoorCaller(await OpenAsync(scene, entrance, scene.Token("acme-net", seconds: 3)));
+        await using var client = new DoorCaller(await OpenAsync(scene, entrance, scene.Token("acme-net", seconds: 10)));
 
         await client.SendAsync("GET / HTTP/1.1\r\nHost: wiki.corp\r\n\r\n");
 

@@ -56,7 +56,8 @@ internal sealed class H2cTransformer(RequestBody? body, ExchangeClock clock, Req
             return false;
         clock.Answered();
         if (SizeOf(proxyResponse) > maxHeadSize)
-            throw new HttpIOException(HttpRequestError.ConfigurationLimitExceeded, $"The response's head has more than {maxHeadSize} bytes (proxy.max-response-head-size).");
+            throw new HttpIOException(
+                HttpRequestError.ConfigurationLimitExceeded, $"The response's head has more than {maxHeadSize} bytes (proxy.max-response-head-size).");
         await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken);
         EndToEndFields.Copy(proxyResponse, httpContext.Response.Headers);
         if (!ProxyErrors.IsKept(httpContext.Response.StatusCode, Encoding.Latin1.GetBytes(httpContext.Response.Headers[ProxyErrors.HeaderName].ToString())))
