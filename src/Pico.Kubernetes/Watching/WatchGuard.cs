@@ -37,8 +37,9 @@ internal sealed class WatchGuard : IDisposable
         await _on.CancelAsync();
         while (true)
         {
-            var (resource, provedAt) = _proofs.Values.DefaultIfEmpty((Resource: "", At: time.GetTimestamp())).MinBy(static proof => proof.At);
-            var left = Limit - time.GetElapsedTime(Math.Max(provedAt, began));
+            var now = time.GetTimestamp(); // first: if this thread is held up, the proofs must not seem older than they are
+            var (resource, provedAt) = _proofs.Values.DefaultIfEmpty((Resource: "", At: now)).MinBy(static proof => proof.At);
+            var left = Limit - time.GetElapsedTime(Math.Max(provedAt, began), now);
             if (left <= TimeSpan.Zero)
                 return $"its watch of {resource} in the Kubernetes API has failed for {Limit.TotalMinutes:0} minutes";
             await Task.Delay(left, time, cancellationToken);

@@ -28,7 +28,8 @@ public sealed class FirstNodeTests
 
         await second.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == 2);
         await first.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == 2 && s.Endpoints.Any(e => e.Id == "web"));
-        Assert.Contains("pico_cluster_peers", await MetricsAsync(first), StringComparison.Ordinal);
+        // The exporter repeats its last answer for a moment.
+        await Eventually.TrueAsync(async () => (await MetricsAsync(first)).Contains("pico_cluster_peers", StringComparison.Ordinal));
         var warning = Assert.Single(log.Messages, m => m.Message.Contains("has joined without a gossip key", StringComparison.Ordinal)).Message;
         Assert.Contains("second", warning, StringComparison.Ordinal);
         Assert.Contains(KeyCommand, warning, StringComparison.Ordinal);

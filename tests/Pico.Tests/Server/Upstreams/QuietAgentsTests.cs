@@ -26,7 +26,7 @@ public sealed class QuietAgentsTests : IDisposable
     [Theory(Timeout = 180_000)]
     [InlineData("node-1")]
     [InlineData("another-name")]
-    public async Task Agent_AtALoneNode_DialsTwiceAtItsStart_AndFourTimesAfterTheNodesCrash(string nextNodeId)
+    public async Task Agent_AtALoneNode_DialsTwiceAtItsStart_AndTwiceAfterTheNodesCrash(string nextNodeId)
     {
         await using var first = await TestServer.StartAsync();
         await using var next = await TestServer.StartAsync(options => options.NodeId = nextNodeId);
@@ -39,7 +39,7 @@ public sealed class QuietAgentsTests : IDisposable
         balancer.Cut();
 
         await next.StatusAsync(status => status.Tunnels.Count == 2);
-        Assert.Equal(2 + 4, balancer.Passed);
+        Assert.Equal(2 + 2, balancer.Passed);
     }
 
     [Fact(Timeout = 180_000)]
