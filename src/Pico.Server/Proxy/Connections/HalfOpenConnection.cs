@@ -27,6 +27,7 @@ internal sealed class HalfOpenConnection : LentConnection
     {
         _time = time;
         Fin = new ClientFin(time);
+        Transport = new DuplexPipe(new LateEndReader(inner.Transport.Input), inner.Transport.Output);
         ConnectionClosed = _closed.Token;
         Features.Set(this);
         _ended = inner.ConnectionClosed.UnsafeRegister(static state => ((HalfOpenConnection)state!).OnEnded(), this);
