@@ -46,7 +46,9 @@ public static class AgentVerb
     private static async Task<int> RunAsync(AgentSettings settings, VerbContext context)
     {
         // Before any thread starts. An endpoint or a proxy that needs the system's authorities later still gets them.
-        if (OwnsProcess && !settings.Agent.ServerTls.TrustsSystem && !settings.Agent.Endpoints.Any(endpoint => endpoint.Tls is { TrustsSystem: true }))
+        // The agent's own certificate may need an issuer from there, and nothing would show that.
+        var needsNone = settings.Agent.ServerTls is { TrustsSystem: false, CertificateFile: "" };
+        if (OwnsProcess && needsNone && !settings.Agent.Endpoints.Any(endpoint => endpoint.Tls is { TrustsSystem: true }))
             SystemAuthorities.Hide();
         WarmUp.Agent();
         using var loggers = Logging.Start(settings.Log, context);

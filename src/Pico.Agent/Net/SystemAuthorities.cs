@@ -15,7 +15,9 @@ internal static class SystemAuthorities
 {
     private const string FileVariable = "SSL_CERT_FILE";
     private const string FolderVariable = "SSL_CERT_DIR";
+    private const string UsualFile = "/etc/ssl/cert.pem";
     private const string UsualFolder = "/etc/ssl/certs";
+    private const byte DerSequence = 0x30;
 
     // As in .NET. A file that is edited in place does not change the time of its folder.
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(5);
@@ -30,7 +32,7 @@ internal static class SystemAuthorities
         if (!OperatingSystem.IsLinux())
             return;
         var folders = Environment.GetEnvironmentVariable(FolderVariable) ?? UsualFolder;
-        _places = $"{Environment.GetEnvironmentVariable(FileVariable)}:{folders}".Split(':', StringSplitOptions.RemoveEmptyEntries);
+        _places = $"{Environment.GetEnvironmentVariable(FileVariable) ?? UsualFile}:{folders}".Split(':', StringSplitOptions.RemoveEmptyEntries);
         // .NET asks OpenSSL for these, which does not see what Environment sets.
         foreach (var variable in (string[])[FileVariable, FolderVariable])
             _ = SetVariable(Encoding.ASCII.GetBytes(variable + '\0'), "/dev/null\0"u8.ToArray(), overwrite: 1);
@@ -73,7 +75,10 @@ internal static class SystemAuthorities
         var seen = new HashSet<string>(StringComparer.Ordinal);
         foreach (var file in places.SelectMany(place => OrNothing(() => Directory.GetFiles(place)) ?? [place]))
         {
-            var rest = Encoding.ASCII.GetString(OrNothing(() => InputFile.ReadBytes(file)) ?? []).AsSpan();
+            var bytes = OrNothing(() => InputFile.ReadBytes(file)) ?? [];
+            if (bytes is [DerSequence, ..] && OrNothing(() => X509CertificateLoader.LoadCertificate(bytes)) is { } inDer)
+                authorities.Add(inDer);
+            var rest = Encoding.ASCII.GetString(bytes).AsSpan();
             for (; PemEncoding.TryFind(rest, out var block); rest = rest[block.Location.End..])
             {
                 var pem = rest[block.Location].ToString();

@@ -64,7 +64,7 @@ internal static class TlsClient
         else if (settings.TrustsSystem)
             TrustAnchors.TrustSystem(options, SystemAuthorities.Find(), onTrusted);
         else
-            TrustAnchors.TrustOnly(options, [.. Embedded(settings.CaPem).Certificates, .. OfFile(settings.CaFile).Certificates], onTrusted);
+            TrustAnchors.TrustOnly(options, ReadAnchors(settings), onTrusted, SystemAuthorities.Find);
         if (settings.CertificateFile.Length > 0)
             SentChain.Show(options, ClientCertificate.Read(settings));
         return options;
@@ -75,6 +75,9 @@ internal static class TlsClient
         OfFile(settings.CaFile).Unread is { } unread ? $"In {settings.CaFile}, {unread}"
         : Embedded(settings.CaPem).Unread is { } embedded ? $"In server-tls.ca, {embedded}"
         : null;
+
+    private static X509Certificate2Collection ReadAnchors(TlsSettings settings) =>
+        [.. Embedded(settings.CaPem).Certificates, .. OfFile(settings.CaFile).Certificates];
 
     private static void TrustAnybody(SslClientAuthenticationOptions options)
     {

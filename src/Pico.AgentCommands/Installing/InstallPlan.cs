@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
@@ -13,6 +14,8 @@ namespace Pico.AgentCommands.Installing;
 /// <param name="Previous">The file that is replaced; null if it stays the same.</param>
 internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previous)
 {
+    private static readonly ConditionalWeakTable<AgentSettings, IReadOnlyList<EndpointSpec>> EndpointsAsFirstRead = [];
+
     /// <summary>True if access gets narrower, and nothing else changes.</summary>
     public bool OnlyNarrows => Changes.Count > 0 && Changes.All(change => change.Effect == Effect.Narrows);
 
@@ -33,6 +36,11 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
             changes = [.. changes.Union(mistakes.Count == 0 ? Compare(installed, settings, time) : [unknown])];
         }
 
+        // Both sides of that comparison have the same endpoints file, so it misses a key that was added there.
+        changes.AddRange(
+            from file in ListClientFiles(settings)
+            where !setup.HandsOver(file.Path)
+            select new Change(Effect.Widens, $"{agent.Service} gets {file.Path}, the {file.Option}"));
         if (!await setup.IsRunningAsync())
             changes.Add(new(Effect.Widens, $"{agent.Service} is stopped, and starts again"));
         else if (!await setup.StartsAtBootAsync())
@@ -72,9 +80,12 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
         return answer?.Trim().ToUpperInvariant() is "Y" or "YES";
     }
 
-    /// <summary>The client certificates and keys of all endpoints, also of those that an endpoints file has now.</summary>
+    /// <summary>
+    /// The client certificates and keys of all endpoints, also of those in an endpoints file. That file is read only once for <paramref name="settings"/>:
+    /// another account may own it, and must not add a path after the paths were checked and confirmed.
+    /// </summary>
     public static IEnumerable<(string Option, string Path)> ListClientFiles(AgentSettings settings) =>
-        settings.Agent.Endpoints.Concat(ReadEndpointsFile(settings, TimeProvider.System))
+        settings.Agent.Endpoints.Concat(EndpointsAsFirstRead.GetValue(settings, static same => ReadEndpointsFile(same, TimeProvider.System)))
             .Where(endpoint => endpoint.Tls is { KeyFile.Length: > 0 })
             .SelectMany(endpoint => ((string, string)[])
                 [($"client-certificate of {endpoint.Id}", endpoint.Tls!.CertificateFile), ($"client-key of {endpoint.Id}", endpoint.Tls.KeyFile)]);

@@ -20,14 +20,24 @@ public static class TrustAnchors
     private static readonly TimeSpan DownloadTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Makes a client trust only <paramref name="anchors"/>. A refused handshake throws <see cref="RefusedCertificateException"/>.</summary>
-    /// <remarks>It calls <paramref name="onTrusted"/> with the chain of a server that passes.</remarks>
-    public static void TrustOnly(SslClientAuthenticationOptions options, X509Certificate2Collection anchors, Action<X509Chain>? onTrusted = null)
+    /// <param name="options">The client's options.</param>
+    /// <param name="anchors">The certificates of the CA file.</param>
+    /// <param name="onTrusted">Gets the chain of a server that passes.</param>
+    /// <param name="findIssuers">Gives certificates that may complete a chain, and are not trusted. It is asked only if the chain has a gap.</param>
+    public static void TrustOnly(
+        SslClientAuthenticationOptions options, X509Certificate2Collection anchors, Action<X509Chain>? onTrusted = null,
+        Func<X509Certificate2Collection?>? findIssuers = null)
     {
         ArgumentNullException.ThrowIfNull(options);
         options.CertificateChainPolicy = Policy(anchors);
         // A download can complete a chain up to a root. Without a root it would only delay each handshake.
         options.CertificateChainPolicy.DisableCertificateDownloads = !anchors.Any(SentChain.IsRoot);
-        options.RemoteCertificateValidationCallback = (_, _, chain, errors) => Decide(Verify(chain, errors), chain, "the CA file", onTrusted);
+        options.RemoteCertificateValidationCallback = (_, own, chain, errors) =>
+        {
+            if (own is X509Certificate2 leaf && Verify(chain, errors) is CertificateFault.NotTrusted or CertificateFault.IncompleteChain)
+                FillGap(chain!, leaf, findIssuers?.Invoke() ?? []);
+            return Decide(Verify(chain, errors), chain, "the CA file", onTrusted);
+        };
     }
 
     /// <summary>The same for the system's authorities, of which only the roots count.</summary>
@@ -77,6 +87,16 @@ public static class TrustAnchors
         (CertificateFault.Invalid, not null) => $"its certificate is not valid: {Flags(chain.ChainStatus) & ~NoRoot}",
         _ => "it has shown no certificate",
     };
+
+    // A company may have installed its issuing authority on all machines, so that its servers need not send it.
+    private static void FillGap(X509Chain chain, X509Certificate2 leaf, X509Certificate2Collection known)
+    {
+        var issuers = known.Where(certificate => !SentChain.IsRoot(certificate)).ToArray();
+        if (chain.ChainElements is not [.., var last] || !issuers.Any(issuer => issuer.Subject == last.Certificate.Issuer))
+            return;
+        chain.ChainPolicy.ExtraStore.AddRange(issuers);
+        _ = chain.Build(leaf);
+    }
 
     // The framework's own exception would only say that the callback has refused.
     private static bool Decide(CertificateFault fault, X509Chain? chain, string authorities, Action<X509Chain>? onTrusted)

@@ -50,6 +50,23 @@ public sealed class SystemAuthoritiesTests
     }
 
     [Fact(Timeout = 120_000)]
+    public async Task Agent_WithACaFile_TakesAnIssuerThatTheServerDoesNotSend_FromTheSystem()
+    {
+        using var folder = new TempFolder();
+        var (root, issuer) = (await CertificateAuthority.MakeAsync(folder, "root"), await CertificateAuthority.MakeAsync(folder, "issuer"));
+        var own = await issuer.IssueAsync("localhost");
+        var signed = await Command.RunAsync(
+            Tool.OpenSsl, "req", "-x509", "-key", folder.File("issuer.key"), "-subj", "/CN=issuer", "-CA", root.File, "-CAkey", folder.File("root.key"),
+            "-config", "/dev/null", "-addext", "basicConstraints=critical,CA:TRUE");
+        var system = new Surroundings { Environment = new Dictionary<string, string> { ["SSL_CERT_FILE"] = folder.Write("system", signed.Succeeded().Text) } };
+        await using var server = await ServerProcess.StartAsync("--upstream.tls.certificate-file", own.Certificate, "--upstream.tls.key-file", own.Key);
+
+        await using var agent = AgentProcess.Launch(server.Upstream, $"web/{Ports.Free()}", system, "--server-tls.ca-file", root.File);
+
+        await agent.Process.WaitForLogAsync("Registered");
+    }
+
+    [Fact(Timeout = 120_000)]
     public async Task Server_WhoseSystemTrustsTheNewRoot_StillSendsItsCrossSignedCertificate()
     {
         using var folder = new TempFolder();

@@ -29,8 +29,9 @@ internal static class ServiceFiles
         Add("endpoints-file", settings.EndpointsFile, FindUnreadable);
         foreach (var endpoint in options.Endpoints)
             Add($"ca of {endpoint.Id}", endpoint.Tls?.CaFile ?? "", FindUnreadable);
+        // The check names one that is missing. It must not hold up a new secret or a narrower file.
         foreach (var (option, file) in InstallPlan.ListClientFiles(settings))
-            Add(option, file, path => FindInUnit(path) ?? FindHidden(path));
+            Add(option, file, path => FindSpecial(path) ?? FindHidden(path));
         return problems;
 
         void Add(string option, string path, Func<string, string?> find)
@@ -40,11 +41,11 @@ internal static class ServiceFiles
         }
     }
 
+    private static string? FindInUnit(string path) => FindSpecial(path) ?? (File.Exists(path) ? null : "does not exist");
+
     // A unit gives a meaning to characters such as % and \, and to line ends.
-    private static string? FindInUnit(string path) =>
-        !path.All(c => char.IsAsciiLetterOrDigit(c) || c is '/' or '.' or '-' or '_' or '@' or '+') ? $"has special characters; {Remedy}"
-        : File.Exists(path) ? null
-        : "does not exist";
+    private static string? FindSpecial(string path) =>
+        path.All(c => char.IsAsciiLetterOrDigit(c) || c is '/' or '.' or '-' or '_' or '@' or '+') ? null : $"has special characters; {Remedy}";
 
     private static string? FindUnreadable(string path)
     {
