@@ -20,7 +20,7 @@ internal static class ConnectionColumns
         new("OUT", c => ConsoleText.Size(c.BytesOut)) { IsNumber = true, Rank = 1 },
         new("CUSTOMER", c => c.Customer ?? "") { IsWide = true },
         new("FINGERPRINT", c => c.TokenFingerprint ?? "") { IsWide = true },
-        new("SUBJECT", c => AsRevokedLine(c.Subject)) { Least = 16, IsWhole = true },
+        new("SUBJECT", c => AsRevokedLine(c.Subject)) { IsWhole = true },
     ];
 
     /// <summary>

@@ -9,6 +9,9 @@ internal sealed class StatusReader(AdminClient client, StatusSettings settings)
 {
     private readonly StatusQuery _query = new(settings);
 
+    /// <summary>The nodes whose entries are missing from a page that was read.</summary>
+    public SortedSet<string> Unanswered { get; } = new(StringComparer.Ordinal);
+
     /// <summary>Gives the answers one after the other as tables show them: pages of a list, or the only one.</summary>
     public async IAsyncEnumerable<JsonNode> PagesAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -19,6 +22,8 @@ internal sealed class StatusReader(AdminClient client, StatusSettings settings)
             var page = await client.GetAsync(path, cancellationToken);
             if (settings.Section == StatusSection.Upstreams)
                 await CompleteAsync(page, cancellationToken);
+            if (settings.Section == StatusSection.Connections && page["unanswered"] is JsonArray nodes)
+                Unanswered.UnionWith(nodes.GetValues<string>());
             yield return page;
             after = _query.IsPaged ? (string?)page["continue"] : null;
         }

@@ -66,7 +66,7 @@ internal static class StatusVerb
             if (settings.Watch)
                 await new StatusWatch(client, settings, screen, context.Error, TimeProvider.System).RunAsync(context.Stopping);
             else
-                await ShowAsync(new StatusReader(client, settings), settings, screen, context.Stopping);
+                await ShowAsync(new StatusReader(client, settings), settings, screen, context.Error, context.Stopping);
             return ExitCode.Clean;
         }
         catch (AdminException e) when (!settings.IsServerOlder && KnowsNoScope(e))
@@ -82,11 +82,13 @@ internal static class StatusVerb
 
     private static bool KnowsNoScope(AdminException e) => e.Code == "invalid_query" && e.Message.Contains("parameter 'scope'", StringComparison.Ordinal);
 
-    private static async Task ShowAsync(StatusReader reader, StatusSettings settings, Screen screen, CancellationToken cancellationToken)
+    private static async Task ShowAsync(StatusReader reader, StatusSettings settings, Screen screen, TextWriter error, CancellationToken cancellationToken)
     {
         if (settings.Output is StatusOutput.Json or StatusOutput.Yaml)
         {
             StatusDocument.Write(screen.Out, settings.Output, await reader.WholeAsync(cancellationToken), isOneOfMany: false);
+            if (reader.Unanswered.Count > 0)
+                await error.WriteLineAsync(ConsoleText.Printable($"The list is incomplete: no answer from {string.Join(", ", reader.Unanswered)}."));
             return;
         }
 

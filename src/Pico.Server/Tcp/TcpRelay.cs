@@ -151,6 +151,10 @@ internal sealed partial class TcpRelay(
     private RelayedStream Admit(string endpointId, TcpCaller caller, RequestWatch? watch, out AdmissionVerdict verdict)
     {
         verdict = Judge(endpointId, caller, out var endpoint, out var facts);
+        // A door's client has to name some destination. A user of forward has chosen one, and must not reach another service in its place.
+        var hasChosen = caller is { Entrance: TcpEntrance.Forward, Destination: not null };
+        if (hasChosen && (verdict.Error == ProxyError.ProtocolMismatch || (verdict.Error == ProxyError.None && endpoint!.IgnoresDestinations)))
+            return new(default, default, ProxyError.ProtocolMismatch, $"'{endpointId}' is no proxy:// endpoint, so it takes no destination.", endpoint);
         if (verdict.Error != ProxyError.None)
         {
             var note = access.Explain(facts, verdict);

@@ -21,7 +21,7 @@ internal sealed class RealConnection(StatusCheckSettings settings, bool? isProxy
     private const string Service = "service";
     private const string GiveToken = "If the endpoint needs a token, give one with --client-token-file.";
 
-    private readonly string? _destination = settings.Destination.Length > 0 ? settings.Destination : null;
+    private readonly string? _destination = settings.Destination.Length > 0 && isProxy != false ? settings.Destination : null;
 
     public async Task<Finding> OpenAsync(CancellationToken cancellationToken)
     {

@@ -48,7 +48,7 @@ internal sealed partial class ForwardTunnelHandler(
                 }
 
                 var asking = caller with { Destination = open.Destination is "" ? null : open.Destination };
-                if (http.TryAdmit(open.EndpointId, asking) is { } admitted)
+                if (asking.Destination is null && http.TryAdmit(open.EndpointId, asking) is { } admitted)
                 {
                     stream.Accept();
                     await http.ServeAsync(stream, admitted);

@@ -1,6 +1,8 @@
 using Pico.Agent.ClientPorts;
 using Pico.Tests.Agent;
 using Pico.Tests.Cli;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
 namespace Pico.Tests.Server.Door;
@@ -37,6 +39,21 @@ public sealed class ForwardDestinationTests
         Assert.Contains($"\"destination\":\"{scene.Service}\"", lines[2], StringComparison.Ordinal);
         await stop.CancelAsync();
         await running;
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData("tcp")]
+    [InlineData("http")]
+    public async Task Destination_AtAnEndpointWithOneService_IsRefused(string scheme)
+    {
+        await using var scene = await DoorScene.StartAsync(isRelayed: true);
+        await scene.AddCustomerAsync("acme", address: $"{scheme}://{scene.Service}");
+        await using var forward = await TestAgent.ConnectAsync(scene.Server.Server.ProxyAddress, path: "/pico/v1/forward", token: scene.Token("acme-net"));
+        var open = new StreamOpen { EndpointId = "acme-net", Protocol = EndpointProtocol.Tcp, Destination = "replica.corp:5432" };
+
+        var refusal = await Assert.ThrowsAsync<StreamException>(async () => await forward.Tunnel.OpenAsync(open, Stop));
+
+        Assert.Contains("takes no destination", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 180_000)]
