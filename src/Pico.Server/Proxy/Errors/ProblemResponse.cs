@@ -99,7 +99,10 @@ internal static class ProblemResponse
 
             var reason = Status == 499 ? "Client Closed Request" : ReasonPhrases.GetReasonPhrase(Status);
             Head = Encoding.ASCII.GetBytes(
-                $"HTTP/1.1 {Status} {reason}\r\nContent-Type: {ContentType}\r\nContent-Length: {Body.Length}\r\n{ProxyErrors.HeaderName}: {Code}\r\n{(IsForNow ? $"Retry-After: {RetryAfterSeconds}\r\n" : "")}{(Challenge is null ? "" : $"{ChallengeName}: {Challenge}\r\n")}");
+                $"HTTP/1.1 {Status} {reason}\r\nContent-Type: {ContentType}\r\nContent-Length: {Body.Length}\r\n"
+                + $"{ProxyErrors.HeaderName}: {Code}\r\n"
+                + (IsForNow ? $"Retry-After: {RetryAfterSeconds}\r\n" : "")
+                + (Challenge is null ? "" : $"{ChallengeName}: {Challenge}\r\n"));
         }
 
         private static ReadOnlyMemory<byte> WriteBody(string title, int status, string code, string detail)
