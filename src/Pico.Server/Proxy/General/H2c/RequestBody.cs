@@ -23,6 +23,7 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
     private ArrayBufferWriter<byte>? _kept; // all that was read, until that is too much
     private readonly Lock _taking = new();
     private int _turn; // under _taking; another number for each try
+    private long _taken;
     private bool _isComplete;
 
     /// <summary>True if all that was read of it could be sent once more.</summary>
@@ -89,6 +90,9 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
         {
             _client.AdvanceTo(read.Buffer.Start);
             clock.Token.ThrowIfCancellationRequested();
+            // Only its end is missing. For one more byte, the stream would complain of the length instead.
+            if (_taken == context.Request.ContentLength)
+                return true;
             // The stream knows why the service wants no more, and throws that. Nothing is sent.
             if (cancellationToken.IsCancellationRequested)
                 await service.WriteAsync(OneByte, cancellationToken);
@@ -101,6 +105,7 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
             throw new RequestRefusedException();
         }
 
+        _taken += read.Buffer.Length;
         watch?.AddIn(read.Buffer.Length);
         try
         {
