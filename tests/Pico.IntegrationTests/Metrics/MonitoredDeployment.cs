@@ -109,8 +109,9 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         nodes[1].Process.Signal(Sigterm);
 
         // These come last: while they start, the cluster would even out the tunnels that are counted above.
+        // Their second tunnels are refused at first, by the one node that stays.
         foreach (var server in new[] { nodes[0].Upstream, Keep(new OtherAddress(nodes[0].Upstream)).Url })
-            Keep(Agent(Ports.Free(), server, $"twin-web/http://127.0.0.1:{web.Port}", "--connections", "1", "--token", secret));
+            Keep(Agent(Ports.Free(), server, $"twin-web/http://127.0.0.1:{web.Port}", "--connections", "2", "--token", secret));
 
         await WaitForAsync("the fourth node has read its list", $"pico_node_info{{instance=\"{hosts[3]}:{admin}\"}}");
         File.Delete(_folder.File("revoked"));
