@@ -80,7 +80,7 @@ server:
     proxyServerName: ""
     upstreamSecret: ""
     # -- Let cert-manager issue and renew the upstream certificate, for upstreamServerName: {kind: ClusterIssuer, name: letsencrypt}. It writes upstreamSecret,
-    # by default RELEASE-upstream-certificate. For a private issuer, also set injector.agent.serverCa (docs/tcp-balancer.md).
+    # by default RELEASE-upstream-certificate. For a private issuer, also set injector.agent.serverCa (docs/kubernetes.md).
     upstreamIssuerRef: {}
     # -- The name that injected agents and helm test expect in the upstream certificate, such as agents.example.com. Default: the full name of the Service.
     upstreamServerName: ""
@@ -305,7 +305,7 @@ injector:
   annotations: {}
   # -- auto: native sidecars if the API server and all kubelets are 1.29 or later. native: if the API server is. container: plain containers.
   sidecarMode: auto
-  # -- The injected container. Every value can be overridden by an annotation of the pod (docs/kubernetes.md).
+  # -- The injected container. Every value can be overridden by an annotation of the pod (docs/sidecars.md).
   agent:
     # -- Where agents connect. Default: the upstream Service of this release.
     server: ""

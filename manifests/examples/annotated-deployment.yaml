@@ -12,7 +12,7 @@ spec:
       annotations:
         pico.dev/inject: "true"
         pico.dev/endpoints: orders/8080
-        # Anything else of the agent, by its option's name (docs/kubernetes.md).
+        # Anything else of the agent, by its option's name (docs/sidecars.md).
         pico.dev/log.level: info
     spec:
       containers:

@@ -161,7 +161,8 @@ public sealed partial class DocsTests
     [GeneratedRegex(@"`(?<path>[\w./-]+\.cs)`")]
     private static partial Regex SourceFile();
 
-    [GeneratedRegex(@"\[(?<text>[^\]]*)\]\((?<target>[^)\s]+)\)")]
+    // Markdown shows a link with a blank in its target as plain text. It matches here, so that it counts as broken.
+    [GeneratedRegex(@"\[(?<text>[^\]]*)\]\((?<target>[^)\n]+)\)")]
     private static partial Regex Link();
 
     [GeneratedRegex(@"^#{1,6} +(?<text>.+?)\s*$", RegexOptions.Multiline)]

@@ -1,6 +1,6 @@
 namespace Pico.Kubernetes.Resources;
 
-/// <summary>Labels, annotations and names that are part of Pico's contract with its users (docs/kubernetes.md).</summary>
+/// <summary>Labels, annotations and names that are part of Pico's contract with its users (docs/sidecars.md).</summary>
 internal static class PicoNames
 {
     /// <summary>What every label and annotation of Pico begins with.</summary>
