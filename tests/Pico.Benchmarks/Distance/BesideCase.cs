@@ -1,4 +1,4 @@
-using System.Net.Sockets;
+using static Pico.Benchmarks.Distance.Exchanges;
 
 namespace Pico.Benchmarks.Distance;
 
@@ -12,7 +12,6 @@ internal sealed record BesideCase(double Megabits, Transfer Transfer, int Count)
 
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan PauseBetweenConnections = TimeSpan.FromSeconds(2);
 
@@ -27,40 +26,6 @@ internal sealed record BesideCase(double Megabits, Transfer Transfer, int Count)
             new("– failures", without.Failures, with.Failures, "0", with.Failures == 0),
             new($"– {Words(Transfer, Count)}, Mbit/s", without.Rate, with.Rate),
         ];
-    }
-
-    private static async Task EchoAsync(Stream connection, CancellationToken cancellationToken)
-    {
-        var key = new byte[1];
-        await connection.WriteAsync(key, cancellationToken);
-        await connection.ReadExactlyAsync(key, cancellationToken);
-    }
-
-    /// <summary>Repeats an exchange for the case's duration, and gives the milliseconds of each. A failure counts as infinity.</summary>
-    private static async Task<List<double>> RepeatAsync(
-        Func<CancellationToken, Task> exchange, TimeSpan pause, TimeProvider time, CancellationToken cancellationToken)
-    {
-        List<double> samples = [];
-        for (var first = time.GetTimestamp(); time.GetElapsedTime(first) < Duration;)
-        {
-            using var timeout = new CancellationTokenSource(Patience, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
-            var start = time.GetTimestamp();
-            try
-            {
-                await exchange(either.Token);
-                samples.Add(time.GetElapsedTime(start).TotalMilliseconds);
-            }
-            catch (Exception e) when (e is IOException or SocketException or HttpRequestException or OperationCanceledException)
-            {
-                samples.Add(double.PositiveInfinity);
-            }
-
-            // The pauses vary, so that the samples do not keep step with the congestion control.
-            await Task.Delay(pause * (0.5 + Random.Shared.NextDouble()), time, cancellationToken);
-        }
-
-        return samples;
     }
 
     private Figure Latency(string what, double direct, double pico)
@@ -81,9 +46,9 @@ internal sealed record BesideCase(double Megabits, Transfer Transfer, int Count)
         await Task.Delay(WarmUp, route.Time, cancellationToken);
         var rate = bulk.MeasureRateAsync(Duration, cancellationToken);
         var samples = await Task.WhenAll(
-            RepeatAsync(token => EchoAsync(open, token), Pause, route.Time, cancellationToken),
-            RepeatAsync(RequestAsync, Pause, route.Time, cancellationToken),
-            RepeatAsync(ConnectAndEchoAsync, PauseBetweenConnections, route.Time, cancellationToken));
+            RepeatAsync(token => EchoAsync(open, token), Pause, Duration, route.Time, cancellationToken),
+            RepeatAsync(RequestAsync, Pause, Duration, route.Time, cancellationToken),
+            RepeatAsync(ConnectAndEchoAsync, PauseBetweenConnections, Duration, route.Time, cancellationToken));
         var failures = bulk.Failures + samples.Sum(kind => kind.Count(double.IsInfinity));
         return new(Median.Of(samples[0]), Median.Of(samples[1]), failures, await rate);
 

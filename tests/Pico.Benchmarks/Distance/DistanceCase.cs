@@ -28,6 +28,10 @@ internal abstract record DistanceCase(string Name, LineShape Shape)
         new SharedCase(new(40, 50, QueueMilliseconds: 20), Transfer.Upload, IsPicoFirst: false),
         new SharedCase(new(40, 50, QueueMilliseconds: 100), Transfer.Upload, IsPicoFirst: true),
         new SharedCase(new(40, 50, QueueMilliseconds: 300), Transfer.Download, IsPicoFirst: false),
+        new LimitCase(Transfer.Download, 1),
+        new LimitCase(Transfer.Download, 50),
+        new LimitCase(Transfer.Upload, 1),
+        new LimitCase(Transfer.Upload, 50),
         .. new LineShape[] { new(50, 2), new(150, 20), new(150, 100) }.SelectMany(shape => new CleanCase[]
         {
             new(shape, Transfer.Download), new(shape, Transfer.Upload),
@@ -41,6 +45,9 @@ internal abstract record DistanceCase(string Name, LineShape Shape)
 
     /// <summary>About how many Mbit/s both routes carry together. The case's CPU grows with that.</summary>
     public virtual double Traffic => 2 * Shape.Megabits;
+
+    /// <summary>The Pico that this case measures, in a run with <paramref name="setup"/>.</summary>
+    public virtual PicoSetup Measured(PicoSetup setup) => setup with { WithoutBbr = setup.WithoutBbr || WithoutBbr };
 
     /// <summary>The Pico on the route that <paramref name="setup"/> is compared with; null if that route is direct.</summary>
     public virtual PicoSetup? Reference(PicoSetup setup) => null;

@@ -43,7 +43,7 @@ internal sealed class DistanceRun(PicoSetup setup, TimeProvider time, Action<str
     private async Task<CaseResult> RunAsync(DistanceCase @case, CancellationToken cancellationToken)
     {
         await using var direct = await StartAsync(@case, @case.Reference(setup), cancellationToken);
-        await using var pico = await StartAsync(@case, setup with { WithoutBbr = setup.WithoutBbr || @case.WithoutBbr }, cancellationToken);
+        await using var pico = await StartAsync(@case, @case.Measured(setup), cancellationToken);
         say($"{@case.Name} runs in {pico.Line.Cloud.Name} and {pico.Line.Site.Name}");
         var figures = await MeasureAsync(@case, direct, pico, cancellationToken);
         var result = new CaseResult(@case, figures, Math.Max(direct.Line.Wire.LateShare, pico.Line.Wire.LateShare));

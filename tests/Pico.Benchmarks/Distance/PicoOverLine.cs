@@ -19,6 +19,9 @@ internal sealed record PicoSetup(PicoExecutables Programs, string Folder, Creden
 
     /// <summary>Both tunnels end at the node that has no clients.</summary>
     public bool Relayed { get; init; }
+
+    /// <summary>The agent's <c>max-bandwidth</c>; null for none.</summary>
+    public string? MaxBandwidth { get; init; }
 }
 
 /// <summary>Two nodes in the cloud, and an agent at the site with a <c>wss://</c> tunnel to each. Clients use the first node's ports.</summary>
@@ -54,10 +57,11 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
 
         var endpoints = $"http/127.0.0.1:{SiteService.HttpPort},tcp/tcp://127.0.0.1:{SiteService.HttpPort},echo/tcp://127.0.0.1:{SiteService.EchoPort}";
         var servers = nodes.Select(node => $"wss://{Line.CloudHost}:{(setup.BehindHAProxy ? BalancerPort(node) : UpstreamPort(node))}");
+        string[] limit = setup.MaxBandwidth is { } rate ? ["--max-bandwidth", rate] : [];
         Start("agent", line.Site, [
             setup.Programs.Agent, "agent", "--endpoints", endpoints, "--server", string.Join(',', servers), "--http-proxy", "none",
             "--server-tls.ca-file", setup.Credentials.Certificate, "--server-tls.server-name", Credentials.ServerName,
-            "--bind-addr", $"127.0.0.1:{AgentPort}"]);
+            "--bind-addr", $"127.0.0.1:{AgentPort}", .. limit]);
         foreach (var node in nodes)
             await WaitForAsync(line.Cloud, AdminPort(node), "/metrics", page => MetricsPage.Sum(page, "pico_tunnels") > 0, cancellationToken);
 

@@ -19,7 +19,6 @@ internal sealed class Wire : IDisposable
     private readonly Thread _thread;
     private volatile bool _isCut;
     private volatile bool _isDisposed;
-    private long _bytes;
     private long _packets;
     private long _latePackets;
 
@@ -36,7 +35,13 @@ internal sealed class Wire : IDisposable
     public bool IsCut { get => _isCut; set => _isCut = value; }
 
     /// <summary>The bytes that have arrived, in both directions together.</summary>
-    public long Bytes => Volatile.Read(ref _bytes);
+    public long Bytes => BytesForth + BytesBack;
+
+    /// <summary>The bytes that have arrived at the second device, with their IP headers.</summary>
+    public long BytesForth => Volatile.Read(ref _directions[0].Bytes);
+
+    /// <summary>The same for the first device.</summary>
+    public long BytesBack => Volatile.Read(ref _directions[1].Bytes);
 
     /// <summary>The share of packets that the machine delivered over 5 ms late. It tells whether a measurement can be trusted.</summary>
     public double LateShare => (double)Volatile.Read(ref _latePackets) / Math.Max(1, Volatile.Read(ref _packets));
@@ -93,7 +98,7 @@ internal sealed class Wire : IDisposable
         {
             direction.InFlight.Dequeue();
             if (!_isCut && Libc.Write(direction.To, packet.Buffer, packet.Size) > 0)
-                _bytes += packet.Size;
+                direction.Bytes += packet.Size;
             _buffers.Push(packet.Buffer);
             _packets++;
             if (now - packet.Arrival > Tolerance)
@@ -119,6 +124,9 @@ internal sealed class Wire : IDisposable
 
     private sealed record Direction(SafeFileHandle From, SafeFileHandle To, Bottleneck Bottleneck)
     {
+        /// <summary>What has arrived. Only the wire's thread adds to it.</summary>
+        public long Bytes;
+
         /// <summary>The bottleneck's queue and delay bound it.</summary>
         public Queue<Packet> InFlight { get; } = [];
     }
