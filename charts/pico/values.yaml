@@ -305,7 +305,7 @@ injector:
   annotations: {}
   # -- auto: native sidecars if the API server and all kubelets are 1.29 or later. native: if the API server is. container: plain containers.
   sidecarMode: auto
-  # -- The injected container. Every value can be overridden by an annotation of the pod (docs/sidecars.md).
+  # -- The injected container. An annotation of the pod can override every value except tokenAudience (docs/sidecars.md).
   agent:
     # -- Where agents connect. Default: the upstream Service of this release.
     server: ""

@@ -62,7 +62,7 @@ internal sealed class InviteSettings
         .Add(
             "client", OptionTypes.List(OptionTypes.Matching("account", CustomerClients.Rule, CustomerClients.IsItem)), s => s.Clients, (s, v) => s.Clients = v,
             "Add these ServiceAccounts to the record's clients: NAMESPACE/SERVICEACCOUNT or NAMESPACE/*. Their pods reach the customer by the annotation "
-            + "pico.dev/forward. New entries of a record with clients get no Service.", defaultText: "none")
+            + "pico.dev/forward. With this option, new entries get no Service.", defaultText: "none")
         .Add(
             "no-services", OptionTypes.Switch, s => s.HasNoServices, (s, v) => s.HasNoServices = v,
             "Give new entries no port, and so no Service. Clients reach them through the proxy port, with a token that names the endpoint.")

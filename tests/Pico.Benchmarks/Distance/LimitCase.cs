@@ -21,7 +21,7 @@ internal sealed record LimitCase(Transfer Transfer, int Count) : DistanceCase($"
 
     public override double Traffic => Limit;
 
-    public override PicoSetup Measured(PicoSetup setup) => setup with { MaxBandwidth = $"{Limit}Mbit/s" };
+    public override PicoSetup Measured(PicoSetup setup) => base.Measured(setup) with { MaxBandwidth = $"{Limit}Mbit/s" };
 
     public override async Task<Figure[]> RunAsync(Route direct, Route pico, CancellationToken cancellationToken)
     {
