@@ -24,6 +24,7 @@ internal sealed class SoakRun(TargetContext context, TimeSpan length, Action<str
     private static readonly Scenario Upload = Scenario.All.Single(scenario => scenario.IsUpload);
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan SlowPause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan TryInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly int _port = FreePort.Take(1)[0];
@@ -71,9 +72,9 @@ internal sealed class SoakRun(TargetContext context, TimeSpan length, Action<str
             EveryAsync(TimeSpan.FromMilliseconds(50), NewConnectionAsync, stop.Token),
             .. Enumerable.Range(0, 4).Select(_ => EveryAsync(TimeSpan.FromMilliseconds(250), SlowReaderAsync, stop.Token)),
             EveryAsync(TimeSpan.FromMilliseconds(200), ResetAsync, stop.Token),
-            EveryAsync(TimeSpan.FromMilliseconds(20), token => TryAsync(Cut, token), stop.Token),
-            EveryAsync(TimeSpan.FromMilliseconds(20), token => TryAsync(Killed, token), stop.Token),
-            EveryAsync(TimeSpan.FromSeconds(5), _ => CutAsync(relay), stop.Token),
+            EveryAsync(TryInterval, token => TryAsync(Cut, token), stop.Token),
+            EveryAsync(TryInterval, token => TryAsync(Killed, token), stop.Token),
+            EveryAsync(TimeSpan.FromSeconds(5), token => CutAsync(relay, token), stop.Token),
             RestartAsync(upstream, ports[4], stop.Token),
         ];
         foreach (var loop in loops)
@@ -214,10 +215,12 @@ internal sealed class SoakRun(TargetContext context, TimeSpan length, Action<str
         }
     }
 
-    private static Task CutAsync(CuttingRelay relay)
+    // A request that comes while its tunnel resumes opens a new stream, which then stays idle for a minute.
+    // If the cuts kept step with the requests, that would happen at almost none of them or at all, and a change of step would look like a leak.
+    private async Task CutAsync(CuttingRelay relay, CancellationToken cancellation)
     {
+        await Task.Delay(TryInterval * Random.Shared.NextDouble(), context.Time, cancellation);
         relay.Cut();
-        return Task.CompletedTask;
     }
 
     private async Task RestartAsync(int upstream, int port, CancellationToken cancellation)
