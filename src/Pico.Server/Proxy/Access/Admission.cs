@@ -32,6 +32,13 @@ internal static class Admission
     /// <summary>Decides whether the client is admitted, and for which endpoint it counts. That may be one that is <paramref name="offline"/>.</summary>
     public static AdmissionVerdict Decide(in AdmissionFacts facts, OfflineEndpoints offline)
     {
+        // Even an open endpoint needs a token at the door. A plain request has a login, and is asked for another.
+        if (facts.Pass is { } pass && !facts.Token.IsValid)
+        {
+            var problem = pass.IsPlainRequest ? ProblemCase.RefusesLogin : ProblemCase.Usual;
+            return new(ErrorOf(facts.Token, facts.Name), EndpointPolicy.None, null, null) { Problem = problem };
+        }
+
         var refusal = facts.Admitted.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate);
         if (refusal == AccessRefusal.Private || facts.Policy.IsClosed || (facts.Endpoint is { } endpoint && !facts.Admitted.MayKnow(endpoint)))
         {
@@ -59,7 +66,7 @@ internal static class Admission
             return refusal == AccessRefusal.Address ? ProxyError.AddressNotPermitted : ProxyError.EndpointNotPermitted;
         if (facts.RoutingError != ProxyError.None) // 3
             return facts.RoutingError;
-        var fits = facts.IsTcp == (facts.Protocol == EndpointProtocol.Tcp) || facts.Pass?.Destination is not null; // 4
+        var fits = facts.IsTcp == (facts.Protocol == EndpointProtocol.Tcp) || facts.Pass is { IsPlainRequest: true }; // 4
         return fits ? ProxyError.None : ProxyError.ProtocolMismatch;
     }
 

@@ -14,7 +14,7 @@ using Pico.Server.Upstreams.Access;
 namespace Pico.Server.Proxy.Access;
 
 /// <summary>What the operator asks of clients: gives <see cref="Admission"/> the facts of the port, and verifies tokens.</summary>
-internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenStreams streams, ProxyOptions options)
+internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenStreams streams, ProxyOptions options, TimeProvider time)
 {
     private const int UsualCredential = 2048;
 
@@ -52,6 +52,15 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
     /// <summary>Makes what judges one login at the door. <paramref name="cancellationToken"/> ends its wait for keys.</summary>
     public DoorLogin BeginLogin(CancellationToken cancellationToken) => new(gates, cancellationToken);
 
+    /// <summary>Judges the token of <paramref name="pass"/> for one request. A connection can outlive its token. Allocates nothing unless it refuses.</summary>
+    public TokenResult Judge(DoorPass pass)
+    {
+        var token = pass.Token;
+        if (pass.RefusedFrom is { } end && time.GetUtcNow() >= end)
+            return Refused(TokenFailure.Expired, $"the token of this connection expired at {token.Expires:u}; connect again with a new one");
+        return gates.Proxy.FindWithdrawal(token) is { } withdrawal ? gates.Proxy.Count(withdrawal) : TokenResult.Valid(token);
+    }
+
     /// <summary>The limits that <paramref name="token"/> carries for a client of the door or of <c>forward</c>; null if it has none.</summary>
     public static JobLimit? LimitOf(VerifiedToken? token) => token is null or { MaxStreams: null, RateLimit: null }
         ? null
@@ -71,12 +80,12 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
     public RefusalNote Explain(in AdmissionFacts facts, in AdmissionVerdict verdict)
     {
         if (facts.Token is { IsJudged: true, IsValid: false, Failure: TokenFailure.Revoked })
-            return new(EndCause.TokenRevoked, null);
+            return new(EndCause.TokenRevoked, facts.Pass?.EndpointId);
         if (facts.Name.IsEmpty)
             return default;
 
         var id = facts.Name.ToString().ToLowerInvariant();
-        var isNamed = facts.Token.Token?.Endpoints.Name(id) == true;
+        var isNamed = (facts.Token.Token ?? facts.Pass?.Token)?.Endpoints.Name(id) == true;
         if (verdict.Error != ProxyError.NoAvailableUpstreams)
             return new(EndCause.None, isNamed ? id : null);
         var terms = streams.TermsOf(id);

@@ -4,7 +4,7 @@ using Pico.Server.Limits;
 namespace Pico.Server.Proxy.Access;
 
 /// <summary>
-/// Says that HTTP requests have passed the door or <c>forward</c>. They go to this endpoint whatever they name, and are admitted with this token.
+/// Says that HTTP requests have passed the door or <c>forward</c>. They go to this endpoint whatever they name, and each is judged by this token.
 /// It is a feature of a connection that leads to an HTTP endpoint, or of one plain request with a login.
 /// </summary>
 /// <param name="EndpointId">The endpoint, in lower case.</param>
@@ -12,8 +12,14 @@ namespace Pico.Server.Proxy.Access;
 /// <param name="Destination">For a plain request, the host and port of its URL. Only such a request can go to a TCP endpoint.</param>
 internal sealed record DoorPass(string EndpointId, VerifiedToken Token, string? Destination = null)
 {
+    /// <summary>True if it belongs to one plain request with a login, and not to a connection.</summary>
+    public bool IsPlainRequest => Destination is not null;
+
     /// <summary>The limits that the token carries; null if it has none.</summary>
     public JobLimit? Limit { get; } = ClientAccess.LimitOf(Token);
+
+    /// <summary>From when on the port refuses the token; null if it never expires.</summary>
+    public DateTimeOffset? RefusedFrom { get; } = Token.CutOffAt ?? Token.Expires + Token.ClockSkew;
 
     /// <summary>Equal for two requests only if they have the same login and destination, so that one stream may serve both.</summary>
     public string StreamKey { get; } = $"{Token.Fingerprint} {Destination}";

@@ -76,7 +76,7 @@ internal readonly record struct ContextAdmission(
         var (headers, port, pass) = (context.Request.Headers, context.Features.Get<PortOptions>(), context.Features.Get<DoorPass>());
         if (pass is not null)
         {
-            token = TokenResult.Valid(pass.Token);
+            token = access.Judge(pass);
             DoorRequest.HideLogin(headers);
         }
 

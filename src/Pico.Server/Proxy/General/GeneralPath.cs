@@ -50,7 +50,8 @@ internal sealed partial class GeneralPath(
 
         var admission = await ContextAdmission.DecideAsync(context, access, endpoints); // 1
         var (error, _, endpoint, token, _) = admission;
-        watch?.Identify(token.Token ?? (admission.Problem == ProblemCase.RefusesLogin ? token.Holder : null), admission.Pass?.Destination);
+        var refusedLogin = admission.Problem == ProblemCase.RefusesLogin ? token.Holder : null;
+        watch?.Identify(token.Token ?? admission.Pass?.Token ?? refusedLogin, admission.Pass?.Destination);
         if (admission.Problem == ProblemCase.RefusesLogin && _refusedLogins.TryTake(time))
             LogLoginRefused(context.Connection.RemoteIpAddress, token.Reason);
         watch?.Explain(admission.Note);
@@ -122,7 +123,7 @@ internal sealed partial class GeneralPath(
         return admitted.Endpoint!.Protocol switch // 3
         {
             EndpointProtocol.Http => http1.ForwardAsync(context, admitted, watch),
-            EndpointProtocol.Tcp when admitted.Pass?.Destination is not null => http1.ForwardAsync(context, admitted, watch),
+            EndpointProtocol.Tcp when admitted.Pass is { IsPlainRequest: true } => http1.ForwardAsync(context, admitted, watch),
             EndpointProtocol.H2C => h2c.ForwardAsync(context, admitted, watch),
             _ => Task.FromResult(new ForwardResult(ProxyError.ProtocolMismatch)),
         };

@@ -230,7 +230,7 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
         if (step is IntakeStep.Relay or IntakeStep.Refuse && watch.IsWanted)
         {
             RequestObservation.Begin(watch, Request, head, target, trail, client);
-            watch.Identify(Token.Token);
+            watch.Identify(Token.Token ?? client.Pass?.Token);
             watch.Explain(note);
         }
 
@@ -268,7 +268,7 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
         if (Admission.NeedsToken(facts) && !TryTakeToken(head, ClientAccess.TakesBasic(endpoint, Policy)))
             return IntakeStep.Verify;
 
-        facts.Token = Token = client.Pass is { } pass ? TokenResult.Valid(pass.Token) : Token;
+        facts.Token = Token = client.Pass is { } pass ? access.Judge(pass) : Token;
         Client = facts.Admitted;
         var verdict = Admission.Decide(facts, endpoints.Offline);
         (var error, Policy, Endpoint, Offline) = verdict;

@@ -2,7 +2,7 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
-using Pico.Server.Auth;
+using Pico.Options;
 using Pico.Server.Errors;
 using Pico.Server.Observing;
 using Pico.Server.Proxy;
@@ -34,7 +34,8 @@ internal sealed class HttpEntrance(RouteTable routes, ClientAccess access, OpenC
     /// <summary>How long a client of <c>forward</c> has to take its last response, after the node has ended its connection.</summary>
     private static readonly TimeSpan LastBytes = TimeSpan.FromMinutes(5);
 
-    private static readonly TimeSpan LongestTimer = TimeSpan.FromDays(49);
+    /// <summary>A connection is asked to close this long before its token is refused, so that the requests on their way are still served.</summary>
+    private static readonly TimeSpan ExpiryNotice = TimeSpan.FromSeconds(5);
 
     /// <summary>Where the connections reach Kestrel.</summary>
     public HandoverListener Listener { get; } = new() { EndPoint = HandoverEndPoint.Door };
@@ -78,7 +79,8 @@ internal sealed class HttpEntrance(RouteTable routes, ClientAccess access, OpenC
     {
         var (caller, endpoint, client, countBytes) = connection.Features.GetRequiredFeature<HttpCaller>();
         connection.RemoteEndPoint = caller.SureAddress is { } address ? new IPEndPoint(address, caller.Peer?.Port ?? 0) : null;
-        connection.Features.Set(new DoorPass(endpoint.EndpointId, caller.Token!));
+        var pass = new DoorPass(endpoint.EndpointId, caller.Token!);
+        connection.Features.Set(pass);
         var (watch, work) = (caller.Observe(observer), connection.Features.GetRequiredFeature<ConnectionWork>());
         using var permission = access.Streams.NeedsWatch(caller.Token)
             ? access.Streams.Watch(cause => work.Cut("The permission was withdrawn.", cause))
@@ -90,7 +92,7 @@ internal sealed class HttpEntrance(RouteTable routes, ClientAccess access, OpenC
             if (permission?.Follow(endpoint.EndpointId) == false)
                 return;
             using var listed = open.Add(endpoint.EndpointId, caller, countBytes!);
-            using var expiry = CloseAtExpiry(connection, caller.Token!);
+            _ = CloseBeforeExpiryAsync(connection, pass, over.Token);
             _ = CloseWhenUnservedAsync(connection, endpoint, over.Token);
             await next(connection); // 4
         }
@@ -106,13 +108,16 @@ internal sealed class HttpEntrance(RouteTable routes, ClientAccess access, OpenC
         }
     }
 
-    // The proxy port would refuse the next request. So running ones finish, and the client has to log in again.
-    private ITimer? CloseAtExpiry(ConnectionContext connection, VerifiedToken token)
+    // Running requests finish, and the client has to log in again.
+    private async Task CloseBeforeExpiryAsync(ConnectionContext connection, DoorPass pass, CancellationToken over)
     {
-        if (token.Expires - time.GetUtcNow() + token.ClockSkew is not { } left || left > LongestTimer)
-            return null;
-        var lifetime = connection.Features.Get<IConnectionLifetimeNotificationFeature>();
-        return time.CreateTimer(_ => lifetime?.RequestClose(), null, left > TimeSpan.Zero ? left : TimeSpan.Zero, Timeout.InfiniteTimeSpan);
+        if (pass.RefusedFrom is not { } end)
+            return;
+        // A client that has come this late has no newer token, and would only connect again with the same.
+        var isLate = end - time.GetUtcNow() < 2 * ExpiryNotice;
+        await WallClock.WaitUntilAsync(isLate ? end : end - ExpiryNotice, time, over).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!over.IsCancellationRequested)
+            connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
     }
 
     // Only the tunnel's node knows why an endpoint's agents are gone, and it can end only a running request. An idle connection is simply asked to close.

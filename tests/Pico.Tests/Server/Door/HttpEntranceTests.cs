@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Tests.Server.Proxy;
+using Pico.Tests.Server.Proxy.Http2;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Server.Door.DoorCaller;
@@ -173,16 +174,61 @@ public sealed class HttpEntranceTests : IAsyncDisposable
     [Theory(Timeout = 120_000)]
     [InlineData(Connect)]
     [InlineData(Forward)]
-    public async Task Connection_WhoseTokenExpires_IsClosed(string entrance)
+    public async Task Connection_WhoseTokenIsAboutToExpire_IsClosedBeforeARequestCanBeRefused(string entrance)
     {
-        await using var scene = await DoorScene.StartAsync(o => o.Proxy.Auth.ClockSkew = TimeSpan.Zero);
+        await using var scene = await DoorScene.StartAsync(o => (o.Proxy.Auth.ClockSkew, o.Proxy.KeepAliveTimeout) = (TimeSpan.Zero, TimeSpan.FromHours(1)));
         await using var wiki = await Wiki.StartAsync("wiki");
         await scene.AddCustomerAsync("acme", address: $"http://{wiki.Address}");
-        await using var client = new DoorCaller(await OpenAsync(scene, entrance, scene.Token("acme-net", seconds: 10)));
-
+        await using var client = new DoorCaller(await OpenAsync(scene, entrance, scene.Token("acme-net", seconds: 60)));
         await client.SendAsync("GET / HTTP/1.1\r\nHost: wiki.corp\r\n\r\n");
+        Assert.Equal("200", await WaysIn.ReadOutcomeAsync(client));
+
+        scene.Date.Advance(TimeSpan.FromSeconds(57));
 
         Assert.EndsWith("wiki", await client.ReadToEndAsync(), StringComparison.Ordinal);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(Connect, "http", "{name: net}")]
+    [InlineData(Socks, "h2c", "{name: net}")]
+    [InlineData(Forward, "http", "{name: net, public: true}")]
+    public async Task FirstRequest_AfterTheTokensExpiry_IsRefused_EvenByAnOpenEndpoint(string entrance, string scheme, string entry)
+    {
+        await using var scene = await DoorScene.StartAsync(o => o.Proxy.OpenEndpoints = ["*"]);
+        await using var wiki = await Wiki.StartAsync("wiki", scheme == "h2c" ? HttpProtocols.Http2 : HttpProtocols.Http1);
+        await scene.AddCustomerAsync("acme", entry, $"{scheme}://{wiki.Address}");
+        await using var client = new DoorCaller(await OpenAsync(scene, entrance, scene.Token("acme-net")));
+
+        scene.Date.Advance(TimeSpan.FromHours(2));
+        await client.SendAsync("GET / HTTP/1.1\r\nHost: wiki.corp\r\n\r\n");
+
+        Assert.Equal("401 token_expired", await WaysIn.ReadOutcomeAsync(client));
+        Assert.Empty(wiki.Requests);
+        Assert.Matches("^(?=.*\"endpoint\":\"acme-net\")(?=.*\"subject\":\"ann\")(?=.*token_expired)", (await scene.LinesAsync(1))[0]);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(Connect)]
+    [InlineData(Forward)]
+    public async Task Http2Client_ThatIgnoresGoAway_IsRefusedAfterTheExpiry_AndItsRunningRequestFinishes(string entrance)
+    {
+        await using var scene = await DoorScene.StartAsync();
+        await using var wiki = await Wiki.StartAsync("wiki");
+        await scene.AddCustomerAsync("acme", address: $"http://{wiki.Address}");
+        using var client = await Http2Client.BeginAsync(await OpenAsync(scene, entrance, scene.Token("acme-net")));
+        (string, string)[] head = [(":method", "POST"), (":scheme", "http"), (":authority", "wiki.corp"), (":path", "/")];
+        await client.SendHeadAsync(1, head, endStream: false);
+        await client.SendAsync(Http2Type.Data, 0, 1, "a"u8);
+        await Eventually.TrueAsync(() => !wiki.Requests.IsEmpty);
+
+        scene.Date.Advance(TimeSpan.FromHours(2));
+        Assert.Equal("goaway 0", await client.OutcomeAsync(1));
+        await client.SendHeadAsync(3, head, endStream: true);
+        Assert.Equal("401", await client.OutcomeAsync(3));
+        await client.SendAsync(Http2Type.Data, Http2Frames.EndStream, 1, "b"u8);
+
+        Assert.Equal("200", await client.OutcomeAsync(1));
+        Assert.Single(wiki.Requests);
     }
 
     [Fact(Timeout = 120_000)]

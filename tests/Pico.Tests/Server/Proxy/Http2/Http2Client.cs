@@ -5,22 +5,28 @@ using System.Net.Sockets;
 namespace Pico.Tests.Server.Proxy.Http2;
 
 /// <summary>A client of HTTP/2 that sends what the test says, byte by byte.</summary>
-internal sealed class Http2Client : IDisposable
+internal sealed class Http2Client(Stream connection) : IDisposable
 {
-    // Small buffers: what the server sends and nobody reads comes back to it soon.
-    private readonly TcpClient _client = new() { ReceiveBufferSize = 64 * 1024, NoDelay = true };
     private readonly CancellationTokenSource _patience = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
 
     public static async Task<Http2Client> ConnectAsync(IPEndPoint server)
     {
-        var client = new Http2Client();
+        // Small buffers: what the server sends and nobody reads comes back to it soon.
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 64 * 1024, NoDelay = true };
+        await socket.ConnectAsync(server, TestContext.Current.CancellationToken);
+        return await BeginAsync(new NetworkStream(socket, ownsSocket: true));
+    }
+
+    /// <summary>Sends the preface on a connection that is open, and owns that from now on.</summary>
+    public static async Task<Http2Client> BeginAsync(Stream connection)
+    {
+        var client = new Http2Client(connection);
         client._patience.CancelAfter(TimeSpan.FromSeconds(60));
-        await client._client.ConnectAsync(server, client._patience.Token);
         await client.SendAsync(Http2Frames.Preface);
         return client;
     }
 
-    public async Task SendAsync(ReadOnlyMemory<byte> bytes) => await _client.GetStream().WriteAsync(bytes, _patience.Token);
+    public async Task SendAsync(ReadOnlyMemory<byte> bytes) => await connection.WriteAsync(bytes, _patience.Token);
 
     public Task SendAsync(Http2Type type, byte flags, int stream, ReadOnlySpan<byte> payload) => SendAsync(Http2Frames.Frame(type, flags, stream, payload));
 
@@ -34,9 +40,9 @@ internal sealed class Http2Client : IDisposable
         try
         {
             var head = new byte[9];
-            await _client.GetStream().ReadExactlyAsync(head, _patience.Token);
+            await connection.ReadExactlyAsync(head, _patience.Token);
             var payload = new byte[BinaryPrimitives.ReadInt32BigEndian(head) >> 8];
-            await _client.GetStream().ReadExactlyAsync(payload, _patience.Token);
+            await connection.ReadExactlyAsync(payload, _patience.Token);
             return new((Http2Type)head[3], head[4], BinaryPrimitives.ReadInt32BigEndian(head.AsSpan(5)), payload);
         }
         catch (Exception e) when (e is IOException or InvalidOperationException)
@@ -93,7 +99,7 @@ internal sealed class Http2Client : IDisposable
             stall.CancelAfter(TimeSpan.FromSeconds(3));
             try
             {
-                await _client.GetStream().WriteAsync(flood, stall.Token);
+                await connection.WriteAsync(flood, stall.Token);
             }
             catch (Exception e) when (e is IOException || (e is OperationCanceledException && !_patience.IsCancellationRequested))
             {
@@ -106,7 +112,7 @@ internal sealed class Http2Client : IDisposable
 
     public void Dispose()
     {
-        _client.Dispose();
+        connection.Dispose();
         _patience.Dispose();
     }
 }
