@@ -70,6 +70,10 @@ internal sealed class AllowList : IEquatable<AllowList>
         return false;
     }
 
+    /// <summary>The rules that name exactly one address, for which <paramref name="isMeant"/> holds.</summary>
+    public IEnumerable<string> RulesFor(Func<IPAddress, bool> isMeant) =>
+        _rules.Where(rule => rule.IsOneAddress && isMeant(rule.Network!.Value.BaseAddress)).Select(rule => rule.ToString());
+
     /// <summary>True if <paramref name="other"/> lacks one of these rules, and has no wider one in its place.</summary>
     public bool IsNarrowedBy(AllowList? other) => other is null || RulesBeyond(other).Any();
 

@@ -1,0 +1,36 @@
+using System.Net;
+using Pico.Options.Addresses;
+
+namespace Pico.Agent.Endpoints;
+
+/// <summary>Many services trust loopback without a password. <c>invite</c>, <c>install</c> and <c>check</c> say so in these words.</summary>
+public static class LoopbackNotice
+{
+    /// <summary>One line for an endpoint whose address or <c>allow</c> leads to the agent's own loopback; null for any other.</summary>
+    /// <param name="spec">The endpoint.</param>
+    /// <param name="resolved">The addresses that the name of its service has on the agent's machine, if they are known.</param>
+    public static string? For(EndpointSpec spec, params IEnumerable<IPAddress> resolved)
+    {
+        ArgumentNullException.ThrowIfNull(spec);
+        var isLocalService = spec.HasAddress && (IsLoopback(spec.Host) || resolved.Any(IsLoopback));
+        string[] places = isLocalService ? [spec.Authority] : [.. spec.Allow?.RulesFor(IsLoopback) ?? []];
+        return places.Length == 0
+            ? null
+            : $"{spec.Id}: the service at {string.Join(", ", places)} will take the vendor for a local user. Make sure that it asks local users for a password.";
+    }
+
+    private static bool IsLoopback(string host)
+    {
+        var name = host.TrimEnd('.').ToLowerInvariant();
+        return IPAddress.TryParse(name, out var address)
+            ? IsLoopback(address)
+            : name is "localhost" or "localhost.localdomain" or "ip6-localhost" || name.EndsWith(".localhost", StringComparison.Ordinal);
+    }
+
+    // A connection to the unspecified address goes to loopback too.
+    private static bool IsLoopback(IPAddress address)
+    {
+        address = Destination.Unmap(address);
+        return IPAddress.IsLoopback(address) || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+    }
+}
