@@ -30,6 +30,7 @@ internal sealed class BbrChoice(long second)
 
     private BbrBrake _brake = new();
     private CubicHold _hold;
+    private RenoBrake? _instead; // of CUBIC, while the kernel refuses that
     private TcpSample _last;
     private long? _lastAt;
     private long _rateBefore;    // of the sample before the last
@@ -44,7 +45,7 @@ internal sealed class BbrChoice(long second)
     public bool HasLeft { get; private set; }
 
     /// <summary>The fastest that the socket may send, in bytes per second, or <see cref="BbrBrake.Off"/>.</summary>
-    public uint Limit => HasLeft ? _hold.Limit : _brake.Limit;
+    public uint Limit => HasLeft ? _instead?.Limit ?? _hold.Limit : _brake.Limit;
 
     /// <summary>True if it is time for <see cref="Record"/>.</summary>
     public bool IsDue(long now) => _lastAt is not { } at || now - at >= second * (Math.Max(MinStep, _last.RoundTrip) / 1e6);
@@ -62,6 +63,9 @@ internal sealed class BbrChoice(long second)
             WatchBbr(sample, rate, now);
         (_rateBefore, _last, _lastAt) = (hasRested ? 0 : _last.BytesPerSecond, sample, now);
     }
+
+    /// <summary>Says that <see cref="HasLeft"/> has just turned true, but the kernel keeps BBR. The limit alone must then share the line.</summary>
+    public void RecordRefusal() => _instead = new RenoBrake(Math.Min(_brake.Limit, BbrBrake.Bounded(_last.BytesPerSecond)));
 
     private static double LossBetween(TcpSample earlier, TcpSample later) =>
         (double)unchecked(later.Retransmissions - earlier.Retransmissions) / Math.Max(1, unchecked(later.Segments - earlier.Segments));
@@ -82,13 +86,20 @@ internal sealed class BbrChoice(long second)
             Leave(now, rate); // 2
     }
 
-    private void Leave(long now, long? rateAtLoss) => (HasLeft, _hold, _leftAt, _rateAtLoss, _randomLosses) = (true, new(second, now), now, rateAtLoss, 0);
+    private void Leave(long now, long? rateAtLoss) =>
+        (HasLeft, _hold, _instead, _leftAt, _rateAtLoss, _randomLosses) = (true, new(second, now), null, now, rateAtLoss, 0);
 
     private void WatchCubic(TcpSample sample, long rate, long now)
     {
         var hasLoss = sample.Retransmissions != _last.Retransmissions;
         var hasOverflowed = hasLoss && (sample.HasQueue || _last.HasQueue);
         _hold.Record(rate, hasOverflowed && !IsThin(sample, rate), now);
+        if (_instead is { } brake)
+        {
+            brake.Record(rate, hasLoss, (double)(now - _lastAt!.Value) / second, Math.Max(1, sample.RoundTrip) / 1e6);
+            _instead = brake;
+        }
+
         if (!hasLoss)
             return;
 

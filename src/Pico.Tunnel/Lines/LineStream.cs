@@ -102,12 +102,16 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
             return;
         var (limit, hadLeft) = (bbr.Limit, bbr.HasLeft);
         bbr.Record(sample, now);
+        if (hadLeft && !bbr.HasLeft)
+            _ = TrySet(TcpCongestion, "bbr"u8);
+        else if (bbr.HasLeft && !hadLeft && !TryLeaveBbr())
+            bbr.RecordRefusal();
         if (bbr.Limit != limit)
             _ = TrySet(MaxPacingRate, bbr.Limit, SocketLevel);
-        // Every kernel permits Reno.
-        if (bbr.HasLeft != hadLeft)
-            _ = bbr.HasLeft ? TrySet(TcpCongestion, "cubic"u8) || TrySet(TcpCongestion, "reno"u8) : TrySet(TcpCongestion, "bbr"u8);
     }
+
+    // A user other than root gets only what tcp_allowed_congestion_control lists. That has Reno, unless someone has replaced the list.
+    private bool TryLeaveBbr() => TrySet(TcpCongestion, "cubic"u8) || TrySet(TcpCongestion, "reno"u8);
 
     private void Record(int bytes, long now, long waited)
     {

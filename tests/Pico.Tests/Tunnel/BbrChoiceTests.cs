@@ -155,6 +155,33 @@ public sealed class BbrChoiceTests
         Assert.True(_choice.IsDue(_now + step + 1));
     }
 
+    [Theory]
+    [InlineData(10)]
+    [InlineData(50)]
+    public void Bbr_ThatTheKernelDoesNotLetGo_SharesTheLineWithAnOrdinaryConnection(double line)
+    {
+        const double Queue = 20;
+        const double RoundTrip = (Path + Queue) / 1000;
+        while (!_choice.HasLeft)
+            Step(line, percentLost: 15, Queue);
+        _choice.RecordRefusal();
+        var (start, other, carried, lostUntil) = (_now, line / 2, 0.0, 0.0);
+
+        while (_now - start < 120_000)
+        {
+            // BBR sends all that its limit permits. The other connection uses Reno.
+            var own = Math.Min(line, _choice.Limit / BytesInMegabit);
+            other += SegmentBytes / BytesInMegabit / RoundTrip * (Tick / 1000.0 / RoundTrip);
+            var overflows = own + other > line && _now >= lostUntil;
+            if (overflows)
+                (other, lostUntil) = (other / 2, _now + Path + Queue);
+            carried += own * Tick;
+            Step(own, percentLost: overflows ? 100 : 0, Queue);
+        }
+
+        Assert.InRange(carried / (_now - start), 0.25 * line, 0.5 * line);
+    }
+
     /// <summary>Gives the milliseconds until the algorithm changes on a line without a queue.</summary>
     private long RunUntilChange(double rate, double percentLost)
     {

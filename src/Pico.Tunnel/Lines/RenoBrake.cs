@@ -1,0 +1,30 @@
+namespace Pico.Tunnel.Lines;
+
+/// <summary>
+/// The fastest that BBR may send on a shared line, if the kernel permits no other algorithm. Pure: <see cref="BbrChoice"/> tells it of each step.
+/// It does with the limit what Reno does with its window: a loss halves it, and each round trip adds a segment. So it takes an ordinary connection's share.
+/// <see cref="BbrBrake"/> cannot do this job, because it would slow down for as long as others keep the queue full.
+/// </summary>
+/// <param name="limit">Where it begins.</param>
+internal struct RenoBrake(uint limit)
+{
+    private const double SegmentBytes = 1448;
+
+    private bool _hasCut; // in the step before
+
+    /// <summary>In bytes per second.</summary>
+    public uint Limit { get; private set; } = limit;
+
+    /// <summary>Records a step.</summary>
+    /// <param name="rate">The best that the line has delivered lately, in bytes per second.</param>
+    /// <param name="hasLoss">True if segments were sent again.</param>
+    /// <param name="step">How long the step took, in seconds.</param>
+    /// <param name="roundTrip">In seconds.</param>
+    public void Record(long rate, bool hasLoss, double step, double roundTrip)
+    {
+        // What is sent again just after a cut was lost before it.
+        _hasCut = hasLoss && !_hasCut;
+        var grown = Limit + (SegmentBytes / roundTrip * (step / roundTrip));
+        Limit = BbrBrake.Bounded(_hasCut ? Math.Min(Limit, rate) / 2.0 : Math.Min(grown, 2.0 * rate));
+    }
+}
