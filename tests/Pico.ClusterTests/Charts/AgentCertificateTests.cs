@@ -18,6 +18,18 @@ public sealed class AgentCertificateTests
     }
 
     [Theory]
+    [InlineData("agents.example.com", true)]
+    [InlineData("a-name-that-has-sixty-four-characters-in-all.for-its.example.com", true)]
+    [InlineData("a-name-that-has-sixty-five-characters-in-all.for-pico.example.com", false)]
+    [InlineData("192.0.2.1", false)]
+    public async Task Certificate_HasItsNameAsTheCommonName_WhereThatIsPermitted(string name, bool isPermitted)
+    {
+        var rendering = await Helm.RenderWithAsync($"server: {{tls: {{ {Issuer}, upstreamServerName: {name} }} }}");
+
+        Assert.Equal(isPermitted ? name : null, (string?)Assert.Single(rendering.Of("Certificate")).Spec["commonName"]);
+    }
+
+    [Theory]
     [InlineData("''", "pico-upstream-certificate")]
     [InlineData("agents-tls", "agents-tls")]
     public async Task Issuer_GivesWhatASecretOfOnesOwnGives_AndTheCertificateThatFillsIt(string given, string secret)

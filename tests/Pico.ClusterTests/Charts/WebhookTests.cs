@@ -60,6 +60,7 @@ public sealed class WebhookTests
         var certificate = rendering.Get("Certificate", "pico-webhook-certificate");
         Assert.Equal($"{Helm.Namespace}/{certificate.Name}", (string?)configuration.Json["metadata"]!["annotations"]!["cert-manager.io/inject-ca-from"]);
         Assert.Equal([$"pico-webhook.{Helm.Namespace}.svc"], certificate.Spec["dnsNames"]!.AsArray().Select(n => (string?)n));
+        Assert.Equal($"pico-webhook.{Helm.Namespace}.svc", (string?)certificate.Spec["commonName"]);
         var authority = Assert.Single(rendering.Of("Certificate"), c => (bool?)c.Spec["isCA"] == true);
         Assert.Equal((string?)authority.Spec["secretName"], (string?)rendering.Get("Issuer", (string)certificate.Spec["issuerRef"]!["name"]!).Spec["ca"]!["secretName"]);
         Assert.NotNull(rendering.Get("Issuer", (string)authority.Spec["issuerRef"]!["name"]!).Spec["selfSigned"]);

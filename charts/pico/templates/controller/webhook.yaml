@@ -107,8 +107,13 @@ metadata:
   {{- include "pico.metadata" (dict "root" . "component" "controller" "name" (include "pico.webhookSecret" .)) | nindent 2 }}
 spec:
   secretName: {{ include "pico.webhookSecret" . }}
+  {{- $host := printf "%s.%s.svc" $service .Release.Namespace }}
+  {{- /* Vault and Venafi want a common name, which may have 64 characters. */}}
+  {{- if le (len $host) 64 }}
+  commonName: {{ $host }}
+  {{- end }}
   dnsNames:
-    - {{ $service }}.{{ .Release.Namespace }}.svc
+    - {{ $host }}
   issuerRef:
     {{- toYaml (default (dict "kind" "Issuer" "name" $authority) $certificate.issuerRef) | nindent 4 }}
 {{- end }}

@@ -7,7 +7,12 @@ metadata:
 spec:
   secretName: {{ include "pico.upstreamSecret" $ }}
   {{- $name := default (include "pico.serviceHost" (dict "root" $ "port" "upstream")) $.Values.server.tls.upstreamServerName }}
-  {{ ternary "ipAddresses" "dnsNames" (regexMatch ":|^[0-9.]+$" $name) }}: [{{ quote $name }}]
+  {{- $isAddress := regexMatch ":|^[0-9.]+$" $name }}
+  {{- /* Vault and Venafi want a common name. It may have 64 characters, and public authorities refuse an address there. */}}
+  {{- if and (not $isAddress) (le (len $name) 64) }}
+  commonName: {{ quote $name }}
+  {{- end }}
+  {{ ternary "ipAddresses" "dnsNames" $isAddress }}: [{{ quote $name }}]
   issuerRef:
     {{- toYaml . | nindent 4 }}
 {{- end }}

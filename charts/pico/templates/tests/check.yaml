@@ -12,6 +12,8 @@ Service, each time on a connection of its own; (2) the admin Service tells of it
 {{- $upstreamSecret := include "pico.upstreamSecret" . }}
 {{- /* Helm prints the log of a test that fails, which says what the test needs. */}}
 {{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" "helm.sh/hook-output-log-policy" "hook-failed" }}
+{{- /* AKS would add a no_proxy of its own. */}}
+{{- $_ := set $hook "kubernetes.azure.com/no-http-proxy-vars" "true" }}
 {{- range $test := list "request" "status" }}
 {{- with $ }}
 ---
@@ -71,6 +73,8 @@ spec:
         - --server-tls.ca-file=/etc/pico/ca/ca.crt
         {{- end }}
         {{- end }}
+      # The test reaches only this release's Services, so it must not take a proxy that the platform puts into every pod.
+      env: [{name: no_proxy, value: "*"}]
       resources: {requests: {cpu: 10m, memory: 64Mi}, limits: {{ toJson (merge (dict "memory" "256Mi") (pick (default dict (default dict $server.resources).limits) "cpu")) }}}
       securityContext:
         {{- include "pico.containerSecurityContext" . | nindent 8 }}
