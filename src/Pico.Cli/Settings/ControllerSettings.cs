@@ -142,7 +142,7 @@ internal sealed class ControllerSettings
             "The name that sidecars expect in the certificate of agent.proxy-url.", defaultText: "the host of that URL")
         .Add(
             "agent.token-lifetime", OptionTypes.Duration(TimeSpan.FromMinutes(10), TimeSpan.FromDays(1)), o => o.TokenLifetime, (o, v) => o.TokenLifetime = v,
-            "Lifetime of the agents' tokens, which renew automatically.")
+            "Lifetime of the agents' tokens, which renew automatically. A sidecar gets a longer one if its pod's grace period needs that.")
         .Add(
             "agent.port", OptionTypes.Number(1024, ushort.MaxValue), o => o.Port, (o, v) => o.Port = v,
             "The agents' own port. If a container in the pod declares it, the agent uses the next one.")

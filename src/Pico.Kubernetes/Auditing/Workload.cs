@@ -38,7 +38,10 @@ internal sealed record Workload(EventTarget Target, string Misplaced, string? Re
     }
 
     private static IEnumerable<KeyValuePair<string, string>> Settings(V1ObjectMeta metadata) =>
-        (metadata.Annotations?.Where(a => a.Key.StartsWith(PicoNames.Prefix, StringComparison.Ordinal)) ?? []).Concat(metadata.Labels?.Where(l => l.Key == PicoNames.Inject) ?? []);
+        (metadata.Annotations?.Where(a => IsForPods(a.Key)) ?? []).Concat(metadata.Labels?.Where(l => l.Key == PicoNames.Inject) ?? []);
+
+    // The controller itself writes MadeFor on the Deployments of its agents.
+    private static bool IsForPods(string annotation) => annotation.StartsWith(PicoNames.Prefix, StringComparison.Ordinal) && annotation != PicoNames.MadeFor;
 }
 
 /// <summary>An Event <c>FailedCreate</c> of a StatefulSet or DaemonSet, which have no condition for pods that are refused.</summary>

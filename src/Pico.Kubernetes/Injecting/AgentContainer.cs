@@ -23,6 +23,5 @@ internal static class AgentContainer
     }
 
     /// <summary>The volumes that every agent has: its credential, and whom it trusts.</summary>
-    public static IEnumerable<V1Volume> Volumes(SidecarSettings settings, AgentTemplate template) =>
-        SidecarContainer.Volumes(SidecarLayout.Agent, settings, template.TokenLifetime);
+    public static IEnumerable<V1Volume> Volumes(SidecarSettings settings) => SidecarContainer.Volumes(SidecarLayout.Agent, settings);
 }

@@ -21,6 +21,9 @@ internal static class AgentProbes
     public static void ByCommand(V1Container agent, bool hasCommand)
     {
         Set(agent, () => new() { Exec = new() { Command = [Program, "probe"] } }, new() { Exec = new() { Command = [Program, "probe", "--ready"] } });
+        // Each of these probes makes the container runtime start a process, so they are rare. The agent still turns ready soon:
+        // the kubelet also asks a container that is not ready whenever the pod changes, and that probe waits for a registration that is near.
+        (agent.LivenessProbe.PeriodSeconds, agent.ReadinessProbe.PeriodSeconds) = (90, 20);
         if (!hasCommand)
             agent.StartupProbe = agent.LivenessProbe = agent.ReadinessProbe = null;
     }

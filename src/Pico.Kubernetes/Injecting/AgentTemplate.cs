@@ -48,7 +48,7 @@ public sealed class AgentTemplate
     /// <summary>As <see cref="ServerName"/>, for <see cref="ProxyUrl"/>.</summary>
     public string ProxyName { get; set; } = "";
 
-    /// <summary>How long a projected token is valid, 10 minutes or more; the kubelet renews it at four fifths of that. Default 1 h.</summary>
+    /// <summary>How long a projected token is valid, 10 minutes or more. A pod with a long grace period gets a longer one. Default 1 h.</summary>
     public TimeSpan TokenLifetime { get; set; } = TimeSpan.FromHours(1);
 
     /// <summary>The agent's own port, 1024 to 65,535: probes, metrics, drain. Default 8004, or the next that the pod's containers do not name.</summary>

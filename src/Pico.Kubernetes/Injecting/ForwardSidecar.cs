@@ -14,6 +14,9 @@ internal static class ForwardSidecar
     // The probe gives up by itself after 10 s, and says why.
     private const int ProbeTimeoutSeconds = 15;
 
+    // Each probe makes the container runtime start a process, which costs more than all else that an idle sidecar does.
+    private const int LivenessPeriodSeconds = 90;
+
     private static readonly string[] OwnSettings = ["agent-port", "run-as-user", "cpu-request", "cpu-limit", "memory-request", "memory-limit"];
 
     /// <summary>The annotations that count in a pod without an agent. Each other one gets a message in <paramref name="problems"/>.</summary>
@@ -38,11 +41,12 @@ internal static class ForwardSidecar
         Options = annotated.Options.Where(o => IsOfLog(o.Key)).Append(new("server", template.ProxyUrl)).ToDictionary(),
     };
 
-    /// <summary>Adds the container and its volumes. It stands first, so that the pod's init containers have the ports too.</summary>
-    public static void Add(JsonPatch patch, V1Pod pod, SidecarSettings settings, IEnumerable<ForwardedPort> ports, TimeSpan tokenLifetime, bool isNative)
+    /// <summary>Adds the container, its volumes and the pod's label. It stands first, so that the pod's init containers have the ports too.</summary>
+    public static void Add(JsonPatch patch, V1Pod pod, SidecarSettings settings, IEnumerable<ForwardedPort> ports, bool isNative)
     {
         var layout = SidecarLayout.Forwarder;
-        foreach (var volume in SidecarContainer.Volumes(layout, settings, tokenLifetime))
+        patch.AddMember(["metadata", "labels"], PicoNames.Forwarder, PicoNames.Sidecar);
+        foreach (var volume in SidecarContainer.Volumes(layout, settings))
             patch.AddItem(["spec", "volumes"], volume);
         var address = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{settings.Port}");
         var sidecar = SidecarContainer.Create(layout, settings, [new("probe-addr", address)]);
@@ -50,7 +54,7 @@ internal static class ForwardSidecar
         sidecar.VolumeMounts.Add(SidecarContainer.Mount(layout.TokenVolume, SidecarContainer.ApiTokenFolder));
         // While no server can be reached, a probe fails now and then to make an Event, but never the next one.
         sidecar.StartupProbe = Probe(period: 1, failures: 60);
-        sidecar.LivenessProbe = Probe(period: 20, failures: 4);
+        sidecar.LivenessProbe = Probe(LivenessPeriodSeconds, failures: 3);
         if (isNative)
         {
             sidecar.RestartPolicy = "Always";

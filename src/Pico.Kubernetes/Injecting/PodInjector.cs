@@ -8,7 +8,8 @@ using Pico.Options.Addresses;
 namespace Pico.Kubernetes.Injecting;
 
 /// <summary>
-/// Pod in, JSON Patch out: no clock, no API server. (1) Leave alone what does not ask, is settled or cannot be granted. (2) Read the annotations.
+/// Pod in, JSON Patch out: no clock, no API server. (1) Leave alone what does not ask, is settled or cannot be granted, but mend the sidecars
+/// that another webhook has disturbed. (2) Read the annotations.
 /// (3) Fit the agent to the pod and its namespace, and add it with its volumes: a sidecar container where the API server has them, else one container more.
 /// (4) Let the application's containers wait at their end until the agent has drained. (5) Fit the forwarder to the pod as it is now, and add it.
 /// (6) Write into the pod what was not followed.
@@ -55,8 +56,9 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
     {
         var patch = new JsonPatch((JsonObject)document.DeepClone());
         var pod = patch.Read<V1Pod>();
+        KeepNative(patch, pod); // 1.
         var wish = InjectionWish.Of(pod);
-        if (wish.Asks && InjectionPolicy.IsSettled(pod)) // 1.
+        if (wish.Asks && InjectionPolicy.IsSettled(pod))
         {
             RefitToMesh(patch, pod);
             wish = InjectionWish.None;
@@ -103,7 +105,7 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
             var key = newKey();
             // The annotation may have moved the agent away from a port that the application does not declare, so the forwarder goes on from here.
             annotated = annotated with { Port = settings.Port };
-            AddVolumes(patch, settings);
+            AddVolumes(patch, Outlasting(settings, LongestDrainSeconds(pod.Spec, settings)));
             AddAgent(patch, pod, settings, key, grant.IsNative);
             if (settings.HoldsStop)
                 HoldStop(patch, pod, settings.Port, key, grant.HasSleepHooks); // 4.
@@ -117,7 +119,24 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
         // 5. That the agent has the port is no problem of the pod's.
         pod = patch.Read<V1Pod>();
         var fitted = Fit(patch, ForwardSidecar.Settings(annotated, template), pod, grant, sidecars: 1, grant.HasAgent ? [] : problems);
-        ForwardSidecar.Add(patch, pod, fitted, grant.Ports, template.TokenLifetime, grant.IsNative);
+        ForwardSidecar.Add(patch, pod, Outlasting(fitted, TerminationSeconds(pod.Spec)), grant.Ports, grant.IsNative);
+    }
+
+    private static SidecarSettings Outlasting(SidecarSettings settings, long endSeconds) =>
+        settings with { TokenLifetime = TokenLifetime.Fit(settings.TokenLifetime, endSeconds) };
+
+    // A webhook that is older than native sidecars drops their restartPolicy, and the API server would refuse the pod. It asks this one again first.
+    private static void KeepNative(JsonPatch patch, V1Pod pod)
+    {
+        foreach (var (index, container) in (pod.Spec?.InitContainers ?? []).Index())
+        {
+            var isOurs = container.Name == SidecarLayout.Agent.Container || container.Name == SidecarLayout.Forwarder.Container;
+            var wasNative = container.StartupProbe is not null || container.Lifecycle is not null;
+            if (!isOurs || !wasNative || container.RestartPolicy is not null)
+                continue;
+            container.RestartPolicy = "Always";
+            patch.AddMember(["spec", "initContainers", index.ToString(CultureInfo.InvariantCulture)], "restartPolicy", container.RestartPolicy);
+        }
     }
 
     // A mesh's webhook may run after this one. The API server then asks again.
@@ -142,6 +161,7 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
         {
             Port = AgentPort.Choose(pod, settings.Port, usualPort, grant.Facts, grant.Ports.Select(port => port.Listen.Port), problems),
             RunAsUser = User(pod, settings.RunAsUser),
+            NamesSeccomp = !OpenShift.ChoosesSeccomp(pod),
         };
         foreach (var (kind, resource, amount) in AgentResources.RaisedBudget(fitted, pod.Spec))
             patch.Replace(["spec", "resources", kind, resource], amount);
@@ -150,17 +170,21 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
 
     private static int User(V1Pod pod, int wanted)
     {
-        // OpenShift has marked the pod by now, and refuses IDs outside the namespace's range.
-        if (pod.Metadata.Annotations is { } annotations && annotations.ContainsKey("openshift.io/scc") && !annotations.ContainsKey(PicoNames.Prefix + "run-as-user"))
+        if (OpenShift.ChoosesUser(pod))
             wanted = 0;
         // Without an ID the agent inherits the pod's, and the kubelet does not start it as root.
         return wanted == 0 && pod.Spec.SecurityContext?.RunAsUser == 0 ? AgentTemplate.ImageUser : wanted;
     }
 
+    private static long TerminationSeconds(V1PodSpec pod) => pod.TerminationGracePeriodSeconds ?? (long)DefaultTermination.TotalSeconds;
+
+    private static long LongestDrainSeconds(V1PodSpec pod, SidecarSettings settings) =>
+        settings.Options.ContainsKey("grace-period") ? TerminationSeconds(pod) : GraceSeconds(pod, settings);
+
     // A drain that holds back the application's SIGTERM uses up the application's time, so it gets a quarter of that at most.
     private static long GraceSeconds(V1PodSpec pod, SidecarSettings settings)
     {
-        var termination = pod.TerminationGracePeriodSeconds ?? DefaultTermination.TotalSeconds;
+        double termination = TerminationSeconds(pod);
         var holds = settings.HoldsStop && pod.Containers.Any(c => c.Lifecycle?.PreStop is null);
         return (long)Math.Max(1, holds ? Math.Min(termination / 4, MaxHold.TotalSeconds) : termination - Reserve.TotalSeconds);
     }
@@ -171,9 +195,9 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
             patch.AddItem(["spec", "imagePullSecrets"], new V1LocalObjectReference { Name = name });
     }
 
-    private void AddVolumes(JsonPatch patch, SidecarSettings settings)
+    private static void AddVolumes(JsonPatch patch, SidecarSettings settings)
     {
-        foreach (var volume in AgentContainer.Volumes(settings, template))
+        foreach (var volume in AgentContainer.Volumes(settings))
             patch.AddItem(["spec", "volumes"], volume);
         patch.AddItem(["spec", "volumes"], new V1Volume
         {
@@ -222,7 +246,7 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
     /// </summary>
     private static void HoldStop(JsonPatch patch, V1Pod pod, int port, string key, bool hasSleepHooks)
     {
-        var sleep = Math.Min(MeshSleepSeconds, (pod.Spec.TerminationGracePeriodSeconds ?? (long)DefaultTermination.TotalSeconds) / 4);
+        var sleep = Math.Min(MeshSleepSeconds, TerminationSeconds(pod.Spec) / 4);
         var sleeps = sleep > 0 && hasSleepHooks && ServiceMesh.Intercepts(pod, port);
         var handler = sleeps ? new V1LifecycleHandler { Sleep = new() { Seconds = sleep } } : AgentProbes.ContainerHook(port, key);
         var hook = JsonNode.Parse(KubeJson.Serialize(handler))!;

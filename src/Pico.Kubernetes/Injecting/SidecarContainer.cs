@@ -1,5 +1,6 @@
 using k8s.Models;
 using Pico.Kubernetes.Resources;
+using Pico.Options.Net;
 
 namespace Pico.Kubernetes.Injecting;
 
@@ -11,6 +12,9 @@ internal static class SidecarContainer
 
     /// <summary>Kubernetes puts the pod's token for its API into every container that has nothing at this path. No sidecar needs it.</summary>
     public const string ApiTokenFolder = "/var/run/secrets/kubernetes.io/serviceaccount";
+
+    /// <summary>The type of its seccomp profile.</summary>
+    public const string SeccompProfile = "RuntimeDefault";
 
     private const string TokenFolder = "/var/run/secrets/pico";
     private const string TokenFile = "token";
@@ -26,6 +30,9 @@ internal static class SidecarContainer
             all["server-tls.server-name"] = settings.ServerName;
         foreach (var (name, value) in settings.Options.Concat(options))
             all[name] = value;
+        // Platforms such as AKS put HTTP_PROXY into every container, and their NO_PROXY lacks the cluster's names.
+        if (all["server"].Split(',', StringSplitOptions.TrimEntries).All(IsServiceOfARelease))
+            all.TryAdd("http-proxy", ProxyChoice.None);
         List<V1VolumeMount> mounts = [Mount(layout.TokenVolume, TokenFolder)];
         if (settings.ServerCa.Length > 0)
         {
@@ -41,16 +48,16 @@ internal static class SidecarContainer
             ImagePullPolicy = settings.ImagePullPolicy,
             Env = [.. all.Select(o => new V1EnvVar { Name = AgentOptionRules.Variable(o.Key), Value = Literal(o.Value) })],
             Resources = Resources(settings),
-            SecurityContext = Security(settings.RunAsUser),
+            SecurityContext = Security(settings.RunAsUser, settings.NamesSeccomp),
             TerminationMessagePolicy = "FallbackToLogsOnError",
             VolumeMounts = mounts,
         };
     }
 
     /// <summary>The volumes that every such container has: its credential, and whom it trusts.</summary>
-    public static IEnumerable<V1Volume> Volumes(SidecarLayout layout, SidecarSettings settings, TimeSpan tokenLifetime)
+    public static IEnumerable<V1Volume> Volumes(SidecarLayout layout, SidecarSettings settings)
     {
-        yield return Token(layout.TokenVolume, settings, tokenLifetime);
+        yield return Token(layout.TokenVolume, settings);
         if (settings.ServerCa.Length > 0)
             yield return ServerAuthorities.Volume(layout.CaVolume, settings.ServerCa);
     }
@@ -59,7 +66,7 @@ internal static class SidecarContainer
     public static V1VolumeMount Mount(string volume, string folder) => new() { Name = volume, MountPath = folder, ReadOnlyProperty = true };
 
     /// <summary>A token of the ServiceAccount for its server alone, renewed by the kubelet, or a Secret, which may be missing at first.</summary>
-    private static V1Volume Token(string name, SidecarSettings settings, TimeSpan lifetime) => new()
+    private static V1Volume Token(string name, SidecarSettings settings) => new()
     {
         Name = name,
         Secret = settings.TokenSecret.Length == 0 ? null : new V1SecretVolumeSource
@@ -77,7 +84,7 @@ internal static class SidecarContainer
                     ServiceAccountToken = new V1ServiceAccountTokenProjection
                     {
                         Audience = settings.TokenAudience,
-                        ExpirationSeconds = (long)lifetime.TotalSeconds,
+                        ExpirationSeconds = (long)settings.TokenLifetime.TotalSeconds,
                         Path = TokenFile,
                     },
                 },
@@ -85,10 +92,15 @@ internal static class SidecarContainer
         },
     };
 
+    // Such as ws://pico-upstream.pico.svc.cluster.local:8001. Any other server may lie beyond the proxy.
+    private static bool IsServiceOfARelease(string server) =>
+        Uri.TryCreate(server, UriKind.Absolute, out var url) && url.Host.Split('.') is [var service, _, "svc", ..]
+        && service.Split('-') is [_, .., "upstream" or "proxy"];
+
     // $(NAME) in a value would be replaced by Kubernetes.
     private static string Literal(string value) => value.Replace("$(", "$$(", StringComparison.Ordinal);
 
-    private static V1SecurityContext Security(int user) => new()
+    private static V1SecurityContext Security(int user, bool namesSeccomp) => new()
     {
         AllowPrivilegeEscalation = false,
         ReadOnlyRootFilesystem = true,
@@ -96,7 +108,7 @@ internal static class SidecarContainer
         RunAsUser = user == 0 ? null : user,
         RunAsGroup = user == 0 ? null : user,
         Capabilities = new V1Capabilities { Drop = ["ALL"] },
-        SeccompProfile = new V1SeccompProfile { Type = "RuntimeDefault" },
+        SeccompProfile = namesSeccomp ? new V1SeccompProfile { Type = SeccompProfile } : null,
     };
 
     private static V1ResourceRequirements Resources(SidecarSettings settings)

@@ -25,6 +25,12 @@ internal sealed record SidecarSettings
     /// <summary>For whom the ServiceAccount's token is (<see cref="Injecting.TokenAudience"/>).</summary>
     public required string TokenAudience { get; init; }
 
+    /// <summary>How long the ServiceAccount's token is valid (<see cref="Injecting.TokenLifetime"/>).</summary>
+    public required TimeSpan TokenLifetime { get; init; }
+
+    /// <summary>False if its container is to name no seccomp profile.</summary>
+    public bool NamesSeccomp { get; init; } = true;
+
     /// <summary>Whom it trusts for its server (<see cref="ServerAuthorities"/>); empty: the system's authorities.</summary>
     public string ServerCa { get; init; } = "";
 
@@ -55,6 +61,7 @@ internal sealed record SidecarSettings
         MemoryRequest = template.MemoryRequest,
         MemoryLimit = template.MemoryLimit,
         TokenAudience = template.TokenAudience,
+        TokenLifetime = template.TokenLifetime,
         ServerCa = template.ServerCa,
         ServerName = template.ServerName,
         Options = new Dictionary<string, string>(StringComparer.Ordinal) { ["server"] = template.Server },

@@ -146,7 +146,7 @@ internal static class Gateway
             TerminationGracePeriodSeconds = TerminationSeconds,
             SecurityContext = new V1PodSecurityContext { RunAsNonRoot = true, SeccompProfile = new V1SeccompProfile { Type = "RuntimeDefault" } },
             Containers = [AgentContainer.Create(settings, options)],
-            Volumes = [.. AgentContainer.Volumes(settings, template)],
+            Volumes = [.. AgentContainer.Volumes(settings)],
             TopologySpreadConstraints =
             [
                 new V1TopologySpreadConstraint

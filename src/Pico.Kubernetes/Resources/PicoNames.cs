@@ -15,6 +15,9 @@ internal static class PicoNames
     /// <summary>Label of pods that have an agent: <see cref="Sidecar"/> or <see cref="Gateway"/>.</summary>
     public const string Agent = Prefix + "agent";
 
+    /// <summary>Label of pods that have the sidecar of <c>pico.dev/forward</c>: <see cref="Sidecar"/>.</summary>
+    public const string Forwarder = Prefix + "forwarder";
+
     /// <summary>The agent is beside the application.</summary>
     public const string Sidecar = "sidecar";
 

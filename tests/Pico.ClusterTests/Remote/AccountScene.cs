@@ -103,7 +103,8 @@ internal sealed class AccountScene(PicoRelease pico) : IAsyncDisposable
     }
 
     /// <summary>Starts a pod that runs <paramref name="script"/>, and waits until that has begun.</summary>
-    public async Task StartPodAsync(string name, string annotations = Forward, string account = "acme-sync", string script = Stay, TestNamespace? place = null)
+    public async Task StartPodAsync(
+        string name, string annotations = Forward, string account = "acme-sync", string script = Stay, TestNamespace? place = null, int graceSeconds = 1)
     {
         place ??= Jobs;
         await place.ApplyAsync($$"""
@@ -116,7 +117,7 @@ internal sealed class AccountScene(PicoRelease pico) : IAsyncDisposable
             metadata: {name: {{name}}, annotations: { {{annotations}} } }
             spec:
               serviceAccountName: {{account}}
-              terminationGracePeriodSeconds: 1
+              terminationGracePeriodSeconds: {{graceSeconds}}
               containers:
                 - name: main
                   image: {{Images.Clients}}

@@ -29,7 +29,7 @@ public sealed class ForwardInjectionTests
         Assert.True(sidecar is { Ports: null, ReadinessProbe: null, SecurityContext: { RunAsNonRoot: true, AllowPrivilegeEscalation: false } });
         Assert.Equal("pico-clients.pico.pico", Assert.Single(pod.Spec.Volumes).Projected.Sources[0].ServiceAccountToken.Audience);
         Assert.Contains(sidecar.VolumeMounts, mount => mount.MountPath == "/var/run/secrets/kubernetes.io/serviceaccount");
-        Assert.Null(pod.GetLabel("pico.dev/agent"));
+        Assert.Equal([new("pico.dev/forwarder", "sidecar")], pod.Metadata.Labels);
         Assert.True(pod.Spec.Containers[0] is { Lifecycle: null, VolumeMounts: null });
     }
 
@@ -44,7 +44,7 @@ public sealed class ForwardInjectionTests
 
         Assert.Equal(
             [
-                "PICO_LOG_LEVEL=debug", "PICO_PROBE_ADDR=127.0.0.1:8005", "PICO_SERVER=wss://pico-proxy.pico.svc:8000",
+                "PICO_HTTP_PROXY=none", "PICO_LOG_LEVEL=debug", "PICO_PROBE_ADDR=127.0.0.1:8005", "PICO_SERVER=wss://pico-proxy.pico.svc:8000",
                 "PICO_SERVER_TLS_CA_FILE=/etc/pico/configmap/pico-ca/ca.crt", "PICO_SERVER_TLS_SERVER_NAME=pico.example.com",
                 "PICO_TOKEN_FILE=/var/run/secrets/pico/token",
             ],
