@@ -57,7 +57,13 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
     public override ValueTask<TunnelStream> OpenAsync(StreamClient? client, ActivityContext trace, CancellationToken cancellationToken)
     {
         cap?.Check(Tunnel);
-        var open = client is null ? _anonymous : _anonymous with { ClientAddress = client.Address, Destination = client.Destination, Subject = client.Subject };
+        var open = client is null ? _anonymous : _anonymous with
+        {
+            ClientAddress = client.Address,
+            Destination = client.Destination,
+            Subject = client.Subject,
+            CarriesRequests = client.CarriesRequests,
+        };
         return Tunnel.OpenAsync(open, cancellationToken);
     }
 

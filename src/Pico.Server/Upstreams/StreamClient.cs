@@ -6,4 +6,5 @@ namespace Pico.Server.Upstreams;
 /// <param name="Address">The client's address.</param>
 /// <param name="Destination">The host and port that it has asked for. See <see cref="UpstreamTraits.Announced"/>.</param>
 /// <param name="Subject">The subject of its token, if the agent is to log it.</param>
-internal sealed record StreamClient(IPEndPoint? Address, string? Destination = null, string? Subject = null);
+/// <param name="CarriesRequests">The stream leads to a TCP endpoint, and the node sends the client's plain HTTP requests on it.</param>
+internal sealed record StreamClient(IPEndPoint? Address, string? Destination = null, string? Subject = null, bool CarriesRequests = false);

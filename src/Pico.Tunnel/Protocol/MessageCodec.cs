@@ -54,7 +54,7 @@ internal static class MessageCodec
     private static class OpenField
     {
         public const byte Window = 1, Protocol = 2, RegistrationId = 3, EndpointId = 4, ClientAddress = 5, Trace = 6, AgentKey = 7;
-        public const byte Destination = 8, Subject = 9, OnlyOfCustomer = 10;
+        public const byte Destination = 8, Subject = 9, OnlyOfCustomer = 10, CarriesRequests = 11;
     }
 
     private static class LineField
@@ -260,6 +260,7 @@ internal static class MessageCodec
         fields.Text(OpenField.Destination, open.Destination ?? "", MaxDestination);
         fields.Text(OpenField.Subject, open.Subject ?? "", MaxName);
         fields.Flag(OpenField.OnlyOfCustomer, open.OnlyOfCustomer);
+        fields.Flag(OpenField.CarriesRequests, open.CarriesRequests);
         return fields.Length;
     }
 
@@ -273,7 +274,7 @@ internal static class MessageCodec
         ActivityContext trace = default;
         ulong agentKey = 0;
         string? destination = null, subject = null;
-        var onlyOfCustomer = false;
+        bool onlyOfCustomer = false, carriesRequests = false;
         var fields = new FieldReader(payload);
         while (fields.Next())
         {
@@ -289,6 +290,7 @@ internal static class MessageCodec
                 case OpenField.Destination: destination = fields.Text(MaxDestination); break;
                 case OpenField.Subject: subject = fields.Text(MaxName); break;
                 case OpenField.OnlyOfCustomer: onlyOfCustomer = fields.Flag(); break;
+                case OpenField.CarriesRequests: carriesRequests = fields.Flag(); break;
             }
         }
 
@@ -303,6 +305,7 @@ internal static class MessageCodec
             Destination = destination,
             Subject = subject,
             OnlyOfCustomer = onlyOfCustomer,
+            CarriesRequests = carriesRequests,
         };
     }
 

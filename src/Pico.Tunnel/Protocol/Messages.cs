@@ -134,6 +134,9 @@ public sealed record StreamOpen
     /// <summary>The subject of the client's token, for the agent's connection log; null if the node does not tell it. It is cut at 255 bytes.</summary>
     public string? Subject { get; init; }
 
+    /// <summary>The node sends HTTP/1.1 requests on this TCP stream, so the agent reports what was delivered, as for an HTTP endpoint.</summary>
+    public bool CarriesRequests { get; init; }
+
     /// <summary>The stream carries a whole tunnel. The opener's window starts at the least size, so that a thin line's queue forms at the sender.</summary>
     public bool CarriesTunnel { get; init; }
 }
