@@ -73,13 +73,18 @@ public sealed partial class PicoAgent : IAsyncDisposable
         };
         _credentials = options.Credentials ?? new CredentialSource(options.Token, options.TokenFile, time, _logger);
         var dialer = new TunnelDialer(options.Servers, TunnelPath, connector, _credentials, time);
+        (_credentials as CredentialSource)?.TrialDialer = dialer;
         _readiness = new Readiness(time);
         _destinations = new DestinationConnector(() => LocalAddress?.Port, time);
         _connections = options.ConnectionLog.Length > 0 ? new ConnectionLog(options.ConnectionLog, time, _logger) : null;
         _forwarder = new StreamForwarder(pump, _traffic, _destinations, _connections, options, time, _logger);
         _tunnels = new TunnelSet(options, dialer, _table, _forwarder, _readiness, time, _logger);
         _health = new HealthMonitor(_table, time, _logger);
-        var pages = new Lazy<AgentPages>(() => new AgentPages(options, _table, _tunnels, _traffic, _readiness, time, DrainAsync) { Log = _connections });
+        var pages = new Lazy<AgentPages>(() => new AgentPages(options, _table, _tunnels, _traffic, _readiness, time, DrainAsync)
+        {
+            Log = _connections,
+            Credentials = _credentials as CredentialSource,
+        });
         if (ListenPoint.Parse(options.BindAddress) is { } address)
             _local = new LocalServer(address, pages.Value.AnswerAsync, time, _logger);
         if (options.StatusSocket.Length > 0)

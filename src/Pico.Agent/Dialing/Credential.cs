@@ -5,6 +5,7 @@ internal sealed class Credential(string token)
 {
     private readonly TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _rejected = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile bool _isAccepted;
 
     /// <summary>The token; empty where there is none.</summary>
     public string Token { get; } = token;
@@ -17,6 +18,12 @@ internal sealed class Credential(string token)
 
     /// <summary>Completes when a server has rejected the token.</summary>
     public Task Rejected => _rejected.Task;
+
+    /// <summary>True once a server has accepted the token.</summary>
+    public bool IsAccepted => _isAccepted;
+
+    /// <summary>A server has accepted the token. Idempotent.</summary>
+    public void Accept() => _isAccepted = true;
 
     /// <summary>A server has rejected the token. Idempotent.</summary>
     public void Reject() => _rejected.TrySetResult();

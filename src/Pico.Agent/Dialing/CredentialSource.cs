@@ -6,7 +6,7 @@ namespace Pico.Agent.Dialing;
 
 /// <summary>
 /// The credential for the server: a token that was given, or a file that is read at every connect and, by <see cref="WatchAsync"/>,
-/// every few seconds and on SIGHUP.
+/// every few seconds and on SIGHUP. With a <see cref="TrialDialer"/>, a token that works is given up only for one that a server has accepted.
 /// </summary>
 internal sealed partial class CredentialSource(string token, string file, TimeProvider time, ILogger logger) : ICredentialSource
 {
@@ -23,9 +23,17 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
     private volatile Credential _current = new(token);
     private readonly RepeatedMessage _unreadable = new(time);
     private Credential? _warned;
+    private volatile TokenTrial? _trial; // written under _reading
+    private CancellationToken _stop;
 
-    /// <summary>What was read last.</summary>
+    /// <summary>The credential that is in use.</summary>
     public Credential Current => _current;
+
+    /// <summary>Dials to try a changed token (<see cref="TokenTrial"/>). Without it, a changed token is in use at once.</summary>
+    public ITunnelDialer? TrialDialer { get; set; }
+
+    /// <summary>Says that the file's token is refused, and an earlier one is in use; null otherwise.</summary>
+    public string? Problem => _trial?.Problem;
 
     /// <summary>Reads the credential as it is now. Throws <see cref="TunnelException"/> when the file has none.</summary>
     public Task<Credential> ReadAsync(CancellationToken cancellationToken) =>
@@ -37,6 +45,7 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
     {
         if (file.Length == 0)
             return;
+        _stop = stop;
         using var watcher = new FileWatcher(PollInterval, time, Poll);
         await Task.Delay(Timeout.InfiniteTimeSpan, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
@@ -45,16 +54,56 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
     {
         lock (_reading)
         {
-            var read = _file.Read();
+            var read = ReadFile();
+            if (read != _trial?.Candidate.Token)
+                EndTrial();
             var former = _current;
             if (read == former.Token)
                 return former;
-            _current = new Credential(read);
+
+            var changed = _trial?.Candidate ?? new Credential(read);
+            var hasExpired = former.Expires <= time.GetUtcNow();
+            if (TrialDialer is { } dialer && former.IsAccepted && !hasExpired && !changed.IsAccepted)
+            {
+                if (_trial is null)
+                    _ = FollowAsync(_trial = new TokenTrial(changed, file, dialer, time, logger));
+                return former;
+            }
+
+            EndTrial();
+            _current = changed;
             if (former.Token.Length > 0)
-                LogReplaced(file, _current.Expires);
+                LogReplaced(file, changed.Expires);
             former.Replace();
-            return _current;
+            return changed;
         }
+    }
+
+    private string ReadFile()
+    {
+        try
+        {
+            return _file.Read();
+        }
+        catch (TunnelException)
+        {
+            EndTrial(); // whoever empties the file wants no new connection
+            throw;
+        }
+    }
+
+    private void EndTrial()
+    {
+        _trial?.End();
+        _trial = null;
+    }
+
+    private async Task FollowAsync(TokenTrial trial)
+    {
+        await trial.RunAsync(_stop);
+        // Reading puts it in use, unless the file has changed again.
+        if (trial.Candidate.IsAccepted)
+            await ((Task)ReadAsync(_stop)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private void Poll()
@@ -63,7 +112,7 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
         {
             var current = Read();
             _unreadable.Clear();
-            if (current.Expires is not { } expires || expires - time.GetUtcNow() >= WarnBefore || _warned == current)
+            if (_trial is not null || current.Expires is not { } expires || expires - time.GetUtcNow() >= WarnBefore || _warned == current)
                 return;
             _warned = current;
             LogExpires(file, expires);

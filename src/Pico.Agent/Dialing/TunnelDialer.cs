@@ -103,6 +103,7 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
             {
                 var (socket, target) = await ConnectAsync(attempt, attempt.Choose(targets), token);
                 var transport = await UpgradeAsync(socket, target, credential, attempt, round.AnswerTimeout, token);
+                credential.Accept();
                 return new DialedTransport(transport, credential) { Way = target.Way };
             },
             cancellationToken);

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Forwarding;
 using Pico.Agent.Tunnels;
@@ -30,6 +31,9 @@ internal sealed class AgentPages(
 
     /// <summary>The connection log; null if the agent has none.</summary>
     public ConnectionLog? Log { get; init; }
+
+    /// <summary>Where the token comes from; null if an application provides it.</summary>
+    public CredentialSource? Credentials { get; init; }
 
     /// <summary>Null if there is no such page.</summary>
     public Task<LocalResponse?> AnswerAsync(LocalRequest request, CancellationToken cancellationToken) => AnswerAsync(request, null, cancellationToken);
@@ -110,7 +114,7 @@ internal sealed class AgentPages(
         Failure = tunnels.Outage,
         MaxBitsPerSecond = options.MaxBandwidth > 0 ? options.MaxBandwidth : null,
         Expired = [.. table.Expired.Select(spec => spec.Id)],
-        Problems = [.. Log?.Problem is { } problem ? [problem] : (string[])[], .. options.Source?.Problems ?? []],
+        Problems = [.. new[] { Credentials?.Problem, Log?.Problem }.OfType<string>(), .. options.Source?.Problems ?? []],
     };
 
     private static AgentTunnelStatus Status(TunnelSession session)

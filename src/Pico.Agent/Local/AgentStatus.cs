@@ -23,7 +23,7 @@ internal sealed record AgentStatus(
     /// <summary>The IDs of the endpoints whose <c>until</c> has passed.</summary>
     public IReadOnlyList<string> Expired { get; init; } = [];
 
-    /// <summary>What is wrong with the connection log and the endpoints file, in words.</summary>
+    /// <summary>What is wrong with the token file, the connection log and the endpoints file, in words.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 
     /// <summary>The configuration file that is in force. Only the status socket tells it.</summary>

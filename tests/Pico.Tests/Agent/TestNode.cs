@@ -41,6 +41,9 @@ internal sealed class TestNode : IAsyncDisposable
     /// <summary>The status line's code that upgrades are answered with; 101 lets them in.</summary>
     public string Answer { get; set; } = "101 Switching Protocols";
 
+    /// <summary>Says for the head of a request whether to reject its token.</summary>
+    public Func<string, bool> Refuses { get; set; } = _ => false;
+
     /// <summary>Why to refuse a registration, or null.</summary>
     public Func<Registration, string?> Judge { get; set; } = _ => null;
 
@@ -83,9 +86,10 @@ internal sealed class TestNode : IAsyncDisposable
             var head = await ReadHeadAsync(stream);
             var key = head.Split("Sec-WebSocket-Key: ")[1].Split("\r\n")[0];
             Requests.Writer.TryWrite(head);
-            if (!Answer.StartsWith("101", StringComparison.Ordinal))
+            var answer = Refuses(head) ? Unauthorized : Answer;
+            if (!answer.StartsWith("101", StringComparison.Ordinal))
             {
-                await stream.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {Answer}\r\nContent-Length: 0\r\n\r\n"));
+                await stream.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {answer}\r\nContent-Length: 0\r\n\r\n"));
                 await stream.DisposeAsync();
                 return;
             }
@@ -94,7 +98,7 @@ internal sealed class TestNode : IAsyncDisposable
             var accept = Convert.ToBase64String(SHA1.HashData(Encoding.ASCII.GetBytes(key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11")));
 #pragma warning restore CA5350
             await stream.WriteAsync(Encoding.ASCII.GetBytes(
-                $"HTTP/1.1 {Answer}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: {accept}\r\nSec-WebSocket-Protocol: pico.v1\r\n\r\n"));
+                $"HTTP/1.1 {answer}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: {accept}\r\nSec-WebSocket-Protocol: pico.v1\r\n\r\n"));
             var handler = new TestHandler { Judge = Judge };
             var transport = new FrameworkWebSocketTransport(
                 WebSocket.CreateFromStream(stream, new WebSocketCreationOptions { IsServer = true, KeepAliveInterval = TimeSpan.Zero }));

@@ -3,6 +3,7 @@ using System.Text;
 using Pico.Agent;
 using Pico.Agent.Dialing;
 using Pico.Agent.Tunnels;
+using Pico.AgentCommands.Status;
 using Pico.Tests.Server;
 using Pico.Tunnel.Protocol;
 
@@ -92,23 +93,36 @@ public sealed class TokenRotationTests : IDisposable
     }
 
     [Fact]
-    public async Task TokenThatTheServerRejects_LeavesTheOldTunnelServing()
+    public async Task TokenThatTheServerRejects_LeavesTheOldOneInUse_AndFailsTheStatus_UntilARightOneComes()
     {
         await using var node = new TestNode();
         using var service = new TestService { Serve = TestService.EchoAsync };
-        var file = _folder.Write("token", Jwt("first", TimeSpan.FromHours(1)));
-        await using var agent = new RunningAgent(Options(node, file, service), _logger, _time);
+        var (first, wrong, right) = (Jwt("first", TimeSpan.FromHours(1)), Jwt("wrong", TimeSpan.FromHours(2)), Jwt("right", TimeSpan.FromHours(2)));
+        var options = Options(node, _folder.Write("token", first), service);
+        options.BindAddress = "127.0.0.1:0";
+        await using var agent = new RunningAgent(options, _logger, _time);
         var (old, handler) = await node.NextTunnelAsync(Soon);
         await agent.Agent.WhenReady.WaitAsync(Soon);
         var registration = await handler.Registered.Reader.ReadAsync(Soon);
         await node.Requests.Reader.ReadAsync(Soon);
 
-        node.Answer = TestNode.Unauthorized;
-        await RotateAsync(node, Jwt("second", TimeSpan.FromHours(2)));
+        node.Refuses = head => head.Contains(wrong, StringComparison.Ordinal);
+        await ChangeAsync(node, wrong);
         await _logger.WaitForAsync("rejected", TimeSpan.FromMinutes(1));
 
-        await using var stream = await old.OpenAsync(new StreamOpen { RegistrationId = registration.Id, Protocol = registration.Protocol }, Soon);
+        await (await old.OpenAsync(new StreamOpen { RegistrationId = registration.Id, Protocol = registration.Protocol }, Soon)).DisposeAsync();
         Assert.False(handler.Deregistered.Reader.TryRead(out _));
+        var state = await AgentState.AskAsync(agent.Agent.LocalAddress!, "/status", Soon);
+        Assert.Equal((true, false), (state.IsRegistered, state.IsWell));
+        Assert.Matches("The new token in .* is rejected: .*HTTP 401", state.Json);
+
+        await old.CloseAsync(TunnelError.None, "the node stops");
+        Assert.Contains(first, await node.Requests.Reader.ReadAsync(Soon), StringComparison.Ordinal);
+        await (await node.NextTunnelAsync(Soon)).Handler.Registered.Reader.ReadAsync(Soon);
+
+        await RotateAsync(node, right);
+        Assert.Contains(right, await node.Requests.Reader.ReadAsync(Soon), StringComparison.Ordinal);
+        Assert.DoesNotContain("rejected", (await AgentState.AskAsync(agent.Agent.LocalAddress!, "/status", Soon)).Json, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -171,15 +185,25 @@ public sealed class TokenRotationTests : IDisposable
     private string Jwt(string id, TimeSpan lifetime) =>
         $"e30.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes($$"""{"jti":"{{id}}","exp":{{(_time.GetUtcNow() + lifetime).ToUnixTimeSeconds()}}}"""))}.signature";
 
-    /// <summary>Writes the token, and lets the poll and the random delay before the new tunnel pass.</summary>
-    private async Task RotateAsync(TestNode node, string token)
+    /// <summary>Writes the token, lets the poll pass, and waits until the agent tries it.</summary>
+    private async Task ChangeAsync(TestNode node, string token)
     {
-        var timers = _time.Timers.Count;
         _folder.Write("token", token);
         _time.Advance(CredentialSource.PollInterval);
+        Assert.Contains(token, await node.Requests.Reader.ReadAsync(Soon), StringComparison.Ordinal);
+    }
+
+    /// <summary>The same for a token that is accepted. It also lets the random delay before the new tunnel pass.</summary>
+    private async Task RotateAsync(TestNode node, string token)
+    {
+        var before = _time.Delays;
+        await ChangeAsync(node, token);
+        await _logger.WaitForAsync("replacing the tunnels", TimeSpan.FromMinutes(1));
         // A delay of zero arms no timer.
-        await Eventually.TrueAsync(() => _time.Timers.Count > timers || node.Requests.Reader.Count > 0);
+        await Eventually.TrueAsync(() => _time.Delays.Except(before).Any(IsSpread) || node.Requests.Reader.Count > 0);
         if (node.Requests.Reader.Count == 0)
             _time.Advance(LongestSpread);
+
+        static bool IsSpread(TimeSpan delay) => delay <= LongestSpread;
     }
 }

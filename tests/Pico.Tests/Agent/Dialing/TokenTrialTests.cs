@@ -1,0 +1,137 @@
+using System.Buffers.Text;
+using System.Text;
+using Pico.Agent.Dialing;
+using Pico.Agent.Endpoints;
+using Pico.Agent.Tunnels;
+using Pico.Options.Customers;
+using Pico.Tests.Server;
+using Pico.Tunnel;
+
+namespace Pico.Tests.Agent.Dialing;
+
+/// <summary>A token that works is given up only for one that a server has accepted.</summary>
+public sealed class TokenTrialTests : IAsyncDisposable
+{
+    private readonly TestClock _time = new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
+    private readonly RecordingLogger _logger = new();
+    private readonly TestFolder _folder = new();
+    private readonly TestNode _node = new();
+    private readonly CancellationTokenSource _soon = new(TimeSpan.FromMinutes(1), TimeProvider.System);
+    private readonly CredentialSource _source;
+    private readonly TunnelDialer _dialer;
+
+    public TokenTrialTests()
+    {
+        _source = new CredentialSource("", _folder.File("token"), _time, _logger);
+        var connector = new ServerConnector(TlsSettings.Default, new HttpProxySettings { Url = "none" }, TimeSpan.FromMinutes(1), TimeProvider.System);
+        _source.TrialDialer = _dialer = new TunnelDialer([_node.Url], "/", connector, _source, TimeProvider.System);
+    }
+
+    private CancellationToken Soon => _soon.Token;
+
+    public async ValueTask DisposeAsync()
+    {
+        await _node.DisposeAsync();
+        _folder.Dispose();
+        _logger.Dispose();
+        _soon.Dispose();
+    }
+
+    [Fact]
+    public async Task Secret_ThatTheServerLearnsLater_TakesOverThen()
+    {
+        var (first, second) = (await BeginRefusedAsync("first"), File.ReadAllText(_folder.File("token")));
+        await _time.ElapseAsync(ReconnectBackoff.SecretMin, ReconnectBackoff.SecretMax);
+        var pause = await _time.WhenTimerAsync(ReconnectBackoff.SecretMin, ReconnectBackoff.SecretMax);
+        Assert.Same(first, await _source.ReadAsync(Soon));
+
+        _node.Refuses = _ => false;
+        _time.Advance(pause);
+
+        await first.Replaced.WaitAsync(Soon);
+        Assert.Equal((second, null), (_source.Current.Token, _source.Problem));
+        Assert.Single(_logger.Messages, m => m.Message.Contains("is rejected", StringComparison.Ordinal));
+        Assert.DoesNotContain(_logger.Messages, m => m.Message.Contains(second, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task File_ThatGetsItsTokenBack_EndsTheTries_AndReplacesNothing()
+    {
+        var first = await BeginRefusedAsync("first");
+
+        Assert.Same(first, await ChangeAsync("first"));
+
+        await Eventually.TrueAsync(() => _time.Timers.Count == 0);
+        Assert.Equal((null, false), (_source.Problem, first.Replaced.IsCompleted));
+    }
+
+    [Fact]
+    public async Task File_ThatIsEmptied_GivesNoTokenAtAll_AndEndsTheTries()
+    {
+        await BeginRefusedAsync("first");
+
+        await Assert.ThrowsAsync<TunnelException>(() => ChangeAsync(""));
+
+        await Eventually.TrueAsync(() => _time.Timers.Count == 0);
+        await Assert.ThrowsAsync<TunnelException>(() => _source.ReadAsync(Soon));
+    }
+
+    [Fact]
+    public async Task Token_ThatHasExpired_IsNotKept()
+    {
+        var claims = $$"""{"exp":{{_time.GetUtcNow().AddSeconds(1).ToUnixTimeSeconds()}}}""";
+        var first = await BeginRefusedAsync($"e30.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}.signature");
+
+        _time.Advance(TimeSpan.FromSeconds(1));
+
+        Assert.True(CustomerSecret.HasPrefix((await _source.ReadAsync(Soon)).Token));
+        Assert.Equal((null, true), (_source.Problem, first.Replaced.IsCompleted));
+    }
+
+    [Fact]
+    public async Task Token_ThatNoServerHasAccepted_IsNotKept()
+    {
+        await ChangeAsync("first");
+
+        Assert.Equal("second", (await ChangeAsync("second")).Token);
+    }
+
+    [Fact]
+    public async Task Server_ThatIsNotAvailable_IsNoVerdictOnTheToken()
+    {
+        var first = await BeginAsync("first");
+        _node.Answer = "503 Service Unavailable";
+
+        Assert.Same(first, await ChangeAsync("second"));
+        var pause = await _time.WhenTimerAsync(TimeSpan.Zero, TimeSpan.FromSeconds(15));
+
+        Assert.Equal((null, first), (_source.Problem, _source.Current));
+        _node.Answer = "101 Switching Protocols";
+        _time.Advance(pause);
+        await first.Replaced.WaitAsync(Soon);
+    }
+
+    private Task<Credential> ChangeAsync(string token)
+    {
+        _folder.Write("token", token);
+        return _source.ReadAsync(Soon);
+    }
+
+    private async Task<Credential> BeginAsync(string token)
+    {
+        var credential = await ChangeAsync(token);
+        await (await _dialer.DialAsync(credential, DialMode.Brief, Soon)).Transport.DisposeAsync();
+        return credential;
+    }
+
+    // The server accepts the token, and then refuses the secret that takes its place in the file.
+    private async Task<Credential> BeginRefusedAsync(string token)
+    {
+        var credential = await BeginAsync(token);
+        _node.Refuses = head => head.Contains(CustomerSecret.Prefix, StringComparison.Ordinal);
+        Assert.Same(credential, await ChangeAsync(CustomerSecret.Create()));
+        await _time.WhenTimerAsync(ReconnectBackoff.SecretMin, ReconnectBackoff.SecretMax);
+        Assert.Contains("refuses the credential (HTTP 401)", _source.Problem, StringComparison.Ordinal);
+        return credential;
+    }
+}
