@@ -17,6 +17,8 @@ internal static class ComposeInvitation
             // The container shares the host's ports, so the status is on a socket that only the container sees.
             ["PICO_STATUS_SOCKET"] = "/tmp/status.sock",
         };
+        if (invitation.Connections is { } connections)
+            environment["PICO_CONNECTIONS"] = $"{connections}";
         if (invitation.Authorities is { } authorities)
             environment["PICO_SERVER_TLS_CA"] = authorities;
         var service = new JsonObject
@@ -42,12 +44,13 @@ internal static class ComposeInvitation
             $"Check:    {compose} run --rm pico-agent check",
             $"Install:  {compose} up -d",
             $"Status:   {compose} exec pico-agent pico-agent status",
+            $"Rotate:   make the new secret the value of PICO_TOKEN{(invitation.Secret is null ? $" in {secretFile}" : "")}, then check and install again",
             $"Remove:   {compose} down",
         ];
         var document = new JsonObject { ["name"] = invitation.Name, ["services"] = new JsonObject { ["pico-agent"] = service } };
         return invitation.Introduce(steps) + Invitation.Yaml(document);
     }
 
-    /// <summary>The text as Compose needs it, which would take $ for the start of a variable.</summary>
+    /// <summary>The text as Compose and Kubernetes need it, which would take $ for the start of a variable.</summary>
     public static string Literal(string text) => text.Replace("$", "$$", StringComparison.Ordinal);
 }

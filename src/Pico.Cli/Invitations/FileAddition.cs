@@ -15,7 +15,7 @@ internal sealed record FileAddition(string Place, string Text)
             return new("at the end of the value of PICO_ENDPOINTS", $",{ComposeInvitation.Literal(string.Join(',', endpoints))}\n");
         var items = Invitation.Yaml(new JsonObject { ["endpoints"] = Invitation.ListOf(endpoints) }).Split('\n', 2)[1];
         return form == InvitationForm.Kubernetes
-            ? new("under 'endpoints:' in the Secret", $"    {KubernetesInvitation.Indent(items)}\n")
+            ? new("under 'endpoints:' in its endpoints.yaml", $"    {KubernetesInvitation.Indent(items)}\n")
             : new("under 'endpoints:'", items);
     }
 }

@@ -31,6 +31,10 @@ internal sealed record Invitation(
 {
     private const int MaxNameLength = 63;
     private const int VendorDigits = 6;
+    private const int TunnelsPerServer = 2;
+
+    /// <summary>The limit of the agent's option <c>connections</c>.</summary>
+    private const int MaxConnections = 16;
 
     /// <summary>The authorities of the servers' certificates, as PEM text; null if the system's are trusted.</summary>
     public string? Authorities { get; init; }
@@ -57,6 +61,17 @@ internal sealed record Invitation(
     /// <summary>The servers as the option takes them.</summary>
     public string ServerList => string.Join(',', Servers.Select(server => server.ToString().TrimEnd('/')));
 
+    /// <summary>The agent's option <c>connections</c>, by which each of several servers has its own tunnels; null if the default does that.</summary>
+    public int? Connections => Servers.Count > 1 ? Math.Min(TunnelsPerServer * Servers.Count, MaxConnections) : null;
+
+    /// <summary>Says how many tunnels the agent keeps; null with one server.</summary>
+    public string? ConnectionsText => Connections switch
+    {
+        null => null,
+        { } all when all == TunnelsPerServer * Servers.Count => $"The agent keeps {all} tunnels, two to each of the {Servers.Count} servers.",
+        { } all => $"The agent keeps {all} tunnels, which is its limit. So not each of the {Servers.Count} servers has two.",
+    };
+
     /// <summary>The whole file.</summary>
     public string Write(InvitationForm form) => form switch
     {
@@ -69,6 +84,8 @@ internal sealed record Invitation(
     public JsonObject Configuration()
     {
         var configuration = new JsonObject { ["server"] = ServerList };
+        if (Connections is { } connections)
+            configuration["connections"] = connections;
         if (Secret is not null)
             configuration["token"] = Secret;
         configuration["connection-log"] = "stdout";
@@ -91,9 +108,10 @@ internal sealed record Invitation(
             .. Endpoints.SelectMany(Describe),
             "They can reach nothing else, and only you can change this list. The agent logs each connection.",
             "",
-            $"The agent needs no inbound port. It connects out to {string.Join(" or ", Servers.Select(server => $"{server.Host}:{server.Port}"))}"
+            $"The agent needs no inbound port. It connects out to {string.Join(" and ", Servers.Select(server => $"{server.Host}:{server.Port}"))}"
                 + $" (WebSocket {(isEncrypted ? "over TLS" : "WITHOUT encryption")}).",
             .. Authorities is null ? [] : (string[])["For that alone, it trusts the certificate authority in this file. This needs pico-agent 0.3.0 or later."],
+            .. ConnectionsText is { } connections ? [connections] : (string[])[],
             Secret is null ? "You make the secret, and send them only its hash." : "Keep this file private: its token is a secret.",
             "",
             .. FileName == Path.GetFileName(OutPath) ? [] : (string[])[$"Save this file as {FileName}."],

@@ -1,62 +1,102 @@
 using System.Text.Json.Nodes;
-using Pico.Options.Customers;
 
 namespace Pico.Cli.Invitations;
 
-/// <summary>An invitation as Kubernetes manifests: a Secret with the configuration, and two agents that restricted Pod Security admits.</summary>
+/// <summary>
+/// An invitation as Kubernetes manifests: two agents that restricted Pod Security admits.
+/// What an agent reads only at its start is in the pods' template. So each change of it is a rollout, which leaves the running pods as they are.
+/// What it reads again, the endpoints and the secret, is in files.
+/// </summary>
 internal static class KubernetesInvitation
 {
-    /// <summary>The whole file.</summary>
-    public static string Write(Invitation invitation)
-    {
-        var (name, hasOwnSecret) = (invitation.Name, invitation.Secret is null);
-        var configuration = invitation.Configuration();
-        // Running agents read this file again, so a narrower list holds once it is applied.
-        configuration.Remove("endpoints", out var endpoints);
-        configuration["endpoints-file"] = "/etc/pico/endpoints.yaml";
-        configuration["bind-addr"] = ":8004";
-        if (hasOwnSecret)
-            configuration["token-file"] = "/etc/pico/token";
-        var text = Invitation.Yaml(configuration);
+    /// <summary>The label by which the steps for a new secret find the Deployment. Its value is the customer.</summary>
+    public const string CustomerLabel = "pico.dev/invitation";
 
+    /// <summary>The whole file.</summary>
+    public static string Write(Invitation invitation) => invitation.Introduce(Steps(invitation)) + Agents(invitation) + Secret(invitation);
+
+    /// <summary>The shell command that applies the file, and fails unless its agents connect.</summary>
+    public static string InstallCommand(Invitation invitation) =>
+        $"kubectl apply -f {invitation.FileName} && kubectl rollout status deployment/{invitation.Name} --timeout 2m";
+
+    /// <summary>The shell command that gives the agents <paramref name="name"/> the secret in <c>CUSTOMER.token</c>.</summary>
+    /// <remarks>Unlike <c>apply</c>, it fails in a wrong namespace, and for agents that have no such Secret.</remarks>
+    public static string ReplaceSecretCommand(string name, string customer) =>
+        $"{CreateSecretCommand(name, customer)} --dry-run=client -o yaml | kubectl replace -f -";
+
+    /// <summary>Indents all lines but the first, as those of a file in the ConfigMap.</summary>
+    public static string Indent(string yaml, int width = 4) => yaml.TrimEnd().Replace("\n", "\n" + new string(' ', width), StringComparison.Ordinal);
+
+    private static string CreateSecretCommand(string name, string customer) => $"kubectl create secret generic {name}-token --from-file=token={customer}.token";
+
+    private static string[] Steps(Invitation invitation)
+    {
+        var (name, customer, hasOwnSecret) = (invitation.Name, invitation.Customer, invitation.Secret is null);
         string[] makeSecret =
         [
-            $"Secret:   {Invitation.MakeSecretCommand("token")}",
-            $"          kubectl create secret generic {name}-token --from-file=token && rm token",
+            $"Secret:   {Invitation.MakeSecretCommand($"{customer}.token")}",
+            $"          {CreateSecretCommand(name, customer)} && rm {customer}.token",
         ];
-        string[] steps =
+        return
         [
             .. hasOwnSecret ? makeSecret : [],
-            $"Install:  kubectl apply -f {invitation.FileName}",
+            $"Install:  {InstallCommand(invitation)}",
+            hasOwnSecret
+                ? "          The agents become ready once the vendor has added the hash."
+                : "          Then delete the Secret at the end of this file. The rest holds no secret, and can go into git.",
             $"Check:    kubectl exec deployment/{name} -- pico-agent check",
             $"Status:   kubectl exec deployment/{name} -- pico-agent status",
-            $"Remove:   kubectl delete -f {invitation.FileName}{(hasOwnSecret ? $" && kubectl delete secret {name}-token" : "")}",
+            $"Logs:     kubectl logs -l app.kubernetes.io/name={name} --prefix",
+            $"Rotate:   {ReplaceSecretCommand(name, customer)}",
+            $"Remove:   kubectl delete -f {invitation.FileName} && kubectl delete secret {name}-token --ignore-not-found",
         ];
-        var sources = $"{{secret: {{name: {name}}}}}" + (hasOwnSecret ? $", {{secret: {{name: {name}-token}}}}" : "");
-        return invitation.Introduce(steps) + $$$"""
+    }
+
+    private static string Variables(Invitation invitation)
+    {
+        (string Name, string? Value)[] variables =
+        [
+            ("PICO_SERVER", ComposeInvitation.Literal(invitation.ServerList)),
+            ("PICO_CONNECTIONS", invitation.Connections is { } connections ? $"{connections}" : null),
+            ("PICO_TOKEN_FILE", "/etc/pico/token"),
+            ("PICO_ENDPOINTS_FILE", "/etc/pico/endpoints.yaml"),
+            ("PICO_CONNECTION_LOG", "stdout"),
+            ("PICO_BIND_ADDR", ":8004"),
+            ("PICO_STRICT_READINESS", "true"),
+            ("PICO_SERVER_TLS_CA", invitation.Authorities),
+        ];
+        var given = variables.Where(variable => variable.Value is not null);
+        return Invitation.Yaml(new JsonArray([.. given.Select(variable => new JsonObject { ["name"] = variable.Name, ["value"] = variable.Value })]));
+    }
+
+    private static string Agents(Invitation invitation)
+    {
+        var name = invitation.Name;
+        return $$$"""
             apiVersion: v1
-            kind: Secret
+            kind: ConfigMap
             metadata:
               name: {{{name}}}
-            stringData:
+            data:
+              # Running agents read this again, within about a minute.
               endpoints.yaml: |
-                {{{Indent(Invitation.Yaml(new JsonObject { ["endpoints"] = endpoints }))}}}
-              agent.yaml: |
-                {{{Indent(text)}}}
+                {{{Indent(Invitation.Yaml(new JsonObject { ["endpoints"] = Invitation.ListOf(invitation.Endpoints) }))}}}
             ---
             apiVersion: apps/v1
             kind: Deployment
             metadata:
               name: {{{name}}}
+              labels: {{{{CustomerLabel}}}: "{{{invitation.Customer}}}"}
             spec:
               replicas: 2
+              # An agent is ready only while it is connected. So agents with a wrong setting replace none that work.
+              strategy:
+                rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
               selector:
                 matchLabels: {app.kubernetes.io/name: {{{name}}}}
               template:
                 metadata:
                   labels: {app.kubernetes.io/name: {{{name}}}}
-                  # Agents read agent.yaml only at the start. After you edit it, change this too, so that they restart.
-                  annotations: {checksum/config: "{{{CustomerSecret.Hash(text)[..16]}}}"}
                 spec:
                   automountServiceAccountToken: false
                   enableServiceLinks: false
@@ -64,11 +104,19 @@ internal static class KubernetesInvitation
                   securityContext:
                     runAsNonRoot: true
                     seccompProfile: {type: RuntimeDefault}
+                  topologySpreadConstraints:
+                    - topologyKey: kubernetes.io/hostname
+                      maxSkew: 1
+                      whenUnsatisfiable: ScheduleAnyway
+                      labelSelector:
+                        matchLabels: {app.kubernetes.io/name: {{{name}}}}
+                      matchLabelKeys: [pod-template-hash] # on Kubernetes 1.26 or older, remove this line
                   containers:
                     - name: agent
                       image: "{{{invitation.Image}}}"
+                      # Each option of the agent is a variable: max-bandwidth is PICO_MAX_BANDWIDTH.
                       env:
-                        - {name: PICO_CONFIG, value: /etc/pico/agent.yaml}
+                        {{{Indent(Variables(invitation), width: 12)}}}
                       readinessProbe:
                         httpGet: {path: /ready, port: 8004}
                         periodSeconds: 2
@@ -85,11 +133,31 @@ internal static class KubernetesInvitation
                   volumes:
                     - name: config
                       projected:
-                        sources: [{{{sources}}}]
+                        sources: [{configMap: {name: {{{name}}}}}, {secret: {name: {{{name}}}-token}}]
+            ---
+            # A drain takes one working agent at a time, and never waits for one that is not connected. On Kubernetes 1.26 or older, remove this part.
+            apiVersion: policy/v1
+            kind: PodDisruptionBudget
+            metadata:
+              name: {{{name}}}
+            spec:
+              maxUnavailable: 1
+              unhealthyPodEvictionPolicy: AlwaysAllow
+              selector:
+                matchLabels: {app.kubernetes.io/name: {{{name}}}}
 
             """;
     }
 
-    /// <summary>Indents all lines but the first, as those of a file in the Secret.</summary>
-    public static string Indent(string yaml) => yaml.TrimEnd().Replace("\n", "\n    ", StringComparison.Ordinal);
+    private static string Secret(Invitation invitation) => invitation.Secret is null ? "" : $"""
+        ---
+        # Delete this part once it is applied. It must not go into git, and applying it after a rotation would bring the old secret back.
+        apiVersion: v1
+        kind: Secret
+        metadata:
+          name: {invitation.Name}-token
+        stringData:
+          token: {invitation.Secret}
+
+        """;
 }

@@ -31,7 +31,8 @@ internal sealed class InviteSettings
         .Add(
             "for",
             OptionTypes.Choice<InvitationForm>(("agent", InvitationForm.Agent), ("compose", InvitationForm.Compose), ("kubernetes", InvitationForm.Kubernetes)),
-            s => s.Form, (s, v) => s.Form = v, "Write the agent's configuration, a Docker Compose file, or Kubernetes manifests.")
+            s => s.Form, (s, v) => s.Form = v,
+            "Write the agent's configuration, a Docker Compose file, or Kubernetes manifests. With --record, it also chooses the customer's steps.")
         .Add(
             "image", OptionTypes.Matching("image", "an image such as registry.example.com/pico-agent:1.2.3", IsImage),
             s => s.Image, (s, v) => s.Image = v, "The agent's image, for compose and kubernetes.", defaultText: "pico-agent, of this version")
@@ -160,7 +161,7 @@ internal sealed class InviteSettings
 
     private IEnumerable<(string Name, string Problem)> Problems()
     {
-        if (Endpoints.Count == 0 && (Record.Length == 0 || HasOwnSecret || (KeepsSecret && Clients.Count == 0) || Form != InvitationForm.Agent))
+        if (Endpoints.Count == 0 && (Record.Length == 0 || HasOwnSecret || (KeepsSecret && Clients.Count == 0)))
             yield return ("endpoints", "none; name the customer's services, such as db/tcp://10.0.0.5:5432");
         if (WritesInvitation && Servers.Count == 0)
             yield return ("server", "is missing; give the upstream port as the customer reaches it, such as wss://agents.example.com");

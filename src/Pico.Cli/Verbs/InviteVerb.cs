@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Pico.Agent.Endpoints;
 using Pico.Cli.Invitations;
 using Pico.Cli.Settings;
 using Pico.Cli.Tokens;
@@ -139,6 +140,9 @@ internal static class InviteVerb
                 context.Warn($"the Service of {endpoint.Id} leads to its whole allow list; with --no-services, a new entry needs a token (docs/door.md)");
         }
 
+        foreach (var notice in settings.AgentEndpoints.Select(endpoint => LoopbackNotice.For(endpoint)).OfType<string>())
+            context.Error.WriteLine(notice);
+
         var lacking = record.Endpoints.Select(entry => entry.Name).Except(settings.Endpoints.Select(endpoint => endpoint.Id)).ToArray();
         if (settings.WritesInvitation && lacking.Length > 0)
             context.Warn($"the new file lacks {string.Join(", ", lacking)} of the record; name all endpoints if it is to replace the customer's file");
@@ -151,19 +155,6 @@ internal static class InviteVerb
             context.Error.WriteLine($"If its file has {entry.Id} already, {settings.Customer} changes only what differs there, and keeps its own limits.");
         context.Error.WriteLine($"Ask {settings.Customer} to add this to its file, {addition.Place}, and to install the file again:");
         context.Error.Write(addition.Text);
-    }
-
-    // The certificates are written anew, so that a key that stands beside them never reaches the customer.
-    private static string ReadAuthorities(string path)
-    {
-        try
-        {
-            return string.Concat(PemCertificates.Read(InputFile.ReadBytes(path)).Select(certificate => certificate.ExportCertificatePem() + "\n"));
-        }
-        catch (FormatException e)
-        {
-            throw new FormatException($"--ca-file {path}: {e.Message}", e);
-        }
     }
 
     private static bool WantsJson(InviteSettings settings, VerbContext context)
@@ -180,13 +171,17 @@ internal static class InviteVerb
             settings.Customer, settings.Servers, settings.AgentEndpoints, secret, path,
             settings.Image.Length > 0 ? settings.Image : InviteSettings.DefaultImage)
         {
-            Authorities = settings.CaFile.Length > 0 ? ReadAuthorities(settings.CaFile) : null,
+            Authorities = settings.CaFile.Length > 0 ? AuthorityFile.Read(settings.CaFile, TimeProvider.System.GetUtcNow(), context.Warn) : null,
         };
         if (settings.Servers.FirstOrDefault(server => server is { Scheme: "ws" or "http", IsLoopback: false }) is { } plain)
             context.Warn($"{plain} has no TLS, so the secret and all traffic would travel in clear; give wss://");
+        if (!settings.WritesInvitation)
+            return new(path, $"{secret}\n", NewSecretSteps.OfSecret(settings.Customer, settings.Form, Path.GetFileName(path)));
         if (settings.Form != InvitationForm.Agent && settings.Image.Length == 0)
             context.Warn($"the file names the image {invitation.Image}; give --image if the customer pulls it from a registry");
-        return new(path, settings.WritesInvitation ? invitation.Write(settings.Form) : $"{secret}\n");
+        if (invitation.ConnectionsText is { } connections)
+            context.Error.WriteLine(connections);
+        return new(path, invitation.Write(settings.Form), settings.Record.Length > 0 ? NewSecretSteps.OfFile(invitation, settings.Form) : []);
     }
 
     private static async Task WriteFileAsync(CustomerFile file, InviteSettings settings, string? secret, VerbContext context)
@@ -195,10 +190,8 @@ internal static class InviteVerb
         context.Error.WriteLine(secret is null
             ? $"Send {file.Path} to {settings.Customer}. Add the hash that comes back with --record and --sha256."
             : $"Send {file.Path} to {settings.Customer} privately: it holds a secret, whose fingerprint is {FingerprintOf(secret)}.");
-        if (settings.WritesInvitation)
-            return;
-        context.Error.WriteLine(
-            $"The customer runs: sudo {Invitation.InstalledAgent} install {settings.Customer}.token. Or it replaces the token in its own file by hand.");
+        foreach (var step in file.Steps)
+            context.Error.WriteLine(step);
     }
 
     private static string FingerprintOf(string secret) => CustomerSecret.Fingerprint(CustomerSecret.Hash(secret));
@@ -214,5 +207,5 @@ internal static class InviteVerb
         ["record"] = draft.ToJson(),
     }.ToJsonString(new() { WriteIndented = true, NewLine = "\n" }) + "\n";
 
-    private sealed record CustomerFile(string Path, string Content);
+    private sealed record CustomerFile(string Path, string Content, IReadOnlyList<string> Steps);
 }

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Pico.AgentCommands;
 using Pico.Configuration.Loading;
 using Pico.Options.Customers;
 using Pico.Tests.Server;
@@ -25,6 +24,7 @@ public sealed class InviteAccessTests : IDisposable
     [InlineData("web/4000 --no-services --public web", "acme-web has no Service. It is public")]
     [InlineData("db/tcp://10.0.0.5:5432 --client jobs/sync,etl/*", "pods of the ServiceAccount jobs/sync, every pod of the namespace etl.")]
     [InlineData("db/tcp://10.0.0.5:5432 --client jobs/sync", "the annotation pico.dev/forward: 5432=acme-db")]
+    [InlineData("db/tcp://localhost:5432", "acme-db: the service at localhost:5432 will take the vendor for a local user")]
     [InlineData(Proxy, "the Service of acme-net leads to its whole allow list")]
     public async Task NewRecord_IsDescribed(string arguments, string expected)
     {
@@ -110,7 +110,7 @@ public sealed class InviteAccessTests : IDisposable
         var lines = error.Split("install the file again:\n")[1];
         var json = JsonNode.Parse((await InviteAsync([.. change, "--output=json"])).Output)!;
         Assert.Equal((lines, null, null), ((string?)json["addition"], json["secret"], json["file"]));
-        var endpoints = LoadEndpoints(form, Add(form, file, lines));
+        var endpoints = InvitedAgent.Load(form, Add(form, file, lines), _folder).Agent.Endpoints.Select(endpoint => $"{endpoint}").ToArray();
         Assert.Contains("acme-db/tcp://db.corp:5432?until=2099-01-01T00:00:00Z", endpoints);
         Assert.Contains($"acme-{Proxy}", endpoints);
     }
@@ -156,20 +156,6 @@ public sealed class InviteAccessTests : IDisposable
         var key = file.IndexOf(form == "compose" ? "PICO_ENDPOINTS:" : "endpoints:", StringComparison.Ordinal);
         var end = file.IndexOf('\n', key);
         return file.Insert(end, form == "compose" ? lines.TrimEnd() : $"\n{lines.TrimEnd()}");
-    }
-
-    private string[] LoadEndpoints(string form, string file)
-    {
-        var document = JsonObject.Create(YamlDocuments.Read(file)[0].Value)!;
-        Dictionary<string, string> variables = form switch
-        {
-            "compose" => new() { ["PICO_ENDPOINTS"] = $"{document["services"]!["pico-agent"]!["environment"]!["PICO_ENDPOINTS"]}" },
-            "kubernetes" => new() { ["PICO_CONFIG"] = _folder.Write("endpoints.yaml", $"{document["stringData"]!["endpoints.yaml"]}") },
-            _ => new() { ["PICO_CONFIG"] = _folder.Write("edited.yaml", file) },
-        };
-        var loaded = ConfigurationLoader.Load(AgentSettings.Definitions, new Dictionary<string, RawValue>(), variables, []);
-        Assert.Empty(loaded.Problems);
-        return [.. loaded.Value.Agent.Endpoints.Select(endpoint => $"{endpoint}")];
     }
 
     private string WriteRecord(string spec) =>

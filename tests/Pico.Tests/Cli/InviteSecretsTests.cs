@@ -43,6 +43,50 @@ public sealed class InviteSecretsTests : IDisposable
     }
 
     [Theory]
+    [InlineData("agent", "pico-agent install acme.token")]
+    [InlineData("compose", "docker compose -f acme.yaml up -d")]
+    [InlineData("kubernetes", "--from-file=token=acme.token --dry-run=client -o yaml | kubectl replace -f -")]
+    public async Task NewSecret_ForEachForm_IsOnlyTheSecret_WithStepsThatFit(string form, string step)
+    {
+        var (_, first, _) = await CommandLine.RunAsync(
+            "invite", "acme", "web/wiki:80", "--server", "wss://a.example", "--for", form, "--out", _folder.File("acme.yaml"));
+
+        var (exitCode, yaml, error) = await CommandLine.RunAsync(
+            "invite", "acme", "--record", _folder.Write("record.yaml", first), "--new-secret", "--for", form, "--out", _folder.File("next"));
+
+        Assert.True(exitCode == 0, error);
+        var secret = NewSecret.Find(File.ReadAllBytes(_folder.File("next")))!;
+        Assert.Equal(CustomerSecret.Hash(secret), CustomerDocuments.Read(YamlDocuments.Read(yaml)).Single().Credentials[^1].Sha256);
+        Assert.Contains("saves it as acme.token", error, StringComparison.Ordinal);
+        Assert.Contains(step, error, StringComparison.Ordinal);
+        Assert.Equal(form == "agent", error.Contains("sudo", StringComparison.Ordinal));
+        Assert.DoesNotContain("--image", error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(0, null, 400)]
+    [InlineData(0, null, -1, 20, 3650)]
+    [InlineData(0, "its last certificate expires at", 20)]
+    [InlineData(0, "its last certificate expires at", 360, -1)]
+    [InlineData(2, "its last certificate expired at", -1, -1000)]
+    public async Task CaFile_IsJudgedByTheCertificateThatLastsLongest(int expectedExitCode, string? said, params int[] daysLeft)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var (now, file) = (TimeProvider.System.GetUtcNow(), _folder.File("acme.yaml"));
+        var roots = daysLeft.Select(days =>
+        {
+            using var root = new CertificateRequest("CN=vendor", key, HashAlgorithmName.SHA256).CreateSelfSigned(now.AddYears(-10), now.AddDays(days));
+            return root.ExportCertificatePem();
+        });
+
+        var (exitCode, record, error) = await CommandLine.RunAsync(
+            "invite", "acme", "web/wiki:80", "--server", "wss://a.example", "--ca-file", _folder.Write("ca.pem", string.Join('\n', roots)), "--out", file);
+
+        Assert.Equal((expectedExitCode, exitCode == 0, exitCode == 0), (exitCode, record.Length > 0, File.Exists(file)));
+        Assert.Equal(said is not null, error.Contains($"ca.pem: {said}", StringComparison.Ordinal));
+    }
+
+    [Theory]
     [InlineData("agent")]
     [InlineData("compose")]
     [InlineData("kubernetes")]
@@ -63,17 +107,7 @@ public sealed class InviteSecretsTests : IDisposable
         Assert.True(exitCode == 0, error);
         var text = await File.ReadAllTextAsync(file, LoggedAgent.Soon);
         Assert.DoesNotContain("PRIVATE", text, StringComparison.Ordinal);
-        var document = YamlDocuments.Read(text)[0].Value;
-        var variables = form switch
-        {
-            "compose" => document.GetProperty("services").GetProperty("pico-agent").GetProperty("environment")
-                .EnumerateObject().ToDictionary(v => v.Name, v => $"{v.Value}"),
-            "kubernetes" => new() { ["PICO_CONFIG"] = _folder.Write("agent.yaml", $"{document.GetProperty("stringData").GetProperty("agent.yaml")}") },
-            _ => new() { ["PICO_CONFIG"] = file },
-        };
-        var loaded = ConfigurationLoader.Load(AgentSettings.Definitions, new Dictionary<string, RawValue>(), variables, []);
-        Assert.Empty(loaded.Problems);
-        var options = loaded.Value.Agent;
+        var options = InvitedAgent.Load(form, text, _folder).Agent;
         (options.BindAddress, options.StatusSocket, options.ConnectionLog, options.GracePeriod, options.Connections) = ("", "", "", TimeSpan.Zero, 1);
         await using var agent = new RunningAgent(options);
         await node.NextTunnelAsync(LoggedAgent.Soon);

@@ -1,8 +1,5 @@
-using System.Text.Json;
 using System.Text.RegularExpressions;
 using Pico.Agent.Endpoints;
-using Pico.AgentCommands;
-using Pico.AgentCommands.Endpoints;
 using Pico.Configuration.Loading;
 using Pico.Options.Customers;
 using Pico.Tests.Server;
@@ -38,7 +35,7 @@ public sealed class InviteTests : IDisposable
         var (record, error) = await InviteAsync([.. Services, "--for", form, "--public", "web", $"--own-secret={ownSecret}"]);
 
         var text = await File.ReadAllTextAsync(Out, TestContext.Current.CancellationToken);
-        var agent = Load(form, text).Agent;
+        var agent = InvitedAgent.Load(form, text, _folder).Agent;
         Assert.Equal(EndpointSpecParser.Parse(Services.Select(service => $"acme-{service}"), []), agent.Endpoints);
         Assert.Equal(("wss://agents.example.com/", "stdout"), ($"{agent.Servers.Single()}", agent.ConnectionLog));
         Assert.Equal(ownSecret ? [] : [new(CustomerSecret.Hash(agent.Token))], record.Credentials);
@@ -102,6 +99,35 @@ public sealed class InviteTests : IDisposable
     }
 
     [Fact]
+    public async Task Manifest_WithoutItsLastPart_HoldsNoSecret_AndAllElse()
+    {
+        await InviteAsync([.. Services, "--for", "kubernetes"]);
+
+        var text = await File.ReadAllTextAsync(Out, TestContext.Current.CancellationToken);
+        var rest = text[..text.LastIndexOf("---\n", StringComparison.Ordinal)];
+        Assert.DoesNotContain(CustomerSecret.Prefix, rest, StringComparison.Ordinal);
+        Assert.Equal(["ConfigMap", "Deployment", "PodDisruptionBudget"], YamlDocuments.Read(rest).Select(document => $"{document.Value.GetProperty("kind")}"));
+        Assert.True(InvitedAgent.Load("kubernetes", rest, _folder).Agent is { StrictReadiness: true, Token: "", TokenFile.Length: > 0 });
+    }
+
+    [Theory]
+    [InlineData("agent", 1, 2, null)]
+    [InlineData("agent", 2, 4, "4 tunnels, two to each of the 2 servers")]
+    [InlineData("compose", 3, 6, "6 tunnels, two to each of the 3 servers")]
+    [InlineData("kubernetes", 8, 16, "16 tunnels, two to each of the 8 servers")]
+    [InlineData("agent", 9, 16, "16 tunnels, which is its limit")]
+    public async Task Servers_GetTwoTunnelsEach_UpToTheLimit(string form, int servers, int connections, string? said)
+    {
+        var list = string.Join(',', Enumerable.Range(1, servers).Select(number => $"wss://region-{number}.example"));
+
+        var (_, _, error) = await CommandLine.RunAsync("invite", "acme", "web/wiki:80", "--server", list, "--for", form, "--out", Out);
+
+        var text = await File.ReadAllTextAsync(Out, TestContext.Current.CancellationToken);
+        Assert.Equal(connections, InvitedAgent.Load(form, text, _folder).Agent.Connections);
+        Assert.All([text, error], told => Assert.Equal(said is not null, told.Contains($"The agent keeps {said}", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public async Task Hash_ThatTheCustomerSends_IsAddedWithoutAFile()
     {
         var hash = CustomerSecret.Hash(CustomerSecret.Create());
@@ -158,26 +184,5 @@ public sealed class InviteTests : IDisposable
         var (exitCode, yaml, error) = await CommandLine.RunAsync(["invite", "acme", .. arguments, "--server", "wss://agents.example.com", "--out", Out]);
         Assert.True(exitCode == 0, error);
         return (CustomerDocuments.Read(YamlDocuments.Read(yaml)).Single(), error);
-    }
-
-    // As the agent would find it in its container.
-    private AgentSettings Load(string form, string text)
-    {
-        var documents = YamlDocuments.Read(text);
-        var environment = form switch
-        {
-            "compose" => Find(documents[0].Value, "services", "pico-agent", "environment").EnumerateObject().ToDictionary(v => v.Name, v => $"{v.Value}"),
-            "kubernetes" => new() { ["PICO_CONFIG"] = _folder.Write("agent.yaml", $"{Find(documents[0].Value, "stringData", "agent.yaml")}") },
-            _ => new() { ["PICO_CONFIG"] = Out },
-        };
-        if (form == "kubernetes")
-            environment["PICO_ENDPOINTS_FILE"] = _folder.Write("endpoints.yaml", $"{Find(documents[0].Value, "stringData", "endpoints.yaml")}");
-        var loaded = ConfigurationLoader.Load(AgentSettings.Definitions, new Dictionary<string, RawValue>(), environment, []);
-        Assert.Empty(loaded.Problems.Concat(loaded.Warnings));
-        if (loaded.Value.EndpointsFile is { Length: > 0 } file)
-            loaded.Value.Agent.Endpoints = EndpointFileParser.Parse(new StringReader(File.ReadAllText(file)), file, []);
-        return loaded.Value;
-
-        static JsonElement Find(JsonElement value, params string[] path) => path.Aggregate(value, (inner, key) => inner.GetProperty(key));
     }
 }

@@ -1,0 +1,33 @@
+using Pico.Options;
+using Pico.Options.Files;
+
+namespace Pico.Cli.Invitations;
+
+/// <summary>The certificate authorities that an invitation holds. Agents never update themselves, so these must last for years.</summary>
+internal static class AuthorityFile
+{
+    private const string Remedy = "add a root that lasts for years (docs/kubernetes.md)";
+
+    /// <summary>The certificates of a file, as PEM text. Throws <see cref="FormatException"/> if it has none, or all have expired.</summary>
+    /// <param name="path">The value of <c>--ca-file</c>.</param>
+    /// <param name="now">The present time.</param>
+    /// <param name="warn">Is told if none is valid for another year.</param>
+    public static string Read(string path, DateTimeOffset now, Action<string> warn)
+    {
+        try
+        {
+            var certificates = PemCertificates.Read(InputFile.ReadBytes(path));
+            var end = certificates.Max(certificate => new DateTimeOffset(certificate.NotAfter.ToUniversalTime()));
+            if (end <= now)
+                throw new FormatException($"its last certificate expired at {Timestamp.Format(end)}, so the agent would trust no server; {Remedy}");
+            if (end < now.AddYears(1))
+                warn($"--ca-file {path}: its last certificate expires at {Timestamp.Format(end)}, and the customer then needs a new file; {Remedy}");
+            // They are written anew, so that a key that stands beside them never reaches the customer.
+            return string.Concat(certificates.Select(certificate => certificate.ExportCertificatePem() + "\n"));
+        }
+        catch (FormatException e)
+        {
+            throw new FormatException($"--ca-file {path}: {e.Message}", e);
+        }
+    }
+}

@@ -1,0 +1,48 @@
+namespace Pico.Cli.Invitations;
+
+/// <summary>What a customer who already runs the agent does with a new secret, in words for the vendor to pass on.</summary>
+internal static class NewSecretSteps
+{
+    /// <summary>The steps for a file that holds only the secret.</summary>
+    public static string[] OfSecret(string customer, InvitationForm form, string fileName) =>
+        fileName == $"{customer}.token" ? OfSecret(customer, form) : [$"The customer saves it as {customer}.token.", .. OfSecret(customer, form)];
+
+    /// <summary>The steps for a whole file that takes the place of the customer's.</summary>
+    public static string[] OfFile(Invitation invitation, InvitationForm form) => form switch
+    {
+        InvitationForm.Kubernetes =>
+        [
+            "The customer copies its own limits into the new file, and runs this in the namespace of its agents:",
+            $"  {KubernetesInvitation.InstallCommand(invitation)} && kubectl delete secret {invitation.Name} --ignore-not-found",
+            "The last command removes the configuration that files before version 0.5.0 have there.",
+        ],
+        _ => ["The customer copies its own limits into the new file, and follows the line 'Install:' in it."],
+    };
+
+    private static string[] OfSecret(string customer, InvitationForm form) => form switch
+    {
+        InvitationForm.Compose =>
+        [
+            $"The customer makes the line in {customer}.token the value of PICO_TOKEN, in its Compose file or in the env_file that this names. Then it runs:",
+            $"  docker compose -f {customer}.yaml run --rm pico-agent check && docker compose -f {customer}.yaml up -d",
+            "That restarts the agent, and so ends its open connections.",
+        ],
+        // The agents' name depends on the server, which the record does not tell.
+        InvitationForm.Kubernetes =>
+        [
+            "The customer runs this in the namespace of its agents, which need no restart:",
+            $"  agent=$(kubectl get deployment -l {KubernetesInvitation.CustomerLabel}={customer} -o jsonpath='{{.items[*].metadata.name}}')",
+            $"  {KubernetesInvitation.ReplaceSecretCommand("$agent", customer)}",
+            "Two minutes later, this fails if the new secret is refused:",
+            "  kubectl exec deployment/$agent -- pico-agent status",
+            "If the customer's own file still ends with the old Secret, it deletes that part. Applying it would bring the old secret back.",
+            "If these steps find no agent or several, the customer follows the line 'Rotate:' of that file.",
+            "Files before version 0.5.0 have no such line. To replace one whole, run this again with the endpoints and --server.",
+        ],
+        _ =>
+        [
+            $"The customer runs: sudo {Invitation.InstalledAgent} install {customer}.token. Or it replaces the token in its own file by hand.",
+            "With Docker Compose or Kubernetes, it follows the line 'Rotate:' of its file instead. --for prints those steps.",
+        ],
+    };
+}
