@@ -14,6 +14,14 @@ public sealed partial class TunnelConnection
     /// <summary>After a read of this size more is likely to wait. Streams then get their data at the turn's end, in fewer and larger pieces.</summary>
     private const int Backlog = 64 * 1024;
 
+    private readonly HeldWork _held = new();
+
+    /// <summary>
+    /// For <see cref="ITunnelHandler.OnOpen"/>: runs <paramref name="work"/> on the thread pool, once the frames that came with the OPEN are handled.
+    /// The stream's <see cref="TunnelStream.Error"/> then tells whether its client has left already.
+    /// </summary>
+    public void RunWhenCaughtUp(Action work) => _held.Add(work);
+
     private async Task ReadAsync()
     {
         // Yield so that Start returns at once.
@@ -49,8 +57,16 @@ public sealed partial class TunnelConnection
                 try
                 {
                     var reading = _receiver.BeginRead();
-                    if (!reading.IsCompleted)
+                    if (reading.IsCompleted)
+                    {
+                        _held.RecordRead(lastRead);
+                    }
+                    else
+                    {
+                        _held.Start();
                         Deliver();
+                    }
+
                     if (!reading.IsCompleted) // also after that, so the thread is free for others
                         steps = 0;
                     if (_receiver.EndRead(lastRead = await reading))
@@ -61,6 +77,7 @@ public sealed partial class TunnelConnection
                     failure = e;
                 }
 
+                _held.Start();
                 Deliver();
                 if (await AwaitConnectionAsync(failure) is { } end)
                 {
@@ -88,6 +105,7 @@ public sealed partial class TunnelConnection
         }
         finally
         {
+            _held.Start();
             _transport.EndReceiving();
             _receiver.Release();
         }

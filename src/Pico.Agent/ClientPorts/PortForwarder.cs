@@ -9,6 +9,7 @@ using Pico.Options;
 using Pico.Options.Addresses;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.ClientPorts;
@@ -33,6 +34,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
     private readonly BytePump _pump;
     private readonly RunningStreams _running = new();
     private readonly StreamRoom _memory = new(MemoryPlan.OfProcess);
+    private readonly SocketBudget? _sockets;
     private readonly List<ListeningPort> _ports = [];
     private readonly LocalServer? _probes;
 
@@ -56,10 +58,13 @@ public sealed partial class PortForwarder : IAsyncDisposable
         _tunnel = new ForwardTunnel(dialer, time, _logger) { Patience = probeAddress is null ? TimeSpan.Zero : SidecarPatience };
         // It keeps nothing for a resume, so its reads may have more than an agent's.
         _pump = new BytePump(new ReceiveBuffers(2 * MemoryPlan.OfProcess.Reads), time, _traffic, servesClients: true);
+        _sockets = SocketMemory.CreateBudget(MemoryPlan.OfProcess, time, _logger);
         try
         {
             foreach (var port in options.AllPorts)
                 _ports.Add(new ListeningPort(port, time));
+            if (_sockets is not null)
+                _ports.ForEach(static port => Array.ForEach(port.Sockets, SocketBudget.Prepare));
             // Last, so that a probe passes only when all ports listen.
             if (probeAddress is not null)
                 _probes = new LocalServer(probeAddress, new SidecarPages(_tunnel, _running, time).AnswerAsync, time, _logger);
@@ -144,13 +149,19 @@ public sealed partial class PortForwarder : IAsyncDisposable
 
     private async Task ForwardAsync(ListeningPort port, Socket socket, SemaphoreSlim room, CancellationToken stop)
     {
-        using var client = new SocketConnection(socket);
+        using var client = new SocketConnection(socket, _sockets);
         try
         {
             if (!FileDescriptors.MayKeep(socket, SocketPriority.Low))
                 throw new IOException($"this process is near its limit of {FileDescriptors.Limit} file descriptors; raise it (ulimit -n)");
             using var place = _memory.TryTake(hasTls: false) ?? throw new IOException($"this process is near its limit of {_memory.Limit}");
-            var stream = await _tunnel.OpenAsync(port.Open, stop);
+            if (await OpenAsync(port, socket, stop) is not { } stream)
+            {
+                client.Abort();
+                LogBroken("the client left while it waited for its service");
+                return;
+            }
+
             if (port.Failure.Clear())
                 LogRecovered(port.Target);
             if (await _pump.RunAsync(stream, client) is { } broken && Cause.Of(broken) is var cause)
@@ -171,6 +182,27 @@ public sealed partial class PortForwarder : IAsyncDisposable
                 room.Release();
             _running.End();
         }
+    }
+
+    /// <summary>Null if the client leaves while it waits.</summary>
+    private async Task<TunnelStream?> OpenAsync(ListeningPort port, Socket socket, CancellationToken stop)
+    {
+        var waiting = new WaitingClient(socket, peek: null, _time, stop);
+        TunnelStream stream;
+        try
+        {
+            await using (waiting)
+                stream = await _tunnel.OpenAsync(port.Open, waiting.Token);
+        }
+        catch (OperationCanceledException) when (waiting.HasLeft)
+        {
+            return null;
+        }
+
+        if (!waiting.HasLeft)
+            return stream;
+        await stream.DisposeAsync();
+        return null;
     }
 
     // A refusal of the client and an agent that is away have one code, and differ only in the server's words.

@@ -39,10 +39,8 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
     /// </summary>
     public async Task<Exception?> RunAsync(TunnelStream stream, ServiceConnection service, DeliveredBytes? delivered = null)
     {
-        Exception? unreported = null;
-        using var watch = service.StartWatch(_watcher, cause => // (6)
+        using var watch = service.StartWatch(_watcher, _ => // (6)
         {
-            unreported = cause;
             delivered?.Break(stream);
             stream.Abort(StreamError.ServiceReset);
             service.Abort();
@@ -58,9 +56,11 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
         // An early answer (a 413 before the body was read, say) comes whole although the service stopped reading.
         if (end == SendEnd.ServiceClosed && failure is null)
             await LingerAsync(stream);
+        if (service.Share is { HasBacklog: true })
+            await service.WhenTakenAsync(Task.CompletedTask, time);
         service.Dispose();
         await stream.DisposeAsync();
-        return unreported ?? (end == SendEnd.ResetByPeer ? null : failure);
+        return watch?.Cause ?? (end == SendEnd.ResetByPeer ? null : failure);
     }
 
     private enum SendEnd
@@ -75,6 +75,8 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
     {
         if (servesClients && stream.Error is StreamError.ServiceReset or StreamError.TunnelLost)
             _ = ResetAsync(service, toService); // the sending loop comes to the break, or to the end before it, behind the data
+        else if (stream.Error == StreamError.TunnelLost)
+            service.Close();
         else
             service.Abort();
         inbound?.Leave();
@@ -84,7 +86,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
     private async Task ResetAsync(ServiceConnection service, Task? toService = null)
     {
         await service.WhenTakenAsync(toService ?? Task.CompletedTask, time);
-        service.Abort();
+        service.Close();
     }
 
     private async Task<SendEnd> SendToServiceAsync(TunnelStream stream, ServiceConnection service, DeliveredBytes? delivered, Pacer.Flow? pace)
@@ -99,6 +101,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
                 // A piece at a time: what was sent is given back before the next is, so that the peer sees how fast the service is.
                 var length = (int)Math.Min(result.Buffer.Length, pace?.Piece ?? TunnelStream.FullPiece);
                 reading = false;
+                service.Farewell.RecordClient(length, isEnd: result.IsCompleted && length == result.Buffer.Length);
                 try
                 {
                     if (pace is not null && length > 0)
@@ -204,22 +207,33 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
                 throw new IOException($"The connection broke: {reset.Message}", reset);
             if (delivered is not null)
                 await delivered.EndAsync(stream, service);
+            service.HasEnded = true;
             stream.CompleteOutput(); // (4)
             return false;
         }
 
+        var share = service.Share;
+        share?.RecordReceived(data.Length);
+        service.Farewell.RecordService(data.Length);
         do
         {
             var length = Math.Min(data.Length, pace?.Piece ?? int.MaxValue);
             if (pace is not null)
+            {
+                share?.Pause();
                 await pace.WaitAsync(length); // (7)
+            }
+
             var writing = stream.WriteAsync(data[..length]);
+            if (!writing.IsCompleted)
+                share?.Pause();
             using (service.Watch?.BeginWait(writing.IsCompleted))
                 await writing;
             statistics.CountFromService(length);
             data = data[length..];
         }
         while (!data.IsEmpty);
+        share?.Resume();
         return true;
     }
 

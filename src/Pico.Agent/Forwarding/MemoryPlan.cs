@@ -8,6 +8,7 @@ namespace Pico.Agent.Forwarding;
 ///   | the program | a quarter of the rest, at most: the budgets | what is left: the least that each stream can hold |
 /// </code>
 /// The parts are fixed, because credit that was granted cannot be taken back when more streams come.
+/// The kernel's buffers count against the same limit. They share <see cref="Sockets"/> with what the streams really hold.
 /// </summary>
 /// <param name="Heap">The bytes that the heap may have.</param>
 /// <param name="IsLimited">True if that is a limit of this process, and not the machine's memory.</param>
@@ -23,6 +24,9 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
 
     /// <summary>The program at rest, the tunnels' batches, and the garbage between two collections.</summary>
     private const long ProgramBytes = 8 * MiB;
+
+    /// <summary>The program's code and stacks, and the sockets of its tunnels.</summary>
+    private const long OutsideHeap = 8 * MiB;
 
     /// <summary>What the three budgets can hold at their full sizes. Windows count twice, since their blocks can be half empty.</summary>
     private const long FullBudgets = (2 * FullWindows) + FullReplay + FullReads;
@@ -47,6 +51,15 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
 
     /// <summary>What the streams share, at <see cref="StreamBytes"/> or <see cref="TlsStreamBytes"/> each.</summary>
     public long Streams => Usable - Budgets;
+
+    /// <summary>The limit of the whole process, of which the runtime gives the heap three quarters.</summary>
+    public long Limit => Heap / 3 * 4;
+
+    /// <summary>What connections may hold outside the budgets, in the heap and in the kernel together.</summary>
+    public long Sockets => Math.Max(Limit - OutsideHeap - ProgramBytes - Budgets, Streams);
+
+    /// <summary>The part of <see cref="Sockets"/> from which receive buffers grow.</summary>
+    public long SocketGrowth => Sockets / 8;
 
     // A heap that is too small for the plan still carries a few streams.
     private long Usable => Math.Max(Heap - ProgramBytes, 2 * MiB);

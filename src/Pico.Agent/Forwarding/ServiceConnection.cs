@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Net;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
@@ -11,7 +12,16 @@ internal abstract class ServiceConnection : IDisposable
     public virtual EndPoint? RemoteAddress => null;
 
     /// <summary>Null before <see cref="StartWatch"/>, and for a connection without a socket.</summary>
-    public SocketWatch? Watch { get; protected set; }
+    public virtual SocketWatch? Watch => null;
+
+    /// <summary>Its part of the memory for sockets; null without a memory limit.</summary>
+    public virtual SocketShare? Share => null;
+
+    /// <summary>Whether the peer at the stream's other end has ended the session, as a client.</summary>
+    public Farewell Farewell { get; } = new();
+
+    /// <summary>True once the connection's own end has been received in order.</summary>
+    public bool HasEnded { get; set; }
 
     /// <summary>Sets <see cref="Watch"/>, which the caller disposes of.</summary>
     public virtual SocketWatch? StartWatch(SocketWatcher watcher, Action<Exception> onBroken) => null;
@@ -50,6 +60,9 @@ internal abstract class ServiceConnection : IDisposable
     /// <summary>Ends the connection at once with a TCP reset; pending calls fail. Idempotent, from any thread.</summary>
     public abstract void Abort();
 
-    /// <inheritdoc/>
+    /// <summary>As <see cref="Abort"/>, but if all was sent and the half-close too, the peer still gets that.</summary>
+    public virtual void Close() => Abort();
+
+    /// <summary>Closes in order.</summary>
     public abstract void Dispose();
 }

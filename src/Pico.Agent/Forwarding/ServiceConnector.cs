@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
@@ -18,15 +19,16 @@ internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time)
     /// <summary>
     /// Throws what <see cref="TcpConnector"/> throws. <paramref name="timeout"/> is for each address; the caller bounds the whole time.
     /// </summary>
-    public async Task<ServiceConnection> ConnectAsync(TimeSpan timeout, CancellationToken cancellationToken, SocketPriority priority = SocketPriority.Own)
+    public async Task<ServiceConnection> ConnectAsync(
+        TimeSpan timeout, CancellationToken cancellationToken, SocketPriority priority = SocketPriority.Own, SocketBudget? budget = null)
     {
-        var socket = await ConnectAsync(timeout, TcpConnector.Admitting(priority), cancellationToken);
+        var socket = await ConnectAsync(timeout, TcpConnector.Admitting(priority, budget), cancellationToken);
         if (spec.Tls is null)
-            return new SocketConnection(socket);
+            return new SocketConnection(socket, budget);
         var isHttp2 = spec.Protocol == EndpointProtocol.H2C;
         var stream = new NetworkStream(socket, ownsSocket: true);
         var tls = await TlsClient.AuthenticateAsync(stream, spec.Host, spec.Tls, TlsAdvice.Service, cancellationToken, isHttp2);
-        return new TlsConnection(socket, tls, isHttp2 ? new Http2Scheme() : null);
+        return new TlsConnection(socket, tls, isHttp2 ? new Http2Scheme() : null, budget);
     }
 
     /// <summary>Throws if the service's port takes no connection. The service does not notice the try (<see cref="SilentProbe"/>).</summary>

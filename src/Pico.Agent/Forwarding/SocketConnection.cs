@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Net.Sockets;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
@@ -9,8 +10,8 @@ internal sealed class SocketConnection : TcpServiceConnection
 {
     private readonly long _takenBefore;
 
-    public SocketConnection(Socket socket)
-        : base(socket)
+    public SocketConnection(Socket socket, SocketBudget? budget = null)
+        : base(socket, budget)
     {
         // For the synchronous receive, which would else wait.
         socket.Blocking = false;
@@ -32,8 +33,7 @@ internal sealed class SocketConnection : TcpServiceConnection
 
     public override ValueTask CompleteSendAsync()
     {
-        Watch?.RecordHalfClose();
-        Socket.Shutdown(SocketShutdown.Send);
+        Relayed.CompleteOutput();
         return ValueTask.CompletedTask;
     }
 
@@ -43,8 +43,6 @@ internal sealed class SocketConnection : TcpServiceConnection
         bytes -= _takenBefore;
         return good;
     }
-
-    public override void Dispose() => Socket.Dispose();
 
     protected override ValueTask SendAllAsync(ReadOnlySequence<byte> data) => Socket.SendAllAsync(data);
 }

@@ -18,9 +18,9 @@ internal sealed partial class StreamForwarder
     /// Serves a stream whose destination the node has read: judges it, connects, and then accepts or refuses, as for a service.
     /// A refusal has no text, since that would tell of the names and addresses of this network.
     /// </summary>
-    private async Task<Outcome> ServeDestinationAsync(TunnelStream stream, string target, Endpoint endpoint, StreamLease lease, ConnectionEntry? entry)
+    private async Task<Outcome> ServeDestinationAsync(TunnelStream stream, StreamOpen open, Endpoint endpoint, StreamLease lease, ConnectionEntry? entry)
     {
-        var (service, failure) = await ConnectToTargetAsync(endpoint, target, lease);
+        var (service, failure) = await ConnectToTargetAsync(stream, endpoint, open.Destination!, lease);
         if (service is null)
         {
             stream.Refuse(CodesOf(failure).ForNode, "");
@@ -29,7 +29,7 @@ internal sealed partial class StreamForwarder
         }
 
         stream.Accept();
-        return await PumpAsync(stream, endpoint, service, delivered: null, entry);
+        return await PumpAsync(stream, endpoint, service, open.CarriesRequests ? new DeliveredBytes(time) : null, entry);
     }
 
     /// <summary>
@@ -52,18 +52,18 @@ internal sealed partial class StreamForwarder
             return await RejectAsync(stream, refusal.Answer, entry, new(ConnectionResult.Invalid, refusal.Reason));
 
         entry?.Destination = request.Target;
-        var (service, failure) = await ConnectToTargetAsync(endpoint, request.Target!, lease); // (3)
+        var (service, failure) = await ConnectToTargetAsync(stream, endpoint, request.Target!, lease); // (3)
         if (service is null)
             return await RejectAsync(stream, client.Answer(CodesOf(failure).ForClient), entry, failure);
         await AnswerAsync(stream, client.Answer(ProxyReply.Connected)); // (4)
         return await PumpAsync(stream, endpoint, service, delivered: null, entry); // (5)
     }
 
-    private async Task<(ServiceConnection? Service, Outcome Failure)> ConnectToTargetAsync(Endpoint endpoint, string target, StreamLease lease)
+    private async Task<(ServiceConnection? Service, Outcome Failure)> ConnectToTargetAsync(TunnelStream stream, Endpoint endpoint, string target, StreamLease lease)
     {
         var destination = Destination.Parse(target);
         var (service, failure) = destination is not null
-            ? await ConnectAsync(endpoint, destination, SocketPriority.Low)
+            ? await ConnectAsync(stream, endpoint, destination, SocketPriority.Low)
             : (null, new Outcome(
                 ConnectionResult.Forbidden, "the host is no name, and no address in its usual form (IPv4: four decimal numbers, no leading zeros)"));
         if (service is not null)
@@ -72,6 +72,8 @@ internal sealed partial class StreamForwarder
             return (service, default);
         }
 
+        if (failure.Result == ConnectionResult.Reset)
+            return (null, failure);
         statistics.CountRefused();
         if (endpoint.Unreachable.ShouldSay(""))
             LogNotConnected(endpoint.Spec.Id, target, failure.Reason);

@@ -6,6 +6,7 @@ using Pico.Options;
 using Pico.Options.Addresses;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
@@ -16,6 +17,7 @@ internal sealed partial class StreamForwarder(
     AgentOptions options, TimeProvider time, ILogger logger) : IDisposable
 {
     private readonly StreamRoom _room = new(options.Memory);
+    private readonly SocketBudget? _sockets = SocketMemory.CreateBudget(options.Memory, time, logger);
     private readonly ConnectSlots _connects = new(options.MaxConcurrentConnects);
 
     /// <summary>
@@ -27,10 +29,7 @@ internal sealed partial class StreamForwarder(
         var isTcp = open.Protocol == EndpointProtocol.Tcp;
         var kind = new StreamKind(open.RegistrationId, IsLong: open.ClientAddress is not null || isTcp, isTcp);
         running.Begin(kind);
-        ThreadPool.UnsafeQueueUserWorkItem(
-            static s => _ = s.Forwarder.ForwardAsync(s.Stream, s.Open, s.Endpoint, s.Running, s.Kind),
-            (Forwarder: this, Stream: stream, Open: open, Endpoint: endpoint, Running: running, Kind: kind),
-            preferLocal: false);
+        stream.Tunnel.RunWhenCaughtUp(() => _ = ForwardAsync(stream, open, endpoint, running, kind));
     }
 
     private async Task ForwardAsync(TunnelStream stream, StreamOpen open, Endpoint endpoint, RunningStreams running, StreamKind kind)
@@ -49,8 +48,8 @@ internal sealed partial class StreamForwarder(
                 outcome = Refuse(stream, endpoint, new(ConnectionResult.Expired, "access has ended"));
             else if (place is null)
                 outcome = Refuse(stream, endpoint, NearLimit(_room.Limit));
-            else if (endpoint.Spec.Allow is not null && open.Destination is { } target)
-                outcome = await ServeDestinationAsync(stream, target, endpoint, lease, entry);
+            else if (endpoint.Spec.Allow is not null && open.Destination is not null)
+                outcome = await ServeDestinationAsync(stream, open, endpoint, lease, entry);
             else if (endpoint.Spec.Allow is not null)
                 outcome = await ServeProxyAsync(stream, endpoint, lease, entry);
             else
@@ -66,15 +65,16 @@ internal sealed partial class StreamForwarder(
 
     private async Task<Outcome> ServeAsync(TunnelStream stream, StreamOpen open, Endpoint endpoint, StreamKind kind, ConnectionEntry? entry)
     {
-        var (service, failure) = await ConnectAsync(endpoint, null, kind.IsLong ? SocketPriority.Low : SocketPriority.Normal);
+        var (service, failure) = await ConnectAsync(stream, endpoint, null, kind.IsLong ? SocketPriority.Low : SocketPriority.Normal);
         if (service is null)
             return Refuse(stream, endpoint, failure);
         stream.Accept();
         // A stream dedicated to one client can carry any protocol. A stream without a client address carries HTTP requests.
-        var carriesRequests = open is { Protocol: EndpointProtocol.Http, ClientAddress: null };
+        var carriesRequests = open is { Protocol: EndpointProtocol.Http, ClientAddress: null } or { CarriesRequests: true };
         var outcome = await PumpAsync(stream, endpoint, service, carriesRequests ? new DeliveredBytes(time) : null, entry);
-        // That is how a node lets go of a stream that its clients have shared.
-        return !kind.IsLong && stream.Error == StreamError.Cancelled ? new(ConnectionResult.Closed) : outcome;
+        // That is how a node lets go of a stream that its clients have shared, or of an upgraded connection that the service has ended.
+        var mayLetGo = !kind.IsLong || (!kind.IsTcp && service.HasEnded);
+        return mayLetGo && stream.Error == StreamError.Cancelled ? new(ConnectionResult.Closed) : outcome;
     }
 
     private async Task<Outcome> PumpAsync(TunnelStream stream, Endpoint endpoint, ServiceConnection service, DeliveredBytes? delivered, ConnectionEntry? entry)
@@ -95,6 +95,7 @@ internal sealed partial class StreamForwarder(
             {
                 StreamError.None => new(ConnectionResult.Closed),
                 StreamError.TunnelLost => new(ConnectionResult.Reset, "the tunnel has ended"),
+                StreamError.ServiceReset when failure is not (null or StreamException) && service.Farewell.IsSaid => new(ConnectionResult.Closed),
                 StreamError.ServiceReset when failure is not (null or StreamException) => new(ConnectionResult.Reset, Cause.Of(failure)),
                 _ => new(ConnectionResult.Reset, "the caller or the server broke it off"),
             };
@@ -112,22 +113,33 @@ internal sealed partial class StreamForwarder(
         }
     }
 
-    /// <summary>Connects to the endpoint's service, or to the <paramref name="destination"/> of a proxy's client. It never throws.</summary>
-    private async Task<(ServiceConnection? Service, Outcome Failure)> ConnectAsync(Endpoint endpoint, Destination? destination, SocketPriority priority)
+    /// <summary>
+    /// Connects to the endpoint's service, or to the <paramref name="destination"/> of a proxy's client. It never throws.
+    /// It does not connect for a caller that has left: the result is <see cref="ConnectionResult.Reset"/> then.
+    /// </summary>
+    private async Task<(ServiceConnection? Service, Outcome Failure)> ConnectAsync(
+        TunnelStream stream, Endpoint endpoint, Destination? destination, SocketPriority priority)
     {
+        if (stream.Error != StreamError.None)
+            return (null, new(ConnectionResult.Reset, "the caller had left, so the agent did not connect"));
+
+        // Not disposed of: the callback may come at any time, and there is no timer in it.
+        var left = new CancellationTokenSource();
+        stream.OnBroken(static source => ((CancellationTokenSource)source!).Cancel(), left);
         var connectTimeout = options.ServiceConnectTimeout;
-        using var timeout = new CancellationTokenSource(connectTimeout, time);
+        using var timer = new CancellationTokenSource(connectTimeout, time);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, left.Token);
         try
         {
             if (destination is not null)
             {
                 var connecting = destinations.ConnectAsync(
-                    endpoint.Spec.Allow!, destination, connectTimeout, timeout.Token, known => _connects.TakeAsync(endpoint, known, timeout.Token));
+                    endpoint.Spec.Allow!, destination, connectTimeout, timeout.Token, known => _connects.TakeAsync(endpoint, known, timeout.Token), _sockets);
                 return (await connecting, default);
             }
 
             using var slot = await _connects.TakeAsync(endpoint, destination: null, timeout.Token);
-            return (await endpoint.Connector.ConnectAsync(connectTimeout, timeout.Token, priority), default);
+            return (await endpoint.Connector.ConnectAsync(connectTimeout, timeout.Token, priority, _sockets), default);
         }
         catch (Exception e)
         {
@@ -136,6 +148,7 @@ internal sealed partial class StreamForwarder(
                 ForbiddenDestinationException => new Outcome(ConnectionResult.Forbidden, e.Message),
                 SocketException { SocketErrorCode: SocketError.TooManyOpenSockets } =>
                     NearLimit($"{FileDescriptors.Limit} file descriptors; raise it (ulimit -n, LimitNOFILE)"),
+                OperationCanceledException when left.IsCancellationRequested => new(ConnectionResult.Reset, "the caller left before the service answered"),
                 TimeoutException or OperationCanceledException => new(ConnectionResult.Timeout, $"did not answer within {connectTimeout.TotalSeconds:0.#} s"),
                 _ => new(ConnectionResult.Unreachable, Cause.Of(e)) { IsRefused = e is SocketException { SocketErrorCode: SocketError.ConnectionRefused } },
             });
@@ -146,6 +159,12 @@ internal sealed partial class StreamForwarder(
 
     private Outcome Refuse(TunnelStream stream, Endpoint endpoint, Outcome failure)
     {
+        if (failure.Result == ConnectionResult.Reset)
+        {
+            stream.Abort(StreamError.Cancelled); // it has broken already, and holds its place until it is answered
+            return failure;
+        }
+
         statistics.CountRefused();
         if (endpoint.Unreachable.ShouldSay(""))
             LogRefused(endpoint.Spec, failure.Reason);

@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
@@ -11,7 +12,8 @@ namespace Pico.Agent.Forwarding;
 /// TLS over a TCP connection. The kernel counts encrypted bytes, not payload. So the latest writes count as undelivered only if the acknowledged
 /// count has not grown since before them.
 /// </summary>
-internal sealed class TlsConnection(Socket socket, SslStream tls, Http2Scheme? scheme = null) : TcpServiceConnection(socket)
+internal sealed class TlsConnection(Socket socket, SslStream tls, Http2Scheme? scheme = null, SocketBudget? budget = null)
+    : TcpServiceConnection(socket, budget, MemoryPlan.TlsStreamBytes - MemoryPlan.StreamBytes)
 {
     private readonly Lock _access = new();
     private long _sent;              // under _access, as all below
@@ -24,7 +26,11 @@ internal sealed class TlsConnection(Socket socket, SslStream tls, Http2Scheme? s
     public override ValueTask<int> TryReceiveAsync(Memory<byte> buffer) => tls.ReadAsync(buffer);
 
     // close_notify (RFC 8446 section 6.1); the socket stays open for what the service still sends.
-    public override async ValueTask CompleteSendAsync() => await tls.ShutdownAsync();
+    public override async ValueTask CompleteSendAsync()
+    {
+        await tls.ShutdownAsync();
+        Relayed.Finish();
+    }
 
     public override bool TryGetTaken(out long bytes, out bool isFinal)
     {
@@ -34,7 +40,11 @@ internal sealed class TlsConnection(Socket socket, SslStream tls, Http2Scheme? s
         return good;
     }
 
-    public override void Dispose() => tls.Dispose();
+    public override void Dispose()
+    {
+        base.Dispose();
+        tls.Dispose();
+    }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     protected override async ValueTask SendAllAsync(ReadOnlySequence<byte> data)

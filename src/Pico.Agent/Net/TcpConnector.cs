@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Pico.Options.Net;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Net;
@@ -91,6 +92,10 @@ internal static class TcpConnector
         SocketPriority.Low => static socket => Admit(socket, SocketPriority.Low),
         _ => static socket => Admit(socket, SocketPriority.Normal),
     };
+
+    /// <summary>The same for a socket whose buffers come from <paramref name="budget"/>, if there is one.</summary>
+    public static Action<Socket>? Admitting(SocketPriority priority, SocketBudget? budget) =>
+        budget is null ? Admitting(priority) : Admitting(priority) + SocketBudget.Prepare;
 
     /// <summary>Picks the error to report for two addresses. The later error wins, unless it only means that this machine cannot use that address.</summary>
     internal static Exception MoreTelling(Exception? earlier, Exception later) =>

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Pico.Agent.Forwarding;
 using Pico.Agent.Net;
 using Pico.Options.Addresses;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Proxying;
@@ -28,9 +29,10 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
     /// <param name="timeout">The time for each address; the caller bounds the whole time.</param>
     /// <param name="cancellationToken">Ends the look-up's wait, and the connect.</param>
     /// <param name="takeSlot">Waits for the right to connect. It gets an object that stands for the destination. A look-up holds no slot.</param>
+    /// <param name="budget">What the connection's buffers come from, under a memory limit.</param>
     public async Task<ServiceConnection> ConnectAsync(
         AllowList allow, Destination destination, TimeSpan timeout, CancellationToken cancellationToken,
-        Func<object, ValueTask<ConnectSlots.Slot>>? takeSlot = null)
+        Func<object, ValueTask<ConnectSlots.Slot>>? takeSlot = null, SocketBudget? budget = null)
     {
         var found = destination.Address is { } given ? [given] : await ResolveAsync(allow, destination, timeout, cancellationToken);
         var allowed = Array.FindAll(found, address => allow.Allows(destination, address, IsOwnPort(address, destination.Port)));
@@ -42,10 +44,10 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
         var known = Find(destination);
         using var slot = takeSlot is null ? new ConnectSlots.Slot([]) : await takeSlot(known);
         var socket = await TcpConnector.ConnectAsync(
-            allowed, destination.Port, timeout, time, cancellationToken, TcpConnector.Admitting(SocketPriority.Low), known.Winner);
+            allowed, destination.Port, timeout, time, cancellationToken, TcpConnector.Admitting(SocketPriority.Low, budget), known.Winner);
         if (allowed.Length > 1)
             known.Winner = (socket.RemoteEndPoint as IPEndPoint)?.Address;
-        return new SocketConnection(socket);
+        return new SocketConnection(socket, budget);
     }
 
     /// <inheritdoc/>

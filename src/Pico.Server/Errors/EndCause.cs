@@ -28,6 +28,9 @@ internal enum EndCause : byte
 
     /// <summary>The node stops, and cannot wait for the connection any longer.</summary>
     NodeStopped,
+
+    /// <summary>The service has reset a TCP or upgraded connection that was open, or its tunnel is lost.</summary>
+    UpstreamReset,
 }
 
 /// <summary>What each <see cref="EndCause"/> is called in the access log, and between nodes.</summary>
@@ -42,6 +45,7 @@ internal static class EndCauses
         EndCause.AccessWithdrawn => "access_withdrawn",
         EndCause.EndpointPrivate => "endpoint_private",
         EndCause.NodeStopped => "node_stopped",
+        EndCause.UpstreamReset => "upstream_reset",
         _ => throw new ArgumentOutOfRangeException(nameof(cause), cause, null),
     };
 

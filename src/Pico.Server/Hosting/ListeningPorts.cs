@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Node;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Hosting;
@@ -28,7 +29,10 @@ internal sealed class ListeningPorts(
     /// <inheritdoc/>
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
-        var listener = new PortListener(Listen(endpoint), listeners.PortOf(endpoint), CreateTransport(loggers), admission, time)
+        var socket = Listen(endpoint);
+        if (listeners.PortOf(endpoint).IsForClients)
+            RelayedSocket.LimitUnsent(socket);
+        var listener = new PortListener(socket, listeners.PortOf(endpoint), CreateTransport(loggers), admission, time)
         {
             IsDirect = listeners.PortOf(endpoint) == ServerPort.Upstream,
         };

@@ -45,13 +45,16 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
                 return;
             }
 
-            var work = new ConnectionWork(connection);
-            using var watch = work.Watch = Watch(connection, work);
+            var work = new ConnectionWork(connection) { Stopped = lifecycle.Stopped };
+            using var watch = Watch(connection, work);
+            work.Relayed?.Watch = watch;
             connection.Features.Set(work);
             _open.TryAdd(connection, work);
             if (_draining)
                 RequestClose(connection);
             await next(connection);
+            // The transport closes the socket next. After an exception that stays a reset.
+            await (work.Relayed?.FinishAfterSendsAsync() ?? Task.CompletedTask);
         }
         finally
         {
@@ -84,7 +87,7 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
     /// <summary>Aborts the connections that would not end by themselves, and gives their number.</summary>
     public int CutLong()
     {
-        var cut = _open.Where(c => !c.Value.EndsByItself).ToArray();
+        var cut = _open.Where(c => !c.Value.EndsByItself && !c.Value.LastBytes.AreLeft).ToArray();
         ClosedInUse += cut.Count(static c => !c.Value.IsCut);
         foreach (var (_, work) in cut)
             work.Cut("The node stops.", EndCause.NodeStopped);

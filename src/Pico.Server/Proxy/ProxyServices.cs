@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Node;
@@ -49,8 +50,17 @@ internal static partial class ProxyServices
     }
 
     /// <summary>Ends the pipeline with the general path.</summary>
-    public static void UseGeneralPath(this IApplicationBuilder proxy) =>
-        proxy.Run(proxy.ApplicationServices.GetRequiredService<GeneralPath>().InvokeAsync);
+    public static void UseGeneralPath(this IApplicationBuilder proxy)
+    {
+        var path = proxy.ApplicationServices.GetRequiredService<GeneralPath>();
+        proxy.Run(context =>
+        {
+            // HTTP/1.0 has no chunks, so only a reset can show that an answer without a length was cut.
+            if (HttpProtocol.IsHttp10(context.Request.Protocol))
+                context.Features.Get<ConnectionWork>()?.Relayed?.Begin();
+            return path.InvokeAsync(context);
+        });
+    }
 
     private static TrustedNetworks ReadTrustedNetworks(IServiceProvider services)
     {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Pico.Options;
 using Pico.Options.Endpoints;
@@ -93,6 +94,7 @@ internal sealed partial class TcpRelay(
         var permit = relayed.Permit;
         var bytes = new SpliceBytes();
         var end = StreamError.Internal;
+        using var last = relayed.Caller.Work?.LastBytes.Add(() => stream is { IsInputClosed: true, Error: StreamError.None } && !bytes.HasSecondSideEnded);
         try
         {
             await using (stream)
@@ -103,9 +105,16 @@ internal sealed partial class TcpRelay(
                 end = await raw.SpliceAsync(client, service, relayed.IdleTimeout, bytes, cancellationToken);
                 if (end == StreamError.None)
                     return;
+                var cause = end == StreamError.Draining ? EndCause.NodeStopped : ExchangeRules.FindCause(permission, stream.Error, relayed.Caller.Work);
+                var isPeersReset = cause == EndCause.None && end == StreamError.ServiceReset;
+                if (isPeersReset && bytes.Farewell.IsSaid && stream.Error != StreamError.TunnelLost)
+                {
+                    end = StreamError.None;
+                    return;
+                }
+
                 LogBroken(upstream.EndpointId, end);
-                relayed.Watch?.Explain(
-                    end == StreamError.Draining ? EndCause.NodeStopped : ExchangeRules.FindCause(permission, stream.Error, relayed.Caller.Work));
+                relayed.Watch?.Explain(isPeersReset && !bytes.HasFirstSideBroken ? EndCause.UpstreamReset : cause);
             }
         }
         finally
@@ -117,7 +126,8 @@ internal sealed partial class TcpRelay(
             {
                 watch.AddIn(bytes.There);
                 watch.AddOut(bytes.Back);
-                watch.End(upstream.EndpointId, status: 0, bytes.HasFirstSideBroken ? ProxyError.ClientGone : StreamErrors.OfEnd(end));
+                var hasClientBroken = end != StreamError.None && bytes.HasFirstSideBroken;
+                watch.End(upstream.EndpointId, status: 0, hasClientBroken ? ProxyError.ClientGone : StreamErrors.OfEnd(end));
             }
         }
     }
@@ -190,7 +200,7 @@ internal sealed partial class TcpRelay(
         watch?.BeginConnectionSpan(endpoint.EndpointId, "tcp " + endpoint.EndpointId, caller.Address);
         var destination = new Destination(endpoint, admitted.Client, AgentKeys.OfAddress(policy.Session, endpoint, caller.SureAddress));
         var client = new StreamClient(ForwardedClient.AsCaller(caller.Peer, caller.Address), caller.Destination, options.SubjectToSend(caller.Token));
-        var result = await connector.ConnectRawAsync(destination, client, watch?.Context ?? default, waitOver, cancellationToken);
+        var result = await ConnectWhileWantedAsync(destination, client, caller, watch?.Context ?? default, waitOver, cancellationToken);
         endpoint.Traffic.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, status: 0, result.Error);
         if (result.IsConnected)
         {
@@ -206,6 +216,27 @@ internal sealed partial class TcpRelay(
         var maySeeDetail = caller.Token?.Endpoints.Permit(endpoint.EndpointId) == true;
         var detail = maySeeDetail ? result.Detail : $"{ProxyErrors.Code(result.Error)}: '{endpoint.EndpointId}' took no connection. The server's log says why.";
         return new(result, default, result.Error, detail, endpoint);
+    }
+
+    /// <summary>Gives up when the client leaves. A client of <c>forward</c> has no socket here: its stream tells.</summary>
+    private async ValueTask<ConnectResult> ConnectWhileWantedAsync(
+        Destination destination, StreamClient client, TcpCaller caller, ActivityContext trace, CancellationToken waitOver, CancellationToken cancellationToken)
+    {
+        if (caller.Entrance == TcpEntrance.Forward || caller.Work?.WatchWait(time, cancellationToken) is not { } waiting)
+            return await connector.ConnectRawAsync(destination, client, trace, waitOver, cancellationToken);
+
+        ConnectResult result;
+        await using (waiting)
+        {
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(waitOver, waiting.Token);
+            result = await connector.ConnectRawAsync(destination, client, trace, either.Token, waiting.Token);
+        }
+
+        if (!waiting.HasLeft || !result.IsConnected)
+            return result;
+        await result.Stream.DisposeAsync();
+        result.Upstream.EndRequest();
+        return ConnectResult.Failed(ProxyError.ClientGone, "The client went away.");
     }
 
     [LoggerMessage(2402, LogLevel.Information, "Endpoint {EndpointId}: no stream to the service, {Error}: {Detail}")]

@@ -28,7 +28,7 @@ internal sealed class TlsClient(SocketClient socket, SslStream tls) : SpliceEnd
     }
 
     /// <inheritdoc/>
-    public override void CompleteOutput() => Closing = tls.ShutdownAsync();
+    public override void CompleteOutput() => Closing = CloseAsync();
 
     /// <inheritdoc/>
     public override Task WhenTakenAsync(Task writing) => socket.WhenTakenAsync(writing);
@@ -44,4 +44,10 @@ internal sealed class TlsClient(SocketClient socket, SslStream tls) : SpliceEnd
 
     /// <inheritdoc/>
     public override void OnBroken(Action<object?> callback, object? state) => socket.OnBroken(callback, state);
+
+    private async Task CloseAsync()
+    {
+        await tls.ShutdownAsync();
+        await socket.Relayed.FinishAfterSendsAsync();
+    }
 }

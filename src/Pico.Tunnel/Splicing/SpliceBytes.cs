@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Pico.Tunnel.Relaying;
 
 namespace Pico.Tunnel.Splicing;
 
@@ -28,6 +29,12 @@ public sealed class SpliceBytes
 
     /// <summary>True if the splice ended because the first side broke.</summary>
     public bool HasFirstSideBroken { get; internal set; }
+
+    /// <summary>True once all bytes of the second side, and its end, are passed on.</summary>
+    public bool HasSecondSideEnded { get; internal set; }
+
+    /// <summary>Whether the first side has ended the session, as a client.</summary>
+    public Farewell Farewell { get; } = new();
 
     // Called before the write, since the answer can overtake the end of that call.
     internal void Begin(bool isThere, ReadOnlySpan<byte> start)

@@ -75,6 +75,10 @@ public sealed class StreamSplice
             {
                 var result = await from.Input.ReadAsync();
                 NoteBytes();
+                if (from == _a)
+                    _bytes?.Farewell.RecordClient(result.Buffer.Length, result.IsCompleted);
+                else
+                    _bytes?.Farewell.RecordService(result.Buffer.Length);
                 try
                 {
                     for (var rest = result.Buffer; !rest.IsEmpty;) // 1
@@ -103,8 +107,10 @@ public sealed class StreamSplice
                     continue;
                 inUse = to;
                 to.CompleteOutput(); // 2
-                if (from == _b)
-                    EndAfterBreak();
+                if (from != _b)
+                    return;
+                _bytes?.HasSecondSideEnded = true;
+                EndAfterBreak();
                 return;
             }
         }

@@ -28,6 +28,9 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
     private int _waitsAtLastPoll;
     private PeerSilence _silence;
 
+    /// <summary>Why the watch has ended the connection; null if it has not.</summary>
+    public Exception? Cause { get; private set; }
+
     internal bool IsEnded => _isEnded;
 
     /// <summary>To be called before each write. It costs one comparison, but for the first call after a poll.</summary>
@@ -82,6 +85,16 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
     /// <summary>False if it was used since <see cref="Poll"/>.</summary>
     internal bool TryBecomeIdle() => Interlocked.CompareExchange(ref _state, Idle, Quiet) == Quiet;
 
+    /// <summary>Has the owner end the connection, unless the watch has ended.</summary>
+    internal void Fire(Exception cause)
+    {
+        if (_isEnded)
+            return;
+        Cause = cause;
+        Dispose();
+        ThreadPool.UnsafeQueueUserWorkItem(onBroken, cause, preferLocal: false);
+    }
+
     private SocketError? FindBreak()
     {
         if (!TcpState.IsKnownToBeOver(socket))
@@ -94,14 +107,6 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
             return error;
         // The kernel names an error only once, and a read or write may have taken it.
         return _mayEndInOrder ? null : SocketError.ConnectionReset;
-    }
-
-    private void Fire(Exception cause)
-    {
-        if (_isEnded)
-            return;
-        Dispose();
-        ThreadPool.UnsafeQueueUserWorkItem(onBroken, cause, preferLocal: false);
     }
 
     /// <summary>A time in which nobody reads the connection.</summary>

@@ -1,15 +1,20 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using Pico.Options;
 using Pico.Server.Admin.Status;
 using Pico.Server.Node;
 using Pico.Server.Proxy;
+using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Ports;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
+using Pico.Server.Upstreams.Tunnels.Http;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Relaying;
 
 namespace Pico.Server.Hosting.Ports;
 
@@ -112,19 +117,30 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
             return [.. All.Select(static port => port.Look())];
     }
 
-    /// <summary>True if a new connection of <paramref name="port"/> speaks HTTP. If unsure, it waits for an agent until the port refuses.</summary>
-    public async ValueTask<bool> SpeaksHttpAsync(EndpointPort port)
+    /// <summary>
+    /// What a new connection of <paramref name="port"/> speaks. If unsure, it waits for an agent until the port refuses. Null if the client leaves meanwhile.
+    /// </summary>
+    public async ValueTask<PortProtocol?> FindProtocolAsync(EndpointPort port, ConnectionContext connection)
     {
         // HTTP clients wait with their request instead. Others are admitted only after the wait, since the next agent brings the protocol and the rule.
         if (!routes.TryGet(port.Options.EndpointId, out var endpoint) && port.Protocol != PortProtocol.Http)
         {
             using var wait = new RestartWait(() => port.RecordAbsent(time), isAdmitted: static () => true, options.RestartWait, time);
-            var waitOver = port.WaitOver;
-            while (endpoint is null && await wait.NextTryAsync(waitOver))
-                routes.TryGet(port.Options.EndpointId, out endpoint);
+            var work = connection.Features.GetRequiredFeature<ConnectionWork>();
+            work.Relayed!.Begin();
+            work.Peek = connection is DirectConnection ? null : WaitingClient.PeekAt(connection.Transport.Input);
+            var client = work.WatchWait(time, port.WaitOver)!;
+            await using (client)
+            {
+                while (endpoint is null && await wait.NextTryAsync(client.Token))
+                    routes.TryGet(port.Options.EndpointId, out endpoint);
+            }
+
+            if (client.HasLeft)
+                return null;
         }
 
-        return (endpoint is not null && port.Options.Protocol == PortProtocol.Auto ? ProtocolOf(endpoint) : port.Protocol) == PortProtocol.Http;
+        return endpoint is not null && port.Options.Protocol == PortProtocol.Auto ? ProtocolOf(endpoint) : port.Protocol;
     }
 
     /// <summary>Stops listening, for a drain. No port opens or changes afterwards.</summary>

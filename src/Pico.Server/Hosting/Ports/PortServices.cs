@@ -44,7 +44,13 @@ internal static class PortServices
         listening.Use(kestrelHttp1 =>
         {
             var (tcp, http) = (TcpPipeline(services, tls), HttpPipeline(services, tls, kestrelHttp1));
-            return async connection => await (await ports.SpeaksHttpAsync(PortOf(connection)) ? http : tcp)(connection); // 2, 3
+            return async connection =>
+            {
+                if (await ports.FindProtocolAsync(PortOf(connection), connection) is { } protocol) // 2
+                    await (protocol == PortProtocol.Http ? http : tcp)(connection); // 3
+                else
+                    connection.Abort(new ConnectionAbortedException("The client left while it waited for an agent."));
+            };
         });
     });
 

@@ -79,7 +79,13 @@ internal sealed class AccessEntry
     public EndCause Cause { get; set; }
 
     /// <summary>The code that the log shows; empty if nothing failed.</summary>
-    public string ErrorCode => Error == ProxyError.None ? "" : Cause == EndCause.None ? ProxyErrors.Code(Error) : EndCauses.Code(Cause);
+    public string ErrorCode => (Error, Cause) switch
+    {
+        (ProxyError.None, _) => "",
+        (ProxyError.UpstreamUnreachable, EndCause.None) when IsUpgraded => EndCauses.Code(EndCause.UpstreamReset),
+        (_, EndCause.None) => ProxyErrors.Code(Error),
+        _ => EndCauses.Code(Cause),
+    };
 
     /// <summary>Bytes of bodies, or of the stream, from the client and to it.</summary>
     public long BytesIn { get; set; }

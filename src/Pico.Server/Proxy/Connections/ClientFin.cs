@@ -1,4 +1,5 @@
 using Pico.Tunnel;
+using Pico.Tunnel.Relaying;
 
 namespace Pico.Server.Proxy.Connections;
 
@@ -12,7 +13,7 @@ namespace Pico.Server.Proxy.Connections;
 internal sealed class ClientFin(TimeProvider time)
 {
     /// <summary>A FIN within this time of the request's end is a half-close.</summary>
-    public static readonly TimeSpan HalfCloseTime = TimeSpan.FromMilliseconds(500);
+    public static readonly TimeSpan HalfCloseTime = WaitingClient.HalfCloseTime;
 
     private const long NotYet = long.MaxValue;
 

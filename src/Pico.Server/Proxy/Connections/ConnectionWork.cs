@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Connections.Features;
 using Pico.Options;
 using Pico.Server.Errors;
 using Pico.Server.Node;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Connections;
@@ -20,6 +21,7 @@ internal sealed class ConnectionWork(ConnectionContext connection)
     private int _requests;
     private int _long;
     private IdleWatch _idle;
+    private LastBytes? _lastBytes;
 
     /// <summary>False if it has only long streams, or no HTTP at all: TLS that is passed through, or a connection that a browser has opened in advance.</summary>
     public bool EndsByItself => _speaksHttp && (Volatile.Read(ref _long) == 0 || Volatile.Read(ref _requests) > 0);
@@ -37,7 +39,23 @@ internal sealed class ConnectionWork(ConnectionContext connection)
     public ChangeSignal Changed { get; } = new();
 
     /// <summary>Cuts the connection when its client's host has died, or when it was reset behind a backlog. Null if it has no socket.</summary>
-    public SocketWatch? Watch { get; set; }
+    public SocketWatch? Watch => Relayed?.Watch;
+
+    /// <summary>How its socket is set up and closed. Null if it has none.</summary>
+    public RelayedSocket? Relayed { get; } = connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } ? new(socket) : null;
+
+    /// <summary>Looks at what a TCP client sends while it waits for its stream. Null if that lies in the socket itself.</summary>
+    public ClientPeek? Peek { get; set; }
+
+    /// <summary>Fires when the node stops. A connection that is cut then still delivers a transfer that is finished.</summary>
+    public CancellationToken Stopped { get; init; }
+
+    /// <summary>Its long streams that have an end after all.</summary>
+    public LastBytes LastBytes => LazyInitializer.EnsureInitialized(ref _lastBytes, static () => new());
+
+    /// <summary>Begins to watch a TCP client that waits. Null if there is no socket to watch.</summary>
+    public WaitingClient? WatchWait(TimeProvider time, CancellationToken cancellationToken) =>
+        connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } ? new(socket, Peek, time, cancellationToken) : null;
 
     /// <summary>Its first bytes have come.</summary>
     public void NoteHttp() => _speaksHttp = true;
@@ -77,6 +95,8 @@ internal sealed class ConnectionWork(ConnectionContext connection)
         if (!IsCut)
             _cause = cause;
         IsCut = true;
+        if (cause == EndCause.NodeStopped)
+            Relayed?.Close();
         connection.Abort(new ConnectionAbortedException(reason));
         _onCut?.Invoke();
     }

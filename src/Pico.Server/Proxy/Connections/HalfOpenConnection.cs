@@ -45,10 +45,14 @@ internal sealed class HalfOpenConnection : LentConnection
     /// <inheritdoc/>
     public override void Abort(ConnectionAbortedException abortReason)
     {
-        if (_endsInOrder)
-            Transport.Output.Complete(); // the transport sends what is there, and closes
-        else
+        if (!_endsInOrder)
+        {
             base.Abort(abortReason);
+            return;
+        }
+
+        Features.Get<ConnectionWork>()?.Relayed?.Finish();
+        Transport.Output.Complete(); // the transport sends what is there, and closes
     }
 
     /// <inheritdoc/>

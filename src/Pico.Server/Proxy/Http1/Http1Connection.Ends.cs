@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Pico.Server.Errors;
 using Pico.Server.Proxy.Connections;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Http1;
@@ -14,6 +15,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
     private const int LastRequestTicks = 1;
 
     private readonly Http1Timeouts _timeouts;
+    private readonly RelayedSocket? _socket;
     private readonly SocketWatch? _socketWatch;
     private long _acknowledged; // by the client's kernel, when last asked
 

@@ -128,12 +128,13 @@ internal sealed partial class Http1Connection
         }
 
         _timeouts.Wait(Waiting.Exchange, UpgradedIdleTicks);
-        var error = ProxyError.None;
+        var (error, stream) = (ProxyError.None, _stream!);
+        using var last = _connection.Features.Get<ConnectionWork>()?.LastBytes.Add(() => stream is { IsInputClosed: true, Error: StreamError.None });
         try
         {
-            var relay = new UpgradedRelay(_connection.Transport, _socketWatch, _stream!, _watch, () => _timeouts.Wait(Waiting.Exchange, UpgradedIdleTicks));
+            var relay = new UpgradedRelay(_connection.Transport, _socketWatch, stream, _watch, () => _timeouts.Wait(Waiting.Exchange, UpgradedIdleTicks));
             var relaying = relay.RunAsync();
-            _stream!.OnBroken(task => _ = EndStandstillAsync((Task)task!), relaying);
+            stream.OnBroken(task => _ = EndStandstillAsync((Task)task!), relaying);
             await relaying;
         }
         catch (Exception exception) when (exception.IsConnectionEnd())

@@ -76,7 +76,8 @@ internal sealed partial class Http1Connection
         };
         _intake = new RequestIntake(path.Access, path.Endpoints, new ForwardedTrail(hop), fields, path.Options.MaxRequestHeadSize, _watch, client);
         _relay = new ResponseRelay(_output, fields, path.Options.MaxResponseHeadSize, _watch);
-        _socketWatch = connection.Features.Get<ConnectionWork>()?.Watch;
+        _socket = connection.Features.Get<ConnectionWork>()?.Relayed;
+        _socketWatch = _socket?.Watch;
         _pump = new RequestBodyPump(_input, _intake, this, _socketWatch);
     }
 
@@ -305,6 +306,8 @@ internal sealed partial class Http1Connection
 
         if (step == RelayStep.Switched)
             _timeouts.IsUpgraded = true;
+        if (step == RelayStep.Switched || _relay.EndsWithConnection)
+            _socket?.Begin();
         return step;
     }
 

@@ -46,6 +46,8 @@ internal sealed partial class TlsPassthrough(TcpRelay relay, NodeLifecycle lifec
         }
 
         var caller = new TcpCaller(TcpEntrance.Passthrough, connection);
+        var client = new SocketClient(connection, socket, time);
+        caller.Work?.Peek = cancellationToken => WhenEndedAsync(connection, cancellationToken);
         var relayed = await relay.ConnectAsync(endpointId, caller, lifecycle.Stopped, lifecycle.Stopped); // 3
         if (relayed.Error != ProxyError.None)
         {
@@ -54,9 +56,17 @@ internal sealed partial class TlsPassthrough(TcpRelay relay, NodeLifecycle lifec
             return;
         }
 
-        var client = new SocketClient(connection, socket, time);
         await relay.RunAsync(client, relayed, lifecycle.Stopped); // 4
         await client.WhenResetAsync();
+    }
+
+    // The ClientHello does not count as a byte: a client that ends its side after it can never finish the handshake.
+    private static async ValueTask<bool> WhenEndedAsync(ConnectionContext connection, CancellationToken cancellationToken)
+    {
+        var ended = new TaskCompletionSource();
+        await using (connection.ConnectionClosed.UnsafeRegister(static state => ((TaskCompletionSource)state!).SetResult(), ended))
+            await ended.Task.WaitAsync(cancellationToken);
+        return true;
     }
 
     private static ReadOnlyMemory<byte> AlertOf(ProxyError error) =>

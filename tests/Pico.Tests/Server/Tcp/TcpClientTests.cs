@@ -15,9 +15,9 @@ public sealed class TcpClientTests
     [InlineData("port", true, "client_gone")]
     [InlineData("passthrough", true, "client_gone")]
     [InlineData("forward", true, "client_gone")]
-    [InlineData("port", false, "upstream_unreachable")]
-    [InlineData("passthrough", false, "upstream_unreachable")]
-    [InlineData("forward", false, "upstream_unreachable")]
+    [InlineData("port", false, "upstream_reset")]
+    [InlineData("passthrough", false, "upstream_reset")]
+    [InlineData("forward", false, "upstream_reset")]
     public async Task Reset_IsLoggedForTheEndThatSentIt(string entrance, bool isOfClient, string error)
     {
         using var folder = new TestFolder();

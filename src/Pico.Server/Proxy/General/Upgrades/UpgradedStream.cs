@@ -4,8 +4,10 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Pico.Server.Errors;
 using Pico.Server.Observing;
+using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Wire;
 using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Proxy.General.Upgrades;
 
@@ -37,6 +39,10 @@ internal static class UpgradedStream
     public static async Task<ForwardResult> RunAsync(HttpContext context, UpgradeRequest upgrade, TunnelStream stream, ExchangeClock clock, RequestWatch? watch)
     {
         clock.Upgraded();
+        var work = context.Features.Get<ConnectionWork>();
+        if (!upgrade.IsExtendedConnect)
+            work?.Relayed?.Begin();
+        using var last = work?.LastBytes.Add(() => stream is { IsInputClosed: true, Error: StreamError.None });
         var client = upgrade.IsExtendedConnect
             ? await context.Features.GetRequiredFeature<IHttpExtendedConnectFeature>().AcceptAsync()
             : await context.Features.GetRequiredFeature<IHttpUpgradeFeature>().UpgradeAsync();

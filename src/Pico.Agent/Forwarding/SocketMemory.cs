@@ -1,0 +1,27 @@
+using Microsoft.Extensions.Logging;
+using Pico.Tunnel.Relaying;
+
+namespace Pico.Agent.Forwarding;
+
+/// <summary>Makes the budget for the sockets of an agent, or of <c>forward</c>, and logs its last resort.</summary>
+internal static partial class SocketMemory
+{
+    /// <summary>Null without a memory limit.</summary>
+    public static SocketBudget? CreateBudget(MemoryPlan plan, TimeProvider time, ILogger logger)
+    {
+        var (warning, total) = (new RepeatedMessage(time), 0L);
+        return plan.IsLimited ? new SocketBudget(plan.Sockets, plan.SocketGrowth, OnReset, time) : null;
+
+        void OnReset(int count)
+        {
+            total += count;
+            if (warning.ShouldSay(""))
+                LogReset(logger, plan.Limit >> 20, total);
+        }
+    }
+
+    [LoggerMessage(3204, LogLevel.Warning,
+        "Stalled transfers fill the memory limit of {Limit} MiB, so the largest are reset: {Count} since the start. "
+        + "Raise the limit, or find out why their readers have stopped. Logged at most once a minute.")]
+    private static partial void LogReset(ILogger logger, long limit, long count);
+}

@@ -1,0 +1,190 @@
+using System.Net.Sockets;
+
+namespace Pico.Tunnel.Relaying;
+
+/// <summary>
+/// Keeps what relayed sockets hold within a memory limit, to which the kernel's buffers count too. Any thread.
+/// <code>
+///   | growth: receive buffers of fast readers | each open connection | the rest: backlogs, as they are measured |
+/// </code>
+/// (1) A receive buffer starts small, and grows while its reader is fast. Idle connections give their growth back when others need it.
+/// (2) Backlogs are measured whenever enough bytes have moved to matter, so sockets at rest cost nothing.
+/// (3) While backlogs are large, every socket keeps as little unsent as the kernel allows.
+/// (4) If they still do not fit, the largest stalled connections are reset.
+/// </summary>
+/// <param name="total">The bytes for all three parts.</param>
+/// <param name="growth">The bytes of the first.</param>
+/// <param name="onReset">Is told how many connections were reset.</param>
+/// <param name="time">The clock.</param>
+public sealed class SocketBudget(long total, long growth, Action<int> onReset, TimeProvider time)
+{
+    /// <summary>The receive buffer of a connection that has not grown. Two thousand of them can be full in a container of 128 MiB.</summary>
+    internal const int LeastBuffer = 20 * 1024;
+
+    /// <summary>What an open connection holds in any case: its objects here and in the kernel, one small read, and sends that are not counted yet.</summary>
+    private const int OpenBytes = 14 * 1024;
+
+    /// <summary>Backlogs are measured after they can have grown by this part of their room.</summary>
+    private const int Steps = 16;
+
+    private static readonly TimeSpan IdleAfter = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ReclaimInterval = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _lock = new();
+    private readonly HashSet<SocketShare> _active = []; // those that may have a backlog; under _lock, as the next three
+    private readonly HashSet<SocketShare> _grown = [];
+    private readonly long _growth = growth;
+    private long _granted;
+    private long _reclaimedAt;
+    private long _open;
+    private long _sinceMeasured;
+    private int _isMeasuring;
+    private volatile bool _isShort;
+
+    /// <summary>True while sockets are to keep little unsent.</summary>
+    internal bool IsShort => _isShort;
+
+    internal TimeProvider Time => time;
+
+    // More connections than the plan admits do not come, but a tiny limit must leave some room too.
+    private long Room => Math.Max(total - _growth - Volatile.Read(ref _open), total / 8);
+
+    /// <summary>To be called for a socket before it connects, or for a listener. A window that was offered cannot be taken back.</summary>
+    public static void Prepare(Socket socket) => KernelBuffer.BeginSmall(socket, LeastBuffer);
+
+    internal SocketShare Add(RelayedSocket owner, Socket socket, TimeSpan roundTrip, int ownBytes)
+    {
+        var share = new SocketShare(this, owner, socket, roundTrip) { OpenBytes = OpenBytes + ownBytes };
+        Interlocked.Add(ref _open, share.OpenBytes);
+        Record(share.OpenBytes);
+        return share;
+    }
+
+    internal void Remove(SocketShare share)
+    {
+        lock (_lock)
+        {
+            if (share.IsEnded)
+                return;
+            share.IsEnded = true;
+            _active.Remove(share);
+            _grown.Remove(share);
+            _granted -= share.Growth;
+        }
+
+        Interlocked.Add(ref _open, -share.OpenBytes);
+    }
+
+    /// <summary>The backlog of <paramref name="share"/> can have grown by <paramref name="bytes"/>.</summary>
+    internal void Record(SocketShare share, int bytes)
+    {
+        if (!share.IsActive)
+            Activate(share);
+        Record(bytes);
+    }
+
+    /// <summary>Lets a receive buffer grow towards <paramref name="wanted"/>, but to no more than one of so many <paramref name="parts"/> of what is free.</summary>
+    internal void Grow(SocketShare share, int wanted, int parts) // 1
+    {
+        lock (_lock)
+        {
+            if (share.IsEnded)
+                return;
+            if (Allowed() < wanted)
+                Reclaim();
+            // A small step is not worth its system calls.
+            if (Math.Min(wanted, Allowed()) is var size && size > share.Size + (share.Size / 4))
+                Resize(share, (int)size);
+        }
+
+        long Allowed() => (_growth - _granted + share.Growth) / parts;
+    }
+
+    // The sender may still have the larger window. If it fills that before anybody reads, the kernel drops the excess, and the sender repeats it.
+    private void Reclaim()
+    {
+        var now = time.GetTimestamp();
+        if (_granted < _growth / 2 || time.GetElapsedTime(_reclaimedAt, now) < ReclaimInterval)
+            return;
+        _reclaimedAt = now;
+        foreach (var idle in _grown.Where(share => share.IsIdleFor(IdleAfter, now)).ToArray())
+            Resize(idle, idle.LeastSize);
+    }
+
+    private void Resize(SocketShare share, int size)
+    {
+        _granted -= share.Growth;
+        share.Resize(size);
+        _granted += share.Growth;
+        if (share.Growth > 0)
+            _grown.Add(share);
+        else
+            _grown.Remove(share);
+    }
+
+    private void Activate(SocketShare share)
+    {
+        lock (_lock)
+        {
+            share.IsActive = true;
+            if (!share.IsEnded)
+                _active.Add(share);
+        }
+    }
+
+    private void Record(int bytes)
+    {
+        if (Interlocked.Add(ref _sinceMeasured, bytes) < Room / Steps || Interlocked.Exchange(ref _isMeasuring, 1) == 1)
+            return;
+        try
+        {
+            Volatile.Write(ref _sinceMeasured, 0);
+            Measure(); // 2
+        }
+        finally
+        {
+            Volatile.Write(ref _isMeasuring, 0);
+        }
+    }
+
+    private void Measure()
+    {
+        SocketShare[] shares;
+        lock (_lock)
+        {
+            shares = [.. _active];
+            _active.Clear();
+            foreach (var share in shares)
+                share.IsActive = false;
+        }
+
+        long held = 0;
+        foreach (var share in shares)
+        {
+            held += share.Measure();
+            if (share.Backlog > 0)
+                Activate(share);
+        }
+
+        var room = Room;
+        _isShort = held > room / 8; // 3
+        if (held - (room - (room / Steps)) is > 0 and var excess)
+            ResetLargest(shares, excess); // 4
+    }
+
+    private void ResetLargest(SocketShare[] shares, long excess)
+    {
+        Array.Sort(shares, static (one, other) => one.HasMoved == other.HasMoved ? other.Backlog - one.Backlog : one.HasMoved ? 1 : -1);
+        var count = 0;
+        foreach (var share in shares)
+        {
+            if (excess <= 0 || share.Backlog == 0)
+                continue;
+            excess -= share.Backlog;
+            share.ResetForMemory();
+            count++;
+        }
+
+        onReset(count);
+    }
+}

@@ -1,0 +1,159 @@
+using System.Net.Sockets;
+using Pico.Tunnel.Transports;
+
+namespace Pico.Tunnel.Relaying;
+
+/// <summary>One socket's part of a <see cref="SocketBudget"/>. Its one writer and its one reader report what they do.</summary>
+public sealed class SocketShare : IDisposable
+{
+    /// <summary>The kernel fills the packet that it has begun in any case, so a stalled socket still holds up to 64 KiB more.</summary>
+    private const int LeastUnsent = 4 * 1024;
+
+    /// <summary>While a send waits, the stream behind it fills its least window, which lies in small blocks.</summary>
+    private const int WindowBytes = 20 * 1024;
+
+    /// <summary>Fewer bytes are not reported to the budget yet, so that small messages do not pay for it.</summary>
+    private const int LeastReported = 2 * 1024;
+
+    /// <summary>Linux's default, with which a connection begins where <see cref="SocketBudget.Prepare"/> has no effect.</summary>
+    private const int DefaultBuffer = 128 * 1024;
+
+    /// <summary>More than a tunnel's window lets one stream use under a memory limit.</summary>
+    private const int FarBuffer = 8 * 1024 * 1024;
+
+    // A buffer gets at most this part of the free growth. A near peer is fast with little, and there are many of them.
+    private const int NearParts = 32;
+    private const int FarParts = 4;
+
+    private static readonly TimeSpan ShortestPeriod = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan LongestPeriod = TimeSpan.FromSeconds(1);
+
+    private readonly SocketBudget _budget;
+    private readonly RelayedSocket _owner;
+    private readonly Socket _socket;
+    private readonly bool _isNear;
+    private readonly TimeSpan _period;
+    private volatile int _size;
+    private volatile int _maxSize;
+    private volatile bool _isSending;
+    private volatile bool _isPaused;
+    private volatile bool _isMoving;
+    private volatile bool _isActive;
+    private long _receivedAt;
+
+    // The writer's.
+    private int _unreported;
+    private bool _keepsLittle;
+
+    // The reader's.
+    private long _periodBegan;
+    private int _receivedInPeriod;
+
+    internal SocketShare(SocketBudget budget, RelayedSocket owner, Socket socket, TimeSpan roundTrip)
+    {
+        (_budget, _owner, _socket) = (budget, owner, socket);
+        _isNear = roundTrip <= RelayedSocket.NearRoundTrip;
+        _period = TimeSpan.FromTicks(Math.Clamp(2 * roundTrip.Ticks, ShortestPeriod.Ticks, LongestPeriod.Ticks));
+        _maxSize = _isNear ? RelayedSocket.NearBuffer : FarBuffer;
+        _size = LeastSize = KernelBuffer.Resize(socket, Math.Min(KernelBuffer.SizeOf(socket) ?? DefaultBuffer, DefaultBuffer));
+    }
+
+    /// <summary>True if the kernel holds more for the peer than a few small messages. After a close, no budget would count that.</summary>
+    public bool HasBacklog => KernelBuffer.MeasureQueued(_socket) > WindowBytes;
+
+    internal int OpenBytes { get; init; }
+
+    internal int LeastSize { get; }
+
+    internal int Size => _size;
+
+    internal int Growth => _size - LeastSize;
+
+    /// <summary>What the last <see cref="Measure"/> found.</summary>
+    internal int Backlog { get; private set; }
+
+    /// <summary>True if bytes have moved between the last two calls of <see cref="Measure"/>.</summary>
+    internal bool HasMoved { get; private set; }
+
+    /// <summary>Changes under the budget's lock, as does <see cref="IsActive"/>.</summary>
+    internal bool IsEnded { get; set; }
+
+    internal bool IsActive
+    {
+        get => _isActive;
+        set => _isActive = value;
+    }
+
+    /// <summary>The writer is about to send <paramref name="bytes"/>.</summary>
+    public void BeginSend(int bytes)
+    {
+        _isSending = _isMoving = true;
+        _unreported += bytes;
+        if (_unreported < LeastReported)
+            return;
+        _budget.Record(this, _unreported + (_isActive ? 0 : WindowBytes));
+        _unreported = 0;
+        if (_keepsLittle == _budget.IsShort)
+            return;
+        _keepsLittle = !_keepsLittle;
+        _socket.TrySet(LinuxOptions.UnsentLowWater, _keepsLittle ? LeastUnsent : RelayedSocket.MaxUnsent);
+    }
+
+    /// <summary>The kernel has taken them.</summary>
+    public void EndSend() => _isSending = false;
+
+    /// <summary>The reader has received <paramref name="bytes"/>. If it takes half of the buffer within two round trips, the buffer holds the sender back.</summary>
+    public void RecordReceived(int bytes)
+    {
+        var now = _budget.Time.GetTimestamp();
+        Volatile.Write(ref _receivedAt, now);
+        _isMoving = true;
+        if (_budget.Time.GetElapsedTime(_periodBegan, now) > _period)
+            (_periodBegan, _receivedInPeriod) = (now, 0);
+        var size = _size;
+        _receivedInPeriod += bytes;
+        if (_receivedInPeriod < size / 2)
+            return;
+        (_periodBegan, _receivedInPeriod) = (now, 0);
+        if (size < _maxSize)
+            _budget.Grow(this, Math.Min(size * (size < DefaultBuffer ? 4 : 2), _maxSize), _isNear ? NearParts : FarParts);
+    }
+
+    /// <summary>The reader waits for the other side to take what it has, so the receive buffer may fill.</summary>
+    public void Pause()
+    {
+        _isPaused = true;
+        if (!_isActive)
+            _budget.Record(this, LeastSize);
+    }
+
+    /// <summary>The reader goes on.</summary>
+    public void Resume() => _isPaused = false;
+
+    /// <summary>Gives its part back. From any thread, repeatedly.</summary>
+    public void Dispose() => _budget.Remove(this);
+
+    internal bool IsIdleFor(TimeSpan time, long now) => !_isPaused && _budget.Time.GetElapsedTime(Volatile.Read(ref _receivedAt), now) >= time;
+
+    internal void Resize(int size)
+    {
+        _size = KernelBuffer.Resize(_socket, size);
+        // An old kernel gives no more than rmem_max allows.
+        if (_size <= size / 2 && size > RelayedSocket.NearBuffer)
+            _maxSize = _size;
+    }
+
+    internal int Measure()
+    {
+        (HasMoved, _isMoving) = (_isMoving, false);
+        var queued = KernelBuffer.MeasureQueued(_socket) ?? (_isSending ? DefaultBuffer : 0);
+        return Backlog = queued + (_isSending ? WindowBytes : 0) + (_isPaused ? LeastSize : 0);
+    }
+
+    internal void ResetForMemory()
+    {
+        Dispose();
+        _owner.Watch?.Fire(new IOException("it stalled while the process was near its memory limit"));
+        _owner.Reset();
+    }
+}

@@ -1,0 +1,133 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Agent.ClientPorts;
+using Pico.Tests.Tunnel.Relaying;
+using Pico.Tunnel.Protocol;
+using static Pico.Tests.Server.Hosting.Ports.PortClients;
+
+namespace Pico.Tests.Server.Tcp;
+
+/// <summary>Clients that leave before their session begins, and sessions that end in order.</summary>
+public sealed class SessionEndTests
+{
+    [Theory(Timeout = 120_000)]
+    [InlineData("port")]
+    [InlineData("passthrough")]
+    [InlineData("forward")]
+    public async Task Client_ThatResetsWhileItWaits_EndsTheOpenAtTheAgent(string entrance)
+    {
+        await using var server = await TestServer.StartAsync(o =>
+            (o.Proxy.Ports, o.Proxy.TlsPassthroughBindAddress, o.Proxy.ConnectTimeout) = ([Port("db")], "127.0.0.1:0", TimeSpan.FromHours(1)));
+        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        agent.Handler.AutoAccept = false;
+        Assert.Null(await agent.RegisterAsync("db"));
+        var options = new PortForwarderOptions { EndpointId = "db", Server = new($"ws://{server.Server.ProxyAddress}") };
+        await using var forward = new PortForwarder(options, NullLoggerFactory.Instance, TimeProvider.System);
+        using var stop = new CancellationTokenSource();
+        var running = forward.RunAsync(stop.Token);
+        await using var client = await ConnectAsync(entrance switch
+        {
+            "port" => (await server.PortAsync("db")).Port,
+            "forward" => forward.LocalAddress.Port,
+            _ => server.Server.TlsPassthroughAddress.Port,
+        });
+        await using var tls = entrance == "passthrough" ? new SslStream(client) : null;
+        var handshake = Record.ExceptionAsync(() => tls?.AuthenticateAsClientAsync("db.example.com") ?? Task.CompletedTask);
+        var (offered, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+
+        client.Socket.Close(timeout: 0);
+
+        await Eventually.TrueAsync(() => offered.Error == StreamError.Cancelled);
+        await handshake;
+        await stop.CancelAsync();
+        await running;
+    }
+
+    /// <summary>The watch has a read pending when the agent answers, which must cost the connection nothing.</summary>
+    [Theory(Timeout = 120_000)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Client_ThatStaysWhileItWaits_IsServed(bool hasTls)
+    {
+        using var folder = new TestFolder();
+        using var certificate = TestCertificate.Create("localhost");
+        var clock = new TestClock(TimeProvider.System.GetUtcNow());
+        await using var server = await TestServer.StartAsync(
+            o =>
+            {
+                (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = TestCertificate.Write(certificate, folder.Path);
+                o.Proxy.Ports = [Port("db") with { Tls = hasTls }];
+            },
+            time: clock);
+        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        agent.Handler.AutoAccept = false;
+        Assert.Null(await agent.RegisterAsync("db"));
+        await using var tcp = await ConnectAsync((await server.PortAsync("db")).Port);
+        await using var tls = hasTls ? new SslStream(tcp, false, (_, shown, _, _) => certificate.Equals(shown)) : null;
+        await (tls?.AuthenticateAsClientAsync("localhost") ?? Task.CompletedTask);
+        var (offered, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        await clock.ElapseAsync(WaitingClientTests.FirstLook);
+
+        offered.Accept();
+        await offered.WriteAsync("hello"u8.ToArray(), Stop);
+        _ = TestAgent.EchoAsync(offered);
+
+        var client = (Stream?)tls ?? tcp;
+        await client.ExpectAsync("hello");
+        await client.EchoAsync();
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Service_ThatResetsAfterItsClientsFarewell_IsNoErrorInTheAccessLog()
+    {
+        using var folder = new TestFolder();
+        await using var server = await TestServer.StartAsync(o =>
+            (o.Proxy.Ports, o.Proxy.AccessLog.IsEnabled, o.Proxy.AccessLog.Output) = ([Port("db")], true, folder.Write("access.log", "")));
+        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        Assert.Null(await agent.RegisterAsync("db"));
+        await using var client = await ConnectAsync((await server.PortAsync("db")).Port);
+        var (service, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        await service.WriteAsync("ready"u8.ToArray(), Stop);
+        await client.ExpectAsync("ready");
+        await client.WriteAsync("bye"u8.ToArray(), Stop);
+        client.Socket.Shutdown(SocketShutdown.Send);
+        await service.Input.CopyToAsync(Stream.Null, Stop);
+
+        service.Abort(StreamError.ServiceReset);
+
+        var entry = "";
+        await Eventually.TrueAsync(async () => (entry = await File.ReadAllTextAsync(folder.File("access.log"), Stop)).EndsWith('\n'));
+        Assert.DoesNotContain("error", entry, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<IOException>(() => client.ExpectAsync("x"));
+    }
+
+    /// <summary>The smaller transfer lies in the node's kernel, and the larger one partly in its stream.</summary>
+    [Theory(Timeout = 120_000)]
+    [InlineData(40_000, false)]
+    [InlineData(40_000, true)]
+    [InlineData(400_000, false)]
+    public async Task LoneNode_ThatStops_DeliversAFinishedTransferToASlowReader(int length, bool hasHalfClosed)
+    {
+        await using var server = await TestServer.StartAsync(o => (o.Proxy.Ports, o.GracePeriod) = ([Port("db")], TimeSpan.FromHours(1)));
+        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        Assert.Null(await agent.RegisterAsync("db"));
+        var port = (await server.PortAsync("db")).Port;
+        using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 4096 };
+        await client.ConnectAsync(IPAddress.Loopback, port, Stop);
+        var (service, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        if (hasHalfClosed)
+            client.Shutdown(SocketShutdown.Send);
+        await service.WriteAsync(new byte[length], Stop);
+        service.CompleteOutput();
+        await using var unfinished = await ConnectAsync(port);
+        await agent.Handler.Opened.Reader.ReadAsync(Stop);
+
+        var stopping = server.Server.StopAsync(Stop);
+        await Assert.ThrowsAsync<IOException>(() => unfinished.ExpectAsync("x"));
+
+        Assert.Equal(length, await SocketPair.CountToEndAsync(client));
+        await stopping;
+    }
+}
