@@ -17,8 +17,10 @@ public static class Bandwidth
     // Mb/s and MBps are left out: people mean bits as often as bytes by them, and the wrong guess is off by eight times.
     private static readonly (string Suffix, StringComparison Comparison, int Bits)[] Units =
     [
-        ("bit/s", StringComparison.OrdinalIgnoreCase, 1), ("bit", StringComparison.OrdinalIgnoreCase, 1), ("bps", StringComparison.Ordinal, 1),
-        ("byte/s", StringComparison.OrdinalIgnoreCase, 8), ("B/s", StringComparison.Ordinal, 8),
+        ("bit", StringComparison.OrdinalIgnoreCase, 1), ("bits", StringComparison.OrdinalIgnoreCase, 1), ("bps", StringComparison.Ordinal, 1),
+        .. from time in (string[])["/s", "/sec", "/second"]
+           from unit in ((string Name, int Bits)[])[("bit", 1), ("bits", 1), ("byte", 8), ("bytes", 8), ("B", 8)]
+           select (unit.Name + time, unit.Name == "B" ? StringComparison.Ordinal : StringComparison.OrdinalIgnoreCase, unit.Bits),
     ];
 
     private static readonly (string Prefix, long Factor)[] DecimalPrefixes = [("G", 1_000_000_000), ("M", 1_000_000), ("k", 1_000), ("", 1)];
@@ -29,11 +31,12 @@ public static class Bandwidth
     {
         ArgumentNullException.ThrowIfNull(text);
         bitsPerSecond = 0;
+        text = text.Trim();
         if (Array.Find(Units, unit => text.EndsWith(unit.Suffix, unit.Comparison)) is not ({ } suffix, _, var bits))
             return false;
         var amount = text[..^suffix.Length];
         var (prefix, factor) = Array.Find(Prefixes, known => amount.EndsWith(known.Prefix, StringComparison.OrdinalIgnoreCase));
-        var number = amount.AsSpan(0, amount.Length - prefix.Length).TrimEnd(' ');
+        var number = amount.AsSpan(0, amount.Length - prefix.Length).TrimEnd();
         if (!decimal.TryParse(number, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var count) || count > Greatest)
             return false;
         var rate = count * factor * bits;

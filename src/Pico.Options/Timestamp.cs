@@ -24,7 +24,7 @@ public static class Timestamp
     {
         ArgumentNullException.ThrowIfNull(text);
         text = text.Trim().ToUpperInvariant();
-        if (text.Length > DateLength && text[DateLength] == ' ')
+        if (text.Length > DateLength && char.IsWhiteSpace(text[DateLength]))
             text = $"{text[..DateLength]}T{text[(DateLength + 1)..]}";
 
         // Go and date(1) print nanoseconds, which are finer than a tick.

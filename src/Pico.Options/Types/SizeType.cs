@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Pico.Options.Types;
 
-/// <summary>A number of bytes such as <c>64KiB</c>, <c>16MiB</c>, <c>10MB</c> (ten million) or <c>512</c>.</summary>
+/// <summary>A number of bytes such as <c>64KiB</c>, <c>1.5MiB</c>, <c>10MB</c> (ten million) or <c>512</c>.</summary>
 internal sealed class SizeType(long min, long max) : OptionType<long>
 {
     private static readonly (string Suffix, int Shift)[] Units = [("GiB", 30), ("MiB", 20), ("KiB", 10), ("", 0)];
@@ -21,11 +21,14 @@ internal sealed class SizeType(long min, long max) : OptionType<long>
     public override bool TryParse(string text, out long value)
     {
         value = 0;
+        text = text.Trim();
         var (suffix, bytes) = ReadUnits.First(unit => text.EndsWith(unit.Suffix, StringComparison.OrdinalIgnoreCase));
-        var number = text.AsSpan(0, text.Length - suffix.Length).TrimEnd(' ');
-        if (!long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var count) || count > long.MaxValue / bytes)
+        var number = text.AsSpan(0, text.Length - suffix.Length).TrimEnd();
+        // Without a greater unit, 1.000 is more likely a thousand than one.
+        var styles = bytes > 1 ? NumberStyles.AllowDecimalPoint : NumberStyles.None;
+        if (!decimal.TryParse(number, styles, CultureInfo.InvariantCulture, out var count) || count > long.MaxValue / bytes)
             return false;
-        value = count * bytes;
+        value = (long)Math.Ceiling(count * bytes); // to some options, 0 means no limit
         return IsAllowed(value);
     }
 

@@ -8,6 +8,7 @@ namespace Pico.Server.Auth;
 /// <summary>
 /// Reads the text of a revoked list. It is pure. Every text is a valid subject, so a line in an unexpected form would revoke nothing in silence.
 /// Therefore a line counts in each of these readings: (1) without its comment, (2) also without a list's dash, quotes, comma or byte-order mark,
+/// and without what a web page or a terminal has added: spaces of other kinds, and colours,
 /// (3) with its <c>#</c>, but only as a literal subject or <c>jti</c>, so that a comment never revokes a hash that it mentions.
 /// </summary>
 internal static partial class RevokedReader
@@ -39,7 +40,7 @@ internal static partial class RevokedReader
             string[] plain = cut.Length > 0 ? RevokedLine.Read(cut).Names : []; // 1
             // Where two files were joined, the second one's mark begins a new line.
             var parts = line.Split(ByteOrderMark).Where(part => Cut(part).Length > 0).ToArray();
-            var items = parts.Select(part => Unwrap(Cut(part))).Where(item => item.Length > 0).ToArray(); // 2
+            var items = parts.Select(part => Unwrap(Cut(Retype(part)))).Where(item => item.Length > 0).ToArray(); // 2
             var literals = parts.SelectMany(Literals).ToArray(); // 3
             if (plain.Length == 0 && literals.Length == 0 && !isUndecodable)
                 continue;
@@ -58,6 +59,8 @@ internal static partial class RevokedReader
     private static IEnumerable<string> ListedIn(string item) => RevokedLine.HasRemark(item) ? [] : RevokedLine.FindFingerprints(item);
 
     private static string Cut(string line) => $" {line.Replace('\t', ' ')}".Split(" #")[0].Trim();
+
+    private static string Retype(string line) => AnySpace().Replace(Colour().Replace(line, ""), " ");
 
     private static IEnumerable<string> Literals(string line) =>
         from end in CommentStart().Matches(line).Take(MaxCuts).Select(start => start.Index).Append(line.Length)
@@ -112,7 +115,13 @@ internal static partial class RevokedReader
         return isLast ? EndOfUtf8().IsMatch(text) : LineOfUtf8().IsMatch(text);
     });
 
-    [GeneratedRegex("[ \t]#")]
+    [GeneratedRegex(@"\p{Zs}")]
+    private static partial Regex AnySpace();
+
+    [GeneratedRegex(@"\e\[[0-9;]*[mK]")]
+    private static partial Regex Colour();
+
+    [GeneratedRegex(@"[\p{Zs}\t]#")]
     private static partial Regex CommentStart();
 
     [GeneratedRegex(@"[A-Za-z][\u0300-\u036F]")]
