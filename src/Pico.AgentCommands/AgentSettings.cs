@@ -14,6 +14,8 @@ public sealed class AgentSettings
     public const string ServerCa = "server-tls.ca";
 
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(10);
+    private static readonly ChangeRule OpensIfSet = ChangeRule.Opens<string>(value => value.Length == 0);
+    private static readonly ChangeRule OnlyTiming = ChangeRule.Harmless("it only says when the agent tries again, or gives up");
 
     /// <summary>The options of the verb.</summary>
     public static OptionSet<AgentSettings> Definitions { get; } = new OptionSet<AgentSettings>()
@@ -25,14 +27,16 @@ public sealed class AgentSettings
             s => s.Agent.Endpoints, (s, v) => s.Agent.Endpoints = v,
             "Endpoints to serve, as ID/ADDRESS; also accepted as arguments. ADDRESS is a port on localhost (127.0.0.1 or ::1) or host:port, "
             + "optionally after http://, https://, h2c://, h2:// or tcp://. Settings follow as a query: ?health=/ready&health-interval=5s, "
-            + "?ca=ca.pem, ?until=2027-01-31T18:00Z. With proxy://?allow=db.corp:5432+10.2.0.0/24:443, clients choose by SOCKS5 or HTTP CONNECT.")
+            + "?ca=ca.pem, ?until=2027-01-31T18:00Z. With proxy://?allow=db.corp:5432+10.2.0.0/24:443, clients choose by SOCKS5 or HTTP CONNECT.",
+            effect: ChangeRule.Harmless("each endpoint is judged by its address and its settings"))
         .Add(
             "endpoints-file", SharedOptions.File, s => s.EndpointsFile, (s, v) => s.EndpointsFile = v,
-            "YAML file with more endpoints. Reloaded on change. It may be missing at first.")
+            "YAML file with more endpoints. Reloaded on change. It may be missing at first.", effect: ChangeRule.OfFile(FileUse.Obeyed))
         .Add(
             "pod-labels-file", SharedOptions.File, s => s.PodLabelsFile, (s, v) => s.PodLabelsFile = v,
             "File with the pod's labels (downward API), for an endpoints file that pods share. An endpoint with a selector is served only "
-            + "if it matches. Reloaded on change. If a file pico-ready lies beside it, the agent registers only while that says true.")
+            + "if it matches. Reloaded on change. If a file pico-ready lies beside it, the agent registers only while that says true.",
+            effect: ChangeRule.Widens.Naming(FileUse.Read))
         .Rule("pod-labels-file", s => s.PodLabelsFile.Length > 0 && s.EndpointsFile.Length == 0 ? "nothing to select from; give --endpoints-file too" : null)
         .Rule("endpoints", s => s.Agent.Endpoints.Count == 0 && s.EndpointsFile.Length == 0 ? "nothing to serve; give --endpoints or --endpoints-file" : null)
         .Include(OfAgent(), s => s.Agent)
@@ -74,66 +78,78 @@ public sealed class AgentSettings
     private static OptionSet<AgentOptions> OfAgent() => new OptionSet<AgentOptions>()
         .Add(
             "server", OptionTypes.List(SharedOptions.Server), o => o.Servers, (o, v) => o.Servers = v,
-            "The servers' upstream port. Several are tried in turn.")
+            "The servers' upstream port. Several are tried in turn.",
+            effect: ChangeRule.By<IReadOnlyList<Uri>>(
+                "fewer servers, or another order, let nobody new in", (before, after) => after.Except(before).Any() ? Effect.Widens : Effect.Changes))
         .Rule("server", o => o.Servers.Count == 0 ? "empty; give the upstream port of a server, such as ws://localhost:8001" : null)
         // In a pod it may come after the agent.
         .AddServerTls(o => o.ServerTls, (o, v) => o.ServerTls = v, o => o.Servers, caFile: SharedOptions.File)
         .Add(
             ServerCa, OptionTypes.Parsed("pem", "certificates in PEM form, and no key", ReadCertificates, pem => pem),
             o => o.ServerTls.CaPem, (o, v) => o.ServerTls = o.ServerTls with { CaPem = v },
-            "CA certificates for wss:// servers as PEM text, replacing the system's. Those of server-tls.ca-file are trusted too. pico invite sets it.")
+            "CA certificates for wss:// servers as PEM text, replacing the system's. Those of server-tls.ca-file are trusted too. pico invite sets it.",
+            effect: ChangeRule.Widens)
         .AddHttpProxy(o => o.HttpProxy, (o, v) => o.HttpProxy = v)
         .AddToken(
             o => o.Token, (o, v) => o.Token = v, o => o.TokenFile, (o, v) => o.TokenFile = v, SharedOptions.File,
             "It may be missing at first. When the token changes, the agent replaces its tunnels without losing requests.")
         .Add(
             "name", OptionTypes.Matching("name", "1 to 255 characters", t => t.Length is > 0 and <= 255), o => o.Name, (o, v) => o.Name = v,
-            "Name shown in the servers' status and logs.", defaultText: "the host name")
+            "Name shown in the servers' status and logs.", defaultText: "the host name", effect: ChangeRule.Harmless("it is only a label"))
         .Add(
             "connections", OptionTypes.Number(1, 16), o => o.Connections, (o, v) => o.Connections = v,
-            "Number of tunnels, to distinct nodes if possible.")
+            "Number of tunnels, to distinct nodes if possible.",
+            effect: ChangeRule.Harmless("all tunnels share the same servers, endpoints and limits"))
         .Add(
             "grace-period", OptionTypes.Duration(TimeSpan.Zero), o => o.GracePeriod, (o, v) => o.GracePeriod = v,
-            "Time for requests and streams to finish when the agent stops, or an endpoint leaves the endpoints file or changes its address.")
+            "Time for requests and streams to finish when the agent stops, or an endpoint leaves the endpoints file or changes its address.",
+            effect: ChangeRule.Limit<TimeSpan>((before, after) => after < before))
         .Add(
             "reconnect.min-delay", OptionTypes.Duration(Moment), o => o.ReconnectMinDelay, (o, v) => o.ReconnectMinDelay = v,
-            "Initial limit of the random reconnect delay. It doubles after each failure.")
+            "Initial limit of the random reconnect delay. It doubles after each failure.", effect: OnlyTiming)
         .Add(
             "reconnect.max-delay", OptionTypes.Duration(Moment), o => o.ReconnectMaxDelay, (o, v) => o.ReconnectMaxDelay = v,
-            "Maximum reconnect delay.")
+            "Maximum reconnect delay.", effect: OnlyTiming)
         .Rule("reconnect.max-delay", o => o.ReconnectMaxDelay < o.ReconnectMinDelay ? "less than reconnect.min-delay" : null)
         .Add(
             "congestion-control", OptionTypes.Matching("name", Tunnel.Lines.CongestionControl.Allowed, Tunnel.Lines.CongestionControl.IsValid),
             o => o.CongestionControl, (o, v) => o.CongestionControl = v,
-            "TCP congestion control for tunnels, where the kernel permits it. system: the kernel's default.")
+            "TCP congestion control for tunnels, where the kernel permits it. system: the kernel's default.",
+            effect: ChangeRule.By<string>(
+                "the system's own choice takes the usual share of the line",
+                (_, after) => after == Tunnel.Lines.CongestionControl.OfSystem ? Effect.Changes : Effect.Widens))
         .Add(
             "max-bandwidth", new BandwidthType(), o => o.MaxBandwidth, (o, v) => o.MaxBandwidth = v,
-            "Maximum rate in each direction, for all connections together, such as 10Mbit/s or 2MB/s. No limit if unset.")
+            "Maximum rate in each direction, for all connections together, such as 10Mbit/s or 2MB/s. No limit if unset.",
+            effect: ChangeRule.Limit<long>((before, after) => after > 0 && (before == 0 || after < before)))
         .Add(
             "server-connect-timeout", OptionTypes.Duration(Moment), o => o.ServerConnectTimeout, (o, v) => o.ServerConnectTimeout = v,
-            "Time-out for connecting to each server address.")
+            "Time-out for connecting to each server address.", effect: OnlyTiming)
         .Add(
             "service-connect-timeout", OptionTypes.Duration(Moment), o => o.ServiceConnectTimeout, (o, v) => o.ServiceConnectTimeout = v,
-            "Total time-out for connecting to a service, including TLS.")
+            "Total time-out for connecting to a service, including TLS.", effect: OnlyTiming)
         .Add(
             "max-concurrent-connects", OptionTypes.Number(1, ushort.MaxValue), o => o.MaxConcurrentConnects, (o, v) => o.MaxConcurrentConnects = v,
-            "Maximum concurrent connection attempts to services, at most half to one service. Others wait.")
+            "Maximum concurrent connection attempts to services, at most half to one service. Others wait.",
+            effect: ChangeRule.Limit<int>((before, after) => after < before))
         .Add(
             "bind-addr", OptionTypes.OptionalAddress, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Address of the agent's own port: /health, /ready, /metrics, /status, /check and /drain. Off if unset.")
+            "Address of the agent's own port: /health, /ready, /metrics, /status, /check and /drain. Off if unset.", effect: OpensIfSet)
         .Add(
             "status-socket", SharedOptions.File, o => o.StatusSocket, (o, v) => o.StatusSocket = v,
-            "Unix socket with the pages of the agent's own port, but without /drain. pico-agent install sets it. Off if unset.")
+            "Unix socket with the pages of the agent's own port, but without /drain. pico-agent install sets it. Off if unset.",
+            effect: OpensIfSet.Naming(FileUse.Written))
         .Add(
             "connection-log", OptionTypes.Matching("output", "stdout, or a file's path", t => t.Length > 0 && !t.Contains('\0', StringComparison.Ordinal)),
             o => o.ConnectionLog, (o, v) => o.ConnectionLog = v,
-            "Write a line of JSON for each connection to a service: to stdout, or to a file that is reopened after rotation. Off if unset.")
+            "Write a line of JSON for each connection to a service: to stdout, or to a file that is reopened after rotation. Off if unset.",
+            effect: ChangeRule.By<string>("a first log records more", (before, _) => before.Length == 0 ? Effect.Changes : Effect.Widens).Naming(FileUse.Written))
         .Add(
             "drain-key", OptionTypes.Matching("key", "letters and digits, 16 or more", t => t.Length >= 16 && t.All(char.IsAsciiLetterOrDigit)),
             o => o.DrainKey, (o, v) => o.DrainKey = v,
-            "Enables GET /drain/KEY on the agent's own port for other hosts. A local POST /drain needs no key.", secret: true)
+            "Enables GET /drain/KEY on the agent's own port for other hosts. A local POST /drain needs no key.", secret: true, effect: OpensIfSet)
         .Add(
             "strict-readiness", OptionTypes.Switch, o => o.StrictReadiness, (o, v) => o.StrictReadiness = v,
             "Fail /ready whenever none of the endpoints is registered. By default, /ready succeeds after the first registration or 30 s, "
-            + "until the agent drains.");
+            + "until the agent drains.", effect: ChangeRule.Harmless("it only changes an answer of the agent's own port"));
 }

@@ -23,20 +23,20 @@ public static class SharedOptions
         where T : class, new() => options
         .Add(
             "server-tls.ca-file", caFile ?? OptionTypes.ExistingFile, o => get(o).CaFile, (o, v) => set(o, get(o) with { CaFile = v }),
-            $"CA certificates (PEM) for {schemes} servers, replacing the system's. Read at every connect.")
+            $"CA certificates (PEM) for {schemes} servers, replacing the system's. Read at every connect.", effect: ChangeRule.Widens.Naming(FileUse.Read))
         .Add(
             "server-tls.certificate-file", OptionTypes.ExistingFile, o => get(o).CertificateFile, (o, v) => set(o, get(o) with { CertificateFile = v }),
-            "Client certificate (PEM), followed by intermediates. Read at every connect.")
+            "Client certificate (PEM), followed by intermediates. Read at every connect.", effect: ChangeRule.OfFile(FileUse.Sent))
         .Add(
             "server-tls.key-file", OptionTypes.ExistingFile, o => get(o).KeyFile, (o, v) => set(o, get(o) with { KeyFile = v }),
-            "The client certificate's private key (PEM). Read at every connect.")
+            "The client certificate's private key (PEM). Read at every connect.", effect: ChangeRule.OfFile(FileUse.Login))
         .Add(
             "server-tls.server-name", OptionTypes.Matching("name", "a host name", t => Uri.CheckHostName(t) != UriHostNameType.Unknown),
             o => get(o).ServerName, (o, v) => set(o, get(o) with { ServerName = v }),
-            "Overrides the server name for SNI and certificate verification.")
+            "Overrides the server name for SNI and certificate verification.", effect: ChangeRule.Widens)
         .Add(
             "server-tls.insecure", OptionTypes.Switch, o => get(o).Insecure, (o, v) => set(o, get(o) with { Insecure = v }),
-            "Skip certificate verification, so anyone can impersonate the server. For tests only.")
+            "Skip certificate verification, so anyone can impersonate the server. For tests only.", effect: ChangeRule.Opens<bool>(isOn => !isOn))
         .Rule("server-tls.certificate-file", o => get(o).Problem)
         .Rule(
             "server", o => get(o) != TlsSettings.Default && !servers(o).Any(s => s.Scheme is "wss" or "https")
@@ -49,10 +49,10 @@ public static class SharedOptions
             "http-proxy", OptionTypes.Matching("url", "a URL http://[user:password@]host:port or https://…, or none", HttpProxySettings.IsValid),
             o => get(o).Url, (o, v) => set(o, get(o) with { Url = v }),
             "HTTP proxy (CONNECT) for reaching servers, or none. Overrides NO_PROXY. The password is never shown.",
-            secret: true, defaultText: "what HTTPS_PROXY (for wss://), HTTP_PROXY (for ws://), ALL_PROXY and NO_PROXY say")
+            secret: true, defaultText: "what HTTPS_PROXY (for wss://), HTTP_PROXY (for ws://), ALL_PROXY and NO_PROXY say", effect: ChangeRule.Widens)
         .Add(
             "http-proxy-ca-file", OptionTypes.ExistingFile, o => get(o).CaFile, (o, v) => set(o, get(o) with { CaFile = v }),
-            "CA certificates (PEM) for an https:// proxy, replacing the system's. Read at every connect.");
+            "CA certificates (PEM) for an https:// proxy, replacing the system's. Read at every connect.", effect: ChangeRule.Widens.Naming(FileUse.Read));
 
     /// <summary>Adds the credential for the server, as text or in a <paramref name="file"/>; <paramref name="fileIs"/> says when that is read.</summary>
     public static OptionSet<T> AddToken<T>(
@@ -62,7 +62,7 @@ public static class SharedOptions
         .Add(
             "token", OptionTypes.Matching("token", "visible ASCII without spaces, at most 16 KiB; without the word Bearer", TokenSource.IsToken), get, set,
             "Token (JWT or customer's secret) for the server. Other local users can see arguments, so prefer token-file or the environment variable.",
-            secret: true)
-        .Add("token-file", file, getFile, setFile, $"File with the token for the server. {fileIs}")
+            secret: true, effect: ChangeRule.Harmless("the vendor's own server judges it, and it permits nothing on this machine"))
+        .Add("token-file", file, getFile, setFile, $"File with the token for the server. {fileIs}", effect: ChangeRule.OfFile(FileUse.Sent))
         .Rule("token", o => get(o).Length > 0 && getFile(o).Length > 0 ? "given together with token-file; give one of them" : null);
 }

@@ -15,13 +15,7 @@ namespace Pico.Agent.Endpoints;
 internal sealed class EndpointBuilder
 {
     /// <summary>The settings' names. <see cref="TrySet"/> takes no other.</summary>
-    public static IReadOnlyList<string> Settings { get; } =
-    [
-        "ca", "server-name", "insecure", "ciphers", "client-certificate", "client-key",
-        "health", "health-interval", "health-timeout", "healthy-threshold", "unhealthy-threshold",
-        .. EndpointPolicy.Names,
-        "allow", "until",
-    ];
+    public static IReadOnlyList<string> Settings { get; } = [.. SettingDefinition.All.Select(setting => setting.Name)];
 
     /// <summary>The settings' names, for messages.</summary>
     public static readonly string SettingNames = string.Join(", ", Settings);

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Options;
+using Pico.Options.Files;
 
 namespace Pico.Agent.Local;
 
@@ -50,10 +51,10 @@ internal static class StatusSocket
         }
     }
 
-    // An agent that was killed leaves its socket behind. A file with content is somebody else's.
+    // An agent that was killed leaves its socket behind. Any other file is somebody else's.
     private static bool IsLeftOver(string path, UnixDomainSocketEndPoint address)
     {
-        if (new FileInfo(path) is not { Exists: true, Length: 0 })
+        if (!FileKind.IsSocket(Path.GetFullPath(path)))
             return false;
         using var probe = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { Blocking = false };
         try

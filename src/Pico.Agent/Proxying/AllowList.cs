@@ -18,7 +18,7 @@ internal sealed class AllowList : IEquatable<AllowList>
     /// <summary>Reads rules that <c>+</c>, commas or spaces separate. Returns null and the reason in <paramref name="error"/> if one is wrong.</summary>
     public static AllowList? Parse(string text, out string? error)
     {
-        var texts = text.Split(['+', ',', ' '], StringSplitOptions.RemoveEmptyEntries);
+        var texts = text.Replace('+', ' ').Replace(',', ' ').Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         error = texts.Length switch
         {
             0 => $"allow is empty: give destinations such as {AllowRule.Examples}",
@@ -77,8 +77,12 @@ internal sealed class AllowList : IEquatable<AllowList>
     /// <summary>True if <paramref name="other"/> lacks one of these rules, and has no wider one in its place.</summary>
     public bool IsNarrowedBy(AllowList? other) => other is null || RulesBeyond(other).Any();
 
-    /// <summary>The rules that no rule of <paramref name="other"/> covers.</summary>
-    public IEnumerable<AllowRule> RulesBeyond(AllowList other) => _rules.Where(rule => !Array.Exists(other._rules, wider => wider.Covers(rule)));
+    /// <summary>The rules that no rule of <paramref name="other"/> covers. No network covers an address at <paramref name="ownPort"/>.</summary>
+    public IEnumerable<AllowRule> RulesBeyond(AllowList other, int ownPort = 0) =>
+        from rule in _rules
+        let mayBeOwnPort = rule.IsOneAddress && rule.Ports.Contains(ownPort)
+        where !Array.Exists(other._rules, wider => wider.Covers(rule) && (wider.IsOneAddress || !mayBeOwnPort))
+        select rule;
 
     /// <inheritdoc/>
     public bool Equals(AllowList? other) => other is not null && _rules.AsSpan().SequenceEqual(other._rules);

@@ -1,4 +1,5 @@
-using Microsoft.Extensions.Logging.Abstractions;
+using System.Net;
+using System.Net.Sockets;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Health;
@@ -18,11 +19,8 @@ internal static class AgentCheck
     public static async Task<CheckReport> RunAsync(AgentSettings settings, TextWriter output, TimeProvider time, CancellationToken cancellationToken)
     {
         var options = settings.Agent;
-        var ofFile = settings.EndpointsFile.Length == 0
-            ? []
-            : EndpointsFile.Open(settings.EndpointsFile, settings.PodLabelsFile, options.Endpoints, time, NullLoggerFactory.Instance).Endpoints;
         using var table = new EndpointTable(time);
-        table.Update(options.Endpoints.Concat(ofFile).DistinctBy(spec => spec.Id));
+        table.Update(AllEndpoints.Read(settings));
         Endpoint[] endpoints = [.. table.Endpoints.Values];
 
         var report = new CheckReport(output);
@@ -49,8 +47,27 @@ internal static class AgentCheck
             var some = endpoints[first..Math.Min(first + ServicesAtOnce, endpoints.Length)];
             var failures = await Task.WhenAll(Array.ConvertAll(
                 some, async e => e.Spec.HasAddress ? await HealthCheck.FindFailureAsync(e, e.Spec.Health ?? connect, time, cancellationToken) : null));
+            var addresses = await Task.WhenAll(some.Select(
+                async (e, i) => e.Spec.HasAddress && failures[i] is null ? await ResolveAsync(e.Spec.Host, connect.Timeout, time, cancellationToken) : []));
             for (var i = 0; i < some.Length; i++)
+            {
                 Report(some[i].Spec, failures[i], report, time.GetUtcNow());
+                if (LoopbackNotice.For(some[i].Spec, addresses[i]) is { } notice)
+                    report.Note(CheckStep.Service, notice);
+            }
+        }
+    }
+
+    // Any name may lead to loopback, as a machine's own often does.
+    private static async Task<IPAddress[]> ResolveAsync(string host, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await new ResolvedName(host, TimeSpan.Zero, time).GetAsync(timeout, cancellationToken).AsTask().WaitAsync(timeout, time, cancellationToken);
+        }
+        catch (Exception e) when (e is SocketException or TimeoutException)
+        {
+            return [];
         }
     }
 

@@ -17,7 +17,8 @@ internal static class CheckAgentVerb
             Summary = "Try the way to the server and to each service, and name the step that fails.",
             Details =
                 "Takes the options of agent, and checks the server's name, TCP, the proxy, TLS, WebSocket, the credential, each endpoint's permission "
-                + "and each service. It changes nothing and takes no traffic, so it is safe beside a running agent. It exits with 1 if a step fails, "
+                + "and each service. It changes nothing and takes no traffic, so it is safe beside a running agent. It first names the files "
+                + "and health requests of --config, and at a terminal it asks before it uses those that are not in force. It exits with 1 if a step fails, "
                 + "or if a running agent's own file has changed since its start.",
             Examples =
             [
@@ -36,11 +37,13 @@ internal static class CheckAgentVerb
         foreach (var warning in context.Warnings)
             context.Warn(warning.ToString());
         // The service of that file would use the secret that install has made.
-        var secret = context.ConfigFile is { } file ? InstalledAgent.OfFile(file)?.SecretFor(settings.Agent.Servers) : null;
-        if (!settings.HasCredential && File.Exists(secret))
-            settings.Agent.TokenFile = secret;
+        var config = context.ConfigFile is { } file ? new AgentConfig(file, settings, InstalledAgent.OfFile(file)) : null;
+        if (config?.SecretFile is { } secret)
+            settings.Agent.TokenFile = secret.Path;
         try
         {
+            if (config is not null && !await CheckConsent.AskAsync(config, context, InstalledAgent.All))
+                return context.Fail("nothing was checked");
             var report = await AgentCheck.RunAsync(settings, context.Out, TimeProvider.System, context.Stopping);
             if (context.ConfigFile is { } checkedFile)
                 await CompareWithRunningAsync(Path.GetFullPath(checkedFile), settings, report, context);

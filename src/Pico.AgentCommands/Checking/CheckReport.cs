@@ -5,6 +5,8 @@ namespace Pico.AgentCommands.Checking;
 /// <summary>The steps of <c>check</c>, by the names that it prints.</summary>
 internal static class CheckStep
 {
+    public const string File = "file";
+    public const string Health = "health";
     public const string Name = "name";
     public const string Tcp = "TCP";
     public const string Proxy = "proxy";

@@ -1,23 +1,12 @@
-using Pico.Agent.Dialing;
+using System.Text;
 using Pico.Agent.Endpoints;
+using Pico.AgentCommands.Endpoints;
 using Pico.Configuration.Loading;
 using Pico.Options;
-using Pico.Options.Endpoints;
+using Pico.Options.Definitions;
+using Pico.Options.Net;
 
 namespace Pico.AgentCommands.Installing;
-
-/// <summary>What a change does to the vendor's access.</summary>
-internal enum Effect
-{
-    /// <summary>It neither widens nor narrows it.</summary>
-    Changes,
-
-    /// <summary>It takes something away.</summary>
-    Narrows,
-
-    /// <summary>It lets more in, or for longer, or records less.</summary>
-    Widens,
-}
 
 /// <summary>One difference between two configurations, in words.</summary>
 internal readonly record struct Change(Effect Effect, string Text)
@@ -27,92 +16,102 @@ internal readonly record struct Change(Effect Effect, string Text)
         $"{(Effect == Effect.Widens ? "WIDENS" : Effect == Effect.Narrows ? "narrows" : "changes"),-9}{PrintableText.Of(Text)}";
 }
 
-/// <summary>Compares the configuration that is installed with a new one. It is pure, and shows no secret. What may widen access counts as widening.</summary>
+/// <summary>
+/// Puts a configuration, or its differences from another, into words. It shows no secret. Each option and endpoint setting declares the
+/// effect of its change (<see cref="ChangeRule"/>), and <see cref="KnownFiles"/> judges the files that they name.
+/// </summary>
 internal static class ConfigChanges
 {
     /// <summary>The change of a secret, which each new invitation brings.</summary>
     public static Change NewToken { get; } = new(Effect.Changes, "token is replaced");
 
-    /// <summary>All differences. The endpoints of an endpoints file must be among the settings' own.</summary>
+    /// <summary>All differences, also of the endpoints in an endpoints file.</summary>
     public static List<Change> Compare(AgentSettings before, AgentSettings after, DateTimeOffset now)
     {
         var changes = new List<Change>();
-        var (old, next) = (before.Agent.Endpoints, after.Agent.Endpoints);
+        var (old, next) = (AllEndpoints.Of(before), AllEndpoints.Of(after));
+        var ownPort = BindAddress.TryParse(after.Agent.BindAddress, out var own) ? own.EndPoint.Port : 0;
         foreach (var spec in next)
         {
-            if (old.FirstOrDefault(other => other.Id == spec.Id) is { } known)
-                changes.AddRange(OfEndpoint(known, spec).Select(change => change with { Text = $"{spec.Id}: {change.Text}" }));
+            var hasEnded = spec.Until <= now;
+            if (old.FirstOrDefault(other => other.Id == spec.Id) is not { } known)
+                changes.Add(new(hasEnded ? Effect.Changes : Effect.Widens, $"{spec.Id} is new: {Describe(spec)}"));
+            else if (known.Until <= now && !hasEnded) // nobody was asked about an endpoint that had ended when it came
+                changes.Add(new(Effect.Widens, $"{spec.Id} had ended at {known.UntilText}, and is served again: {Describe(spec)}"));
             else
-                changes.Add(new(spec.Until <= now ? Effect.Changes : Effect.Widens, $"{spec.Id} is new: {Describe(spec)}"));
+                changes.AddRange(OfEndpoint(known, spec, ownPort).Select(change => change with { Text = $"{spec.Id}: {change.Text}" }));
         }
 
         changes.AddRange(old.ExceptBy(next.Select(spec => spec.Id), spec => spec.Id).Select(spec => new Change(Effect.Narrows, $"{spec.Id} is removed")));
-        foreach (var (name, was, becomes) in OptionsFile.Compare(AgentSettings.Definitions, before, after).Where(option => option.Name != "endpoints"))
+        foreach (var (name, was, becomes, effect) in CompareOptions(before, after))
         {
             // Two secrets look alike, and certificates are too long for a line.
             var isShown = was != becomes && name != AgentSettings.ServerCa;
             var text = isShown ? FromTo(name, was, becomes) : $"{name} is {(was.Length == 0 ? "new" : becomes.Length == 0 ? "removed" : "replaced")}";
-            changes.Add(new(EffectOf(name, before, after), text));
+            changes.Add(new(effect, text));
         }
 
         return changes;
     }
 
-    private static IEnumerable<Change> OfEndpoint(EndpointSpec before, EndpointSpec after)
+    /// <summary>All that <paramref name="settings"/> let the vendor do, in lines, for a file that replaces none.</summary>
+    public static IEnumerable<string> Describe(string service, AgentSettings settings)
     {
-        if (!before.Target.Equals(after.Target, StringComparison.OrdinalIgnoreCase))
-            yield return new(Effect.Widens, FromTo("address", Describe(before with { Until = null }), Describe(after with { Until = null })));
-        if (before.Until != after.Until)
-            yield return new(Narrower(before.Until is null || after.Until < before.Until), FromTo("until", before.UntilText, after.UntilText));
-        if (before.Allow is { } was && after.Allow is { } list)
+        yield return $"{service} will let {Describe(settings.Agent.Servers)} reach:";
+        foreach (var spec in AllEndpoints.Of(settings))
+            yield return $"  {spec.Id}: {Describe(spec)}";
+        yield return "Its other settings:";
+        if (settings.Agent.ConnectionLog.Length == 0)
+            yield return "  connection-log (none), so no connection is recorded";
+        foreach (var option in CompareOptions(new(), settings).Where(option => option.Name is not ("server" or "token")))
+            yield return $"  {option.Name} {(option.Name == AgentSettings.ServerCa ? "(certificates)" : option.After)}";
+    }
+
+    /// <summary>The servers, as the file has them.</summary>
+    public static string Describe(IEnumerable<Uri> servers) => string.Join(", ", servers.Select(SharedOptions.Server.Format));
+
+    // The option http-proxy is a secret because of its password. The administrator must see its host.
+    private static IEnumerable<OptionChange> CompareOptions(AgentSettings before, AgentSettings after) =>
+        from option in OptionsFile.Compare(AgentSettings.Definitions, before, after)
+        where option.Name != "endpoints"
+        select option.Name == "http-proxy" ? option with { Before = ProxyOf(before), After = ProxyOf(after) } : option;
+
+    private static string ProxyOf(AgentSettings settings) =>
+        settings.Agent.HttpProxy.Url is var url && url is not ("" or ProxyChoice.None) && HttpProxy.TryParse(url, out var proxy, out _) ? $"{proxy}" : url;
+
+    private static IEnumerable<Change> OfEndpoint(EndpointSpec before, EndpointSpec after, int ownPort)
+    {
+        if (before.Target != after.Target && !Ascii.EqualsIgnoreCase(before.Target, after.Target))
+            yield return new(Effect.Widens, FromTo("address", before.Target, after.Target));
+        var (old, next) = (SettingsOf(before), SettingsOf(after));
+        foreach (var (name, rule, value) in SettingDefinition.All.Where(setting => old.GetValueOrDefault(setting.Name) != next.GetValueOrDefault(setting.Name)))
         {
-            if (string.Join(", ", list.RulesBeyond(was)) is [_, ..] added)
+            if (name != "allow" || before.Allow is not { } was || after.Allow is not { } list)
+            {
+                yield return new(rule.Judge(value(before), value(after)), FromTo(name, old.GetValueOrDefault(name), next.GetValueOrDefault(name)));
+                continue;
+            }
+
+            // One list may both gain and lose.
+            if (string.Join(", ", list.RulesBeyond(was, ownPort)) is [_, ..] added)
                 yield return new(Effect.Widens, $"allow gains {added}");
             if (string.Join(", ", was.RulesBeyond(list)) is [_, ..] removed)
                 yield return new(Effect.Narrows, $"allow loses {removed}");
         }
-
-        var (rule, nextRule) = (before.Policy.Access, after.Policy.Access);
-        if (rule != nextRule)
-            yield return new(Narrower(IsWithin(nextRule, rule)), FromTo("access", $"{rule}", $"{nextRule}"));
-        if (OtherSettings(before) is var settings && OtherSettings(after) is var nextSettings && settings != nextSettings)
-        {
-            var skipsCheck = after.Tls is { Insecure: true } && before.Tls is not { Insecure: true };
-            // The vendor's requests then act with a credential of the customer.
-            var showsOtherKey = after.Tls is { KeyFile: [_, ..] key } tls && (key, tls.CertificateFile) != (before.Tls?.KeyFile, before.Tls?.CertificateFile);
-            yield return new(skipsCheck || showsOtherKey ? Effect.Widens : Effect.Changes, FromTo("settings", settings, nextSettings));
-        }
     }
 
-    private static Effect EffectOf(string name, AgentSettings before, AgentSettings after) => name switch
-    {
-        "server" when after.Agent.Servers.Except(before.Agent.Servers).Any() => Effect.Widens,
-        "server-tls.ca-file" or AgentSettings.ServerCa or "server-tls.server-name" => Effect.Widens,
-        "server-tls.insecure" when after.Agent.ServerTls.Insecure => Effect.Widens,
-        "http-proxy" when after.Agent.HttpProxy.Url is "" or HttpProxySettings.None => Effect.Widens,
-        "endpoints-file" when after.EndpointsFile.Length > 0 => Effect.Widens,
-        "bind-addr" when after.Agent.BindAddress.Length > 0 => Effect.Widens,
-        "connection-log" when after.Agent.ConnectionLog.Length == 0 => Effect.Widens,
-        "grace-period" => Narrower(after.Agent.GracePeriod < before.Agent.GracePeriod),
-        "max-bandwidth" => Narrower(after.Agent.MaxBandwidth > 0 && (before.Agent.MaxBandwidth == 0 || after.Agent.MaxBandwidth < before.Agent.MaxBandwidth)),
-        _ => Effect.Changes,
-    };
+    private static Dictionary<string, string> SettingsOf(EndpointSpec spec) =>
+        ($"{spec}".Split('?', 2) is [_, var query] ? query.Split('&') : [])
+            .Select(setting => setting.Split('=', 2))
+            .ToDictionary(parts => parts[0], parts => Uri.UnescapeDataString(parts[1]));
 
-    private static bool IsWithin(AccessRule rule, AccessRule outer)
+    private static string Describe(EndpointSpec spec)
     {
-        var asksAsMuch = !outer.NeedsToken || (rule.NeedsToken && (outer.TakesBasic || !rule.TakesBasic));
-        var hasNoOtherNetwork = outer.Networks is not { } networks
-            || rule.Networks?.All(inner => networks.Any(other => other.PrefixLength <= inner.PrefixLength && other.Contains(inner.BaseAddress))) == true;
-        return rule.Networks is [] || (asksAsMuch && hasNoOtherNetwork && (outer.PassesPreflights || !rule.PassesPreflights));
+        var destinations = spec.Allow is { } allow ? $" to {string.Join(", ", allow.Rules)}" : "";
+        var end = spec.UntilText is { } until ? $" until {until}" : "";
+        var others = SettingsOf(spec with { Until = null }).Where(setting => setting.Key != "allow").Select(setting => $", {setting.Key} {setting.Value}");
+        return spec.Target + destinations + end + string.Concat(others);
     }
-
-    private static string OtherSettings(EndpointSpec spec) =>
-        $"{spec with { Until = null, Allow = null, Policy = spec.Policy with { Access = AccessRule.OfPort } }}".Split('?', 2) is [_, var query] ? query : "";
-
-    private static string Describe(EndpointSpec spec) =>
-        spec.Target + (spec.Allow is { } allow ? $" to {string.Join(", ", allow.Rules)}" : "") + (spec.UntilText is { } until ? $" until {until}" : "");
-
-    private static Effect Narrower(bool isNarrower) => isNarrower ? Effect.Narrows : Effect.Widens;
 
     private static string FromTo(string name, string? before, string? after) =>
         $"{name} {(before is null or "" ? "(none)" : before)} → {(after is null or "" ? "(none)" : after)}";

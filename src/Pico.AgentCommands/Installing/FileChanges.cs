@@ -18,6 +18,19 @@ internal sealed class FileChanges
 
     private readonly List<Before> _before = [];
 
+    /// <summary>True if the file at <paramref name="path"/> exists, and has another content.</summary>
+    public static bool WouldReplace(string path, byte[] content) => File.Exists(path) && !File.ReadAllBytes(path).AsSpan().SequenceEqual(content);
+
+    /// <summary>A file that would be lost, now or at an update, if <paramref name="agent"/> were installed for the first time; null if there is none.</summary>
+    /// <param name="agent">An agent that is not installed.</param>
+    /// <param name="config">Its configuration.</param>
+    /// <param name="program">Where its program goes.</param>
+    /// <param name="source">The file that becomes its program.</param>
+    public static string? FindInTheWay(InstalledAgent agent, byte[] config, string program, string source) =>
+        Array.Find([agent.Config, agent.ConfigInForce], path => WouldReplace(path, config))
+        ?? Array.Find([agent.PreviousConfig, agent.EarlierHashes], File.Exists)
+        ?? (File.Exists(program) && WouldReplace(program, File.ReadAllBytes(source)) ? program : null);
+
     /// <summary>Gives <paramref name="path"/> that content. A process that runs or reads the old file keeps that.</summary>
     public void Write(string path, byte[] content, UnixFileMode mode)
     {
@@ -45,7 +58,7 @@ internal sealed class FileChanges
     {
         if (Path.GetDirectoryName(path) is { } folder && !Directory.Exists(folder))
             SetMode(Directory.CreateDirectory(folder).FullName, Executable);
-        var next = path + ".new";
+        var next = path + ".written-by-install"; // an acme.yaml.new may be the administrator's
         File.Delete(next);
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())

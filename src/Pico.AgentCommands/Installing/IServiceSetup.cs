@@ -22,8 +22,8 @@ internal interface IServiceSetup
     /// <summary>What the service cannot promise on this machine, although it works; null if there is nothing.</summary>
     string? FindWarning(AgentSettings settings) => null;
 
-    /// <summary>True if the installed service can use an endpoint's client certificate or key at <paramref name="path"/> already.</summary>
-    bool HandsOver(string path) => true;
+    /// <summary>A file that installing <paramref name="config"/> would replace, and that <c>install</c> has not written; null if there is none.</summary>
+    string? FindForeignFile(byte[] config);
 
     /// <summary>True if the service runs.</summary>
     Task<bool> IsRunningAsync();

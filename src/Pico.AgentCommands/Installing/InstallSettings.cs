@@ -30,8 +30,8 @@ internal sealed class InstallSettings
         .Add(
             "if-wider", OptionTypes.Choice(("ask", IfWider.Ask), ("install", IfWider.Install), ("refuse", IfWider.Refuse)),
             s => s.IfWider, (s, v) => s.IfWider = v,
-            "What to do if the file allows more than the installed one, or the service is stopped. refuse fails, and install never asks. "
-            + "Without a terminal, ask warns and installs.");
+            "What to do if the file allows more than what is installed, names a new file of this machine, or the service is stopped. "
+            + "refuse fails, and install never asks. Without a terminal, ask warns and installs.");
 
     /// <summary>The agent's configuration.</summary>
     public string File { get; set; } = "";

@@ -4,6 +4,7 @@ using Pico.Agent.Dialing;
 using Pico.AgentCommands.Checking;
 using Pico.Configuration.Commands;
 using Pico.Configuration.Loading;
+using Pico.Options;
 using Pico.Options.Customers;
 using Pico.Options.Files;
 using Pico.Options.Net;
@@ -13,8 +14,8 @@ using Pico.Tunnel.Protocol;
 namespace Pico.AgentCommands.Installing;
 
 /// <summary>
-/// <c>install</c>: (1) reads the file as the service will, (2) shows what changes, and asks if access widens, (3) makes a secret if the file has none,
-/// (4) checks, and (5) sets up the service. Only the last step touches an agent that runs.
+/// <c>install</c>: (1) reads the file as the service will, (2) shows what it permits or changes, and asks if access widens,
+/// (3) makes a secret if the file has none, (4) checks, and (5) sets up the service. Only the last step touches an agent that runs.
 /// </summary>
 internal static class InstallVerb
 {
@@ -61,23 +62,27 @@ internal static class InstallVerb
         var secret = NewSecret.Find(config);
         if (secret is not null && !agent.IsInstalled)
             return context.Fail($"{install.File} is only a secret, for the agent of that name, and {InstalledAgent.Missing(agent.Name)}", ExitCode.Usage);
-        var settings = OptionsFile.Read(AgentSettings.Definitions, secret is null ? install.File : agent.Config, out var mistakes);
+        // The bytes that are shown are those that are installed, whatever happens to the file meanwhile.
+        var path = secret is null ? install.File : agent.Config;
+        config = secret is null ? config : InputFile.ReadBytes(path, YamlText.MaxSize);
+        var settings = OptionsFile.Read(AgentSettings.Definitions, path, out var mistakes, config);
         var problems = mistakes.Count > 0 ? [.. mistakes.Select(mistake => mistake.ToString())] : setup.FindProblems(settings);
         if (problems.Count > 0)
-            return context.Fail($"{install.File} is not installed:\n  {string.Join("\n  ", problems)}", ExitCode.Usage);
+            return context.Fail($"{install.File} is not installed:\n  {string.Join("\n  ", problems.Select(PrintableText.Of))}", ExitCode.Usage);
         if (secret is not null)
         {
-            var installed = InputFile.ReadBytes(agent.Config, YamlText.MaxSize);
-            if (NewSecret.FindProblem(secret, settings, installed) is { } obstacle)
+            if (NewSecret.FindProblem(secret, settings, config) is { } obstacle)
                 return context.Fail($"{install.File} is not installed: {obstacle}", ExitCode.Usage);
-            (config, settings.Agent.Token) = (NewSecret.Replace(installed, settings.Agent.Token, secret), secret);
+            (config, settings.Agent.Token) = (NewSecret.Replace(config, settings.Agent.Token, secret), secret);
         }
 
+        if (setup.FindForeignFile(config) is { } foreign)
+            return context.Fail($"{foreign} is in the way, and install replaces only its own files. Move it away, or rename {install.File}.");
         if (!install.Replaces && FindOtherServer(agent, settings) is { } other)
             return context.Fail($"{agent.Service} leads to {other}. For another vendor, rename {install.File}. If the server has moved, give --replace.");
         try
         {
-            var plan = await InstallPlan.CreateAsync(agent, setup, settings, config, TimeProvider.System); // (2)
+            var plan = await InstallPlan.CreateAsync(agent, setup, new(path, settings, agent), config, InstalledAgent.All(), TimeProvider.System); // (2)
             var earlier = new EarlierSecrets(agent.EarlierHashes, agent.PreviousConfig, agent.Config, agent.ConfigInForce);
             var token = settings.Agent.Token;
             if (earlier.Has(token))
@@ -90,14 +95,14 @@ internal static class InstallVerb
             // A stop is one of the customer's limits, which a new secret leaves alone.
             if (secret is not null && !await setup.IsRunningAsync())
             {
-                await setup.WriteConfigAsync(config, plan?.Previous);
+                await setup.WriteConfigAsync(config, plan.Previous);
                 await RememberAsync();
                 await context.Out.WriteLineAsync($"{agent.Config} has the new secret. {agent.Service} stays stopped.");
                 return ExitCode.Clean;
             }
 
-            if (plan is not null && !await plan.ConfirmAsync(agent, install.IfWider, context))
-                return context.Fail("access would widen, so nothing was changed. Put your limits into the new file, or give --if-wider install.");
+            if (!await plan.ConfirmAsync(agent, install.IfWider, context))
+                return context.Fail("access would widen, so nothing was changed. Correct what the lines with WIDENS name, or give --if-wider install.");
             var exitCode = await InstallAsync(agent, setup, settings, config, plan, install.IsForced, context);
             if (exitCode == ExitCode.Clean)
                 await RememberAsync();
@@ -116,7 +121,7 @@ internal static class InstallVerb
     }
 
     private static async Task<int> InstallAsync(
-        InstalledAgent agent, IServiceSetup setup, AgentSettings settings, byte[] config, InstallPlan? plan, bool isForced, VerbContext context)
+        InstalledAgent agent, IServiceSetup setup, AgentSettings settings, byte[] config, InstallPlan plan, bool isForced, VerbContext context)
     {
         var options = settings.Agent;
         var secretFile = agent.SecretFor(options.Servers);
@@ -130,7 +135,7 @@ internal static class InstallVerb
         else if (options.HttpProxy.Url.Length == 0)
             options.HttpProxy = options.HttpProxy with { Url = HttpProxySettings.None };
         var report = await AgentCheck.RunAsync(settings, context.Out, TimeProvider.System, context.Stopping); // (4)
-        isForced |= plan?.Outweighs(report) == true;
+        isForced |= plan.Outweighs(report);
         var awaitsOperator = secret is not null && report.IsCredentialUnknown && report.Failed.All(step => step == CheckStep.Credential);
         if (report.Failed.Count > 0 && !awaitsOperator && !isForced)
         {
@@ -150,13 +155,13 @@ internal static class InstallVerb
             return context.Fail($"{agent.Service} is connected, and stays as it is. Run this again when the operator has added the hash.");
 
         var mustRegister = report.Failed.Count == 0;
-        var state = await setup.InstallAsync(settings, config, plan?.Previous, state => state.IsRegistered || !mustRegister); // (5)
+        var state = await setup.InstallAsync(settings, config, plan.Previous, state => state.IsRegistered || !mustRegister); // (5)
         await context.Out.WriteLineAsync($"\n{agent.Service} runs, and starts at each boot. Its configuration is {agent.Config}.");
         if (setup.FindWarning(settings) is { } warning)
             context.Warn(warning);
-        if (plan?.Previous is not null)
+        if (plan.Previous is not null)
             await context.Out.WriteLineAsync($"The previous one is {agent.PreviousConfig}.");
-        if ((secret is null && options.TokenFile.Length > 0) || options.ServerTls.KeyFile.Length > 0 || InstallPlan.ListClientFiles(settings).Any())
+        if ((secret is null && options.TokenFile.Length > 0) || options.ServerTls.KeyFile.Length > 0 || NamedFile.ListClientFiles(settings).Any())
             await context.Out.WriteLineAsync($"After you renew its token, certificate or key, run: {agent.Restart}");
         if (mustRegister)
             state.Write(context.Out);

@@ -83,6 +83,9 @@ internal abstract class InstalledAgent(string name)
     /// <summary>The command that runs <c>pico-agent</c> with <paramref name="arguments"/>, and with the rights to change this agent.</summary>
     public abstract string CommandLine(string arguments);
 
+    /// <summary>True if its service can use the secret, key or client certificate at <paramref name="path"/>, should its configuration name it.</summary>
+    public virtual bool HandsOver(string path) => true;
+
     /// <summary>What changes its service.</summary>
     public abstract IServiceSetup CreateSetup(TimeProvider time);
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Pico.Configuration.Loading;
 using Pico.Options.Customers;
 using Pico.Options.Files;
 
@@ -16,11 +17,19 @@ internal static class NewSecret
         _ when !CustomerSecret.IsWellFormed(secret) => CustomerSecret.Damaged,
         { TokenFile: [_, ..] path } => $"the agent reads its secret from {path}: put the new one there, and restart the service",
         { Token: "" } => "the agent has a secret that this machine has made, and needs none from the vendor",
-        { Token: var token } when !InputFile.Decode(config).Contains(token, StringComparison.Ordinal) => "its token is not written plainly: replace it by hand",
+        _ when !ChangesOnlyToken(config, installed, secret) => "its token is not written plainly: replace it by hand",
         _ => null,
     };
 
     /// <summary>The installed <paramref name="config"/> with <paramref name="secret"/> for its <paramref name="token"/>.</summary>
     public static byte[] Replace(byte[] config, string token, string secret) =>
         Encoding.UTF8.GetBytes(InputFile.Decode(config).Replace(token, secret, StringComparison.Ordinal));
+
+    // The vendor has chosen the old token too. If its text also stands elsewhere in the file, replacing it changes more.
+    private static bool ChangesOnlyToken(byte[] config, AgentSettings installed, string secret)
+    {
+        var next = OptionsFile.Read(AgentSettings.Definitions, "config", out var mistakes, Replace(config, installed.Agent.Token, secret));
+        return mistakes.Count == 0 && next.Agent.Token == secret
+            && OptionsFile.Compare(AgentSettings.Definitions, installed, next).All(option => option.Name == "token");
+    }
 }

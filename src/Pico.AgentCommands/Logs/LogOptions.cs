@@ -24,10 +24,11 @@ public sealed class LogOptions
             OptionTypes.Choice<LogLevel>(
                 ("trace", LogLevel.Trace), ("debug", LogLevel.Debug), ("info", LogLevel.Information), ("warn", LogLevel.Warning),
                 ("error", LogLevel.Error), ("none", LogLevel.None)),
-            o => o.Level, (o, v) => o.Level = v, "Minimum log level. Client errors are logged at debug.")
+            o => o.Level, (o, v) => o.Level = v, "Minimum log level. Client errors are logged at debug.",
+            effect: ChangeRule.By<LogLevel>("a lower level logs more", (before, after) => after < before ? Effect.Changes : Effect.Widens))
         .Add(
             "log.format", OptionTypes.Choice<LogFormat>(("text", LogFormat.Text), ("json", LogFormat.Json)),
-            o => o.Format, (o, v) => o.Format = v, "Log format.")
+            o => o.Format, (o, v) => o.Format = v, "Log format.", effect: ChangeRule.Widens) // what reads the log may miss the lines of another format
         .OfLog();
 
     /// <summary>The least severe messages that are logged. Default: information.</summary>

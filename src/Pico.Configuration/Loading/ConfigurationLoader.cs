@@ -17,11 +17,11 @@ internal static class ConfigurationLoader
 
     /// <summary>
     /// Reads the sources. <paramref name="others"/> are the options of the program's other verbs, whose variables may be set too, and which may stand in a file that a variable names.
-    /// <paramref name="hasUnreadFlags"/>: the command line had a mistake.
+    /// <paramref name="hasUnreadFlags"/>: the command line had a mistake. <paramref name="given"/>: the content of the file that the flag names, which is then not opened.
     /// </summary>
     public static LoadedOptions<T> Load<T>(
         OptionSet<T> options, IReadOnlyDictionary<string, RawValue> flags, IReadOnlyDictionary<string, string> environment,
-        IEnumerable<OptionDefinition> others, bool hasUnreadFlags = false)
+        IEnumerable<OptionDefinition> others, bool hasUnreadFlags = false, byte[]? given = null)
         where T : class, new()
     {
         var target = new T();
@@ -32,8 +32,8 @@ internal static class ConfigurationLoader
         var file = new Dictionary<string, RawValue>();
         // A file that the environment names is there for every verb, as variables are.
         var isSharedFile = !flags.ContainsKey(ConfigFile.Name);
-        var path = FindFile(flags, variables, problems);
-        var content = path is null ? [] : YamlSource.Read(path, options.Definitions, isSharedFile ? others : [], file, problems);
+        var path = given is null ? FindFile(flags, variables, problems) : flags[ConfigFile.Name].Items[0];
+        var content = path is null ? [] : YamlSource.Read(path, options.Definitions, isSharedFile ? others : [], file, problems, given);
 
         var isAllRead = problems.Count == 0 && !hasUnreadFlags;
         var effective = new List<EffectiveOption>();

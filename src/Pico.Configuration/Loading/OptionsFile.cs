@@ -5,23 +5,39 @@ namespace Pico.Configuration.Loading;
 /// <summary>Reads a configuration file by itself, as a process would that has no flags and no variables.</summary>
 public static class OptionsFile
 {
-    /// <summary>The options of the file at <paramref name="path"/>. They are meaningful if <paramref name="problems"/> is empty.</summary>
-    public static T Read<T>(OptionSet<T> options, string path, out IReadOnlyList<ConfigurationProblem> problems)
+    /// <summary>
+    /// The options of the file at <paramref name="path"/>, or of <paramref name="content"/> in its place. They are meaningful if
+    /// <paramref name="problems"/> is empty.
+    /// </summary>
+    public static T Read<T>(OptionSet<T> options, string path, out IReadOnlyList<ConfigurationProblem> problems, byte[]? content = null)
         where T : class, new()
     {
         var flags = new Dictionary<string, RawValue> { [ConfigurationLoader.ConfigFile.Name] = new([path], path) };
-        var loaded = ConfigurationLoader.Load(options, flags, new Dictionary<string, string>(), []);
+        var loaded = ConfigurationLoader.Load(options, flags, new Dictionary<string, string>(), [], given: content);
         problems = loaded.Problems;
         return loaded.Value;
     }
 
-    /// <summary>The options whose values differ, each with both values as they may be shown. An option that is not set has an empty one.</summary>
-    public static IEnumerable<(string Name, string Before, string After)> Compare<T>(OptionSet<T> options, T before, T after)
+    /// <summary>The options whose values differ.</summary>
+    public static IEnumerable<OptionChange> Compare<T>(OptionSet<T> options, T before, T after)
         where T : class, new()
     {
         ArgumentNullException.ThrowIfNull(options);
-        return options.Options
-            .Where(option => option.Read(before) != option.Read(after))
-            .Select(option => (option.Definition.Name, option.Definition.Show(option.Read(before)), option.Definition.Show(option.Read(after))));
+        return from option in options.Options
+               let values = (Before: option.Read(before), After: option.Read(after))
+               where values.Before != values.After
+               let definition = option.Definition
+               select new OptionChange(definition.Name, definition.Show(values.Before), definition.Show(values.After), option.Judge(before, after));
+    }
+
+    /// <summary>The options that are set, and declare that they name a file.</summary>
+    public static IEnumerable<(string Name, string Path, FileUse Use)> ListFiles<T>(OptionSet<T> options, T target)
+        where T : class, new()
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        return from option in options.Options
+               let use = option.Definition.Effect?.File ?? FileUse.None
+               where use != FileUse.None && option.Read(target).Length > 0
+               select (option.Definition.Name, option.Read(target), use);
     }
 }

@@ -34,16 +34,16 @@ internal sealed class YamlSource
 
     /// <summary>
     /// Reads <paramref name="file"/>: values by option name, and everything that is wrong, each with line and column. <paramref name="others"/> may stand there too, and are passed over.
-    /// Returns the file's bytes.
+    /// Returns the file's bytes. If they are <paramref name="given"/>, the file is not opened.
     /// </summary>
     public static byte[] Read(
         string file, IEnumerable<OptionDefinition> options, IEnumerable<OptionDefinition> others, Dictionary<string, RawValue> values,
-        List<ConfigurationProblem> problems)
+        List<ConfigurationProblem> problems, byte[]? given = null)
     {
         byte[] content = [];
         try
         {
-            content = InputFile.ReadBytes(file, YamlText.MaxSize);
+            content = given ?? InputFile.ReadBytes(file, YamlText.MaxSize);
             var text = InputFile.Decode(content);
             if (YamlText.FindMistake(text) is var (line, message))
                 problems.Add(new($"{file}:{line}", "", message));

@@ -15,6 +15,9 @@ internal abstract class BoundOption<T>(OptionDefinition definition)
 
     /// <summary>The value that is set, as it would be written.</summary>
     public abstract string Read(T target);
+
+    /// <summary>What it does to a vendor's access that the value differs between the two.</summary>
+    public abstract Effect Judge(T before, T after);
 }
 
 /// <summary>An option of <typeparamref name="T"/> itself.</summary>
@@ -47,6 +50,8 @@ internal sealed class BoundOption<T, TValue>(OptionDefinition definition, Option
     }
 
     public override string Read(T target) => type.Format(get(target));
+
+    public override Effect Judge(T before, T after) => Definition.Effect?.Judge(get(before), get(after)) ?? Effect.Widens;
 }
 
 /// <summary>An option of a part of <typeparamref name="T"/>.</summary>
@@ -57,4 +62,6 @@ internal sealed class PartOption<T, TPart>(OptionDefinition definition, BoundOpt
     public override IEnumerable<OptionError> Check(T target, T defaults) => option.Check(part(target), part(defaults));
 
     public override string Read(T target) => option.Read(part(target));
+
+    public override Effect Judge(T before, T after) => option.Judge(part(before), part(after));
 }

@@ -60,6 +60,9 @@ public sealed class OptionDefinition
     /// <summary>The only words that are allowed; empty if there are others.</summary>
     public IReadOnlyList<string> Choices { get; internal init; } = [];
 
+    /// <summary>What a change of it does to a vendor's access; null if it does not say, and then every change widens.</summary>
+    public ChangeRule? Effect { get; internal init; }
+
     /// <summary>True if the value is the path of a file, or a list of them.</summary>
     public bool IsFile => TypeName.StartsWith("file", StringComparison.Ordinal);
 
@@ -87,7 +90,14 @@ public sealed class OptionDefinition
     internal bool IsGroupOf(string key) => Name.EndsWith('.') && (key.StartsWith(Name, StringComparison.Ordinal) || key.StartsWith(Variable, StringComparison.Ordinal));
 
     /// <summary>The same option with another default.</summary>
-    internal OptionDefinition WithDefault(string defaultText) => new(Name, TypeName, Allowed, defaultText, Description, IsSecret, IsList, IsSwitch) { HasObjects = HasObjects, IsMap = IsMap, Choices = Choices, ReadMapping = ReadMapping };
+    internal OptionDefinition WithDefault(string defaultText) => new(Name, TypeName, Allowed, defaultText, Description, IsSecret, IsList, IsSwitch)
+    {
+        HasObjects = HasObjects,
+        IsMap = IsMap,
+        Choices = Choices,
+        ReadMapping = ReadMapping,
+        Effect = Effect,
+    };
 
     /// <summary>The error message for an invalid value.</summary>
     internal string Refuse(RefusedValue refused) => refused.Reason ?? $"'{Quote(refused.Item)}' is not allowed; allowed: {Allowed}";

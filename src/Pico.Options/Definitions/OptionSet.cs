@@ -26,16 +26,24 @@ public sealed class OptionSet<T>
     /// <summary>
     /// Adds an option; <paramref name="name"/> is words in lower case, joined by dots (groups) and dashes. A secret's value is never shown.
     /// <paramref name="defaultText"/> says in words what the default is if it is not the same everywhere.
+    /// Each option of the agent declares its <paramref name="effect"/>.
     /// </summary>
     public OptionSet<T> Add<TValue>(
         string name, OptionType<TValue> type, Func<T, TValue> get, Action<T, TValue> set, string description, bool secret = false,
-        string? defaultText = null)
+        string? defaultText = null, ChangeRule? effect = null)
     {
         ArgumentNullException.ThrowIfNull(name);
         ArgumentNullException.ThrowIfNull(type);
         ArgumentNullException.ThrowIfNull(get);
         defaultText ??= type.Format(get(_defaults));
-        var definition = new OptionDefinition(name, type.Name, type.Allowed, defaultText, description, secret, type.IsList, type.IsSwitch) { HasObjects = type.HasObjects, IsMap = type.IsMap, Choices = type.Choices, ReadMapping = type.ReadMapping };
+        var definition = new OptionDefinition(name, type.Name, type.Allowed, defaultText, description, secret, type.IsList, type.IsSwitch)
+        {
+            HasObjects = type.HasObjects,
+            IsMap = type.IsMap,
+            Choices = type.Choices,
+            ReadMapping = type.ReadMapping,
+            Effect = effect,
+        };
         return Add(new BoundOption<T, TValue>(definition, type, get, set));
     }
 

@@ -131,7 +131,7 @@ public sealed record AccessRule
     }
 
     private static string[] Parts(string text) =>
-        text.ToLowerInvariant().Split(['+', ',', ' '], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        text.ToLowerInvariant().Replace('+', ' ').Replace(',', ' ').Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
 
     private static IEnumerable<IPNetwork> Within(IReadOnlyList<IPNetwork> inner, IReadOnlyList<IPNetwork> outer) =>
         inner.Where(i => outer.Any(o => o.PrefixLength <= i.PrefixLength && o.Contains(i.BaseAddress)));

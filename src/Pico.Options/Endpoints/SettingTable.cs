@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Globalization;
+using Pico.Options.Definitions;
 
 namespace Pico.Options.Endpoints;
 
@@ -26,6 +27,9 @@ internal sealed record SettingRow(string Name, string Field, string Expected)
     /// <summary>The agents' policy, with the value that holds beside that of a resource, which comes second.</summary>
     public required Func<EndpointPolicy, EndpointPolicy, EndpointPolicy> Override { get; init; }
 
+    /// <summary>What a change of it does to the vendor's access. The rule judges two policies.</summary>
+    public required ChangeRule Effect { get; init; }
+
     /// <summary>Why its value does not fit a TCP service; null if it does.</summary>
     public Func<EndpointPolicy, string?> RefuseForTcp { get; init; } = static _ => null;
 
@@ -50,6 +54,7 @@ internal static class SettingTable
             Set = (p, v) => IsHost(v) ? p with { Host = v.ToLowerInvariant() } : null,
             Merge = (a, b, _) => a with { Host = Either(a.Host, b.Host) },
             Override = (agents, declared) => agents with { Host = declared.Host ?? agents.Host },
+            Effect = ChangeRule.Widens, // it chooses among the sites at one address
             RefuseForTcp = p => p.Host is null ? null : ForHttp("host"),
         },
         new("origin", "origin", "local, or a scheme and a host, such as http://localhost:5173")
@@ -58,6 +63,7 @@ internal static class SettingTable
             Set = (p, v) => v.TrimEnd('/').ToLowerInvariant() is var origin && IsOrigin(origin) ? p with { Origin = origin } : null,
             Merge = (a, b, _) => a with { Origin = Either(a.Origin, b.Origin) },
             Override = (agents, declared) => agents with { Origin = declared.Origin ?? agents.Origin },
+            Effect = ChangeRule.Widens, // a service trusts some origins
             RefuseForTcp = p => p.Origin is null ? null : ForHttp("origin"),
         },
         new("session", "sessionPersistence", SessionRule.Expected)
@@ -66,6 +72,7 @@ internal static class SettingTable
             Set = (p, v) => SessionRule.TryParse(v, out var rule) ? p with { Session = rule } : null,
             Merge = (a, b, _) => a with { Session = Either(a.Session, b.Session) },
             Override = (agents, declared) => agents with { Session = declared.Session ?? agents.Session },
+            Effect = ChangeRule.Harmless("it only chooses among the endpoint's agents"),
             RefuseForTcp = p => p.Session is { IsAddress: false } ? $"{ForHttp("this kind of session")}: give session=address" : null,
             Read = PolicyFields.ReadSession,
         },
@@ -75,6 +82,7 @@ internal static class SettingTable
             Set = (p, v) => ParseTimeout(v) is { } timeout ? p with { ResponseTimeout = timeout } : null,
             Merge = (a, b, usual) => a with { ResponseTimeout = Longer(a.ResponseTimeout, b.ResponseTimeout, usual.Response) },
             Override = (agents, declared) => agents with { ResponseTimeout = declared.ResponseTimeout ?? agents.ResponseTimeout },
+            Effect = PolicyChanges.OfTimeout(p => p.ResponseTimeout),
             RefuseForTcp = p => p.ResponseTimeout is null ? null : ForHttp("response-timeout"),
         },
         new("idle-timeout", "idleTimeout", ExpectedTimeout)
@@ -83,6 +91,7 @@ internal static class SettingTable
             Set = (p, v) => ParseTimeout(v) is { } timeout ? p with { IdleTimeout = timeout } : null,
             Merge = (a, b, usual) => a with { IdleTimeout = Longer(a.IdleTimeout, b.IdleTimeout, usual.Idle) },
             Override = (agents, declared) => agents with { IdleTimeout = declared.IdleTimeout ?? agents.IdleTimeout },
+            Effect = PolicyChanges.OfTimeout(p => p.IdleTimeout),
         },
         new("max-streams", "maxStreams", $"a number from 1 to {MostStreams}")
         {
@@ -90,6 +99,7 @@ internal static class SettingTable
             Set = (p, v) => ParseStreams(v) is { } most ? p with { MaxStreams = Less(p.MaxStreams, most) } : null,
             Merge = (a, b, _) => a with { MaxStreams = Less(a.MaxStreams, b.MaxStreams) },
             Override = (agents, declared) => agents with { MaxStreams = Less(declared.MaxStreams, agents.MaxStreams) },
+            Effect = ChangeRule.Limit<EndpointPolicy>((before, after) => before.MaxStreams is null || after.MaxStreams < before.MaxStreams),
         },
         new("access", "access", AccessRule.Expected)
         {
@@ -100,6 +110,7 @@ internal static class SettingTable
                 : null,
             Merge = (a, b, _) => a with { Access = a.Access.And(b.Access) },
             Override = (agents, declared) => declared.Access == AccessRule.OfPort ? agents : agents with { Access = Both(agents.Access, declared.Access) },
+            Effect = ChangeRule.Limit<EndpointPolicy>((before, after) => PolicyChanges.IsWithin(after.Access, before.Access)),
             RefuseForTcp = p => p.Access.TakesBasic ? ForHttp("access=basic") : p.Access.PassesPreflights ? ForHttp("access=preflight") : null,
             Read = PolicyFields.ReadAccess,
         },

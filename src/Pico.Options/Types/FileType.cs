@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Pico.Options.Files;
 
 namespace Pico.Options.Types;
 
@@ -12,7 +13,8 @@ internal sealed class FileType : OptionType<string>
     public override bool TryParse(string text, [MaybeNullWhen(false)] out string value)
     {
         value = text;
-        return File.Exists(text);
+        // Whoever has written the configuration must not choose where Windows logs in, before anybody was asked.
+        return NetworkPath.Is(text) || File.Exists(text);
     }
 
     public override bool IsAllowed(string value) => true;

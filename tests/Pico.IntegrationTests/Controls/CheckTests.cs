@@ -19,8 +19,26 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
             ["name", "TCP", "proxy", "TLS", "WebSocket", "credential", "packets", "permission", "service"],
             text.Split('\n').Where(line => line.StartsWith("ok ", StringComparison.Ordinal)).Select(line => line[8..20].Trim()));
         Assert.Contains("issued by CN=vendor-authority", text, StringComparison.Ordinal);
+        Assert.Matches(@"\nnote +service +acme-web: the service at 127\S+ will take the vendor for a local user", text);
         Assert.DoesNotContain(TinyProxyService.Password, text, StringComparison.Ordinal);
         Assert.DoesNotContain(vendor.Secret, text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("n", 1, "nothing was checked")]
+    [InlineData("y", 0, "the server accepts it")]
+    public async Task Check_OfAFileThatNamesATokenFile_AsksAtATerminal_BeforeItConnects(string answer, int exitCode, string outcome)
+    {
+        using var folder = new TempFolder();
+        var login = folder.Write("login", vendor.Secret);
+        var config = (await File.ReadAllTextAsync(vendor.File)).Replace($"token: {vendor.Secret}", $"token-file: {login}", StringComparison.Ordinal);
+        var check = $"{string.Join(' ', PicoProgram.Pico)} check --config {folder.Write("acme.yaml", config)}";
+
+        var result = await Command.RunAsync(Tool.Bash, "-c", $"echo {answer} | script -qec '{check}' /dev/null");
+
+        Assert.True(result.ExitCode == exitCode && result.Text.Contains(outcome, StringComparison.Ordinal), result.Text);
+        Assert.Contains($"the content of {login} is sent to {vendor.Server.Upstream.GetLeftPart(UriPartial.Authority)}", result.Text, StringComparison.Ordinal);
+        Assert.Equal(answer == "y", result.Text.Contains("takes connections", StringComparison.Ordinal));
     }
 
     [Fact]

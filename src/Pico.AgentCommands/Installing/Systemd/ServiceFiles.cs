@@ -27,11 +27,12 @@ internal static class ServiceFiles
         Add("server-tls.ca-file", options.ServerTls.CaFile, FindUnreadable);
         Add("http-proxy-ca-file", options.HttpProxy.CaFile, FindUnreadable);
         Add("endpoints-file", settings.EndpointsFile, FindUnreadable);
+        Add("pod-labels-file", settings.PodLabelsFile, FindUnreadable);
         foreach (var endpoint in options.Endpoints)
             Add($"ca of {endpoint.Id}", endpoint.Tls?.CaFile ?? "", FindUnreadable);
         // The check names one that is missing. It must not hold up a new secret or a narrower file.
-        foreach (var (option, file) in InstallPlan.ListClientFiles(settings))
-            Add(option, file, path => FindSpecial(path) ?? FindHidden(path));
+        foreach (var file in NamedFile.ListClientFiles(settings))
+            Add(file.Place, file.Path, path => FindSpecial(path) ?? FindHidden(path));
         return problems;
 
         void Add(string option, string path, Func<string, string?> find)

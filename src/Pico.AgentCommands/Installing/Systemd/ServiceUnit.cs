@@ -11,6 +11,9 @@ namespace Pico.AgentCommands.Installing.Systemd;
 /// </summary>
 internal static class ServiceUnit
 {
+    /// <summary>What the unit of every release begins with.</summary>
+    public const string Mark = "# Written by pico-agent install";
+
     private const string NoLogLimit = """
 
         # The journal must drop no line of the connection log. An interval of 0 would mean the journal's own limit.
@@ -49,7 +52,7 @@ internal static class ServiceUnit
         // Without a name of its own, all agents would share one user. A user's name has at most 31 characters.
         var user = $"pico-agent-{CustomerSecret.Hash(agent.Name)[..8]}";
         return $"""
-            # Written by pico-agent install, which replaces it. Keep your changes in: systemctl edit {agent.Service}
+            {Mark}, which replaces it. Keep your changes in: systemctl edit {agent.Service}
             [Unit]
             Description=Pico agent for {agent.Name}
             Wants=network-online.target
@@ -94,11 +97,17 @@ internal static class ServiceUnit
             """.ReplaceLineEndings("\n");
     }
 
+    /// <summary>True if <paramref name="unit"/> gives the service a copy of the file at <paramref name="path"/>.</summary>
+    public static bool HandsOver(string unit, string path) => unit.Split('\n').Any(line =>
+        line.StartsWith("LoadCredential=", StringComparison.Ordinal)
+            ? line.Split(':', 2) is [_, var source] && source == path
+            : line.StartsWith("ExecStartPre=", StringComparison.Ordinal) && line.Split(' ') is [.., var original, _] && original == path);
+
     // The agent finds these by their paths. One that has gone must not keep the other endpoints down: SetCredential and the - make it optional.
     private static string HandOverClientFiles(SystemdAgent agent, AgentSettings settings, SystemdVersion systemd)
     {
         var lines = new StringBuilder();
-        foreach (var path in InstallPlan.ListClientFiles(settings).Select(file => file.Path).Distinct())
+        foreach (var path in NamedFile.ListClientFiles(settings).Select(file => file.Path).Distinct())
         {
             var name = ClientCertificate.NameOfCopy(path);
             var line = systemd.HasCredentials

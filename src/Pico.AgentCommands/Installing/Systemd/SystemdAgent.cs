@@ -58,6 +58,18 @@ internal sealed class SystemdAgent(string name) : InstalledAgent(name)
     // RHEL's sudo does not search /usr/local/bin.
     public override string CommandLine(string arguments) => $"sudo {Command} {arguments}";
 
+    public override bool HandsOver(string path)
+    {
+        try
+        {
+            return ServiceUnit.HandsOver(File.ReadAllText(Unit), path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
     public override IServiceSetup CreateSetup(TimeProvider time) =>
         OperatingSystem.IsLinux() ? new SystemdSetup(this, time) : throw new IOException(Machine.NoSystemd);
 }

@@ -1,6 +1,5 @@
 using System.Runtime.Versioning;
 using System.Text;
-using Pico.Agent.Net;
 using Pico.AgentCommands.Status;
 using Pico.Tunnel.Lines;
 
@@ -28,8 +27,9 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
         : $"systemd {Version.Number} may drop lines of the connection log in a burst. To keep all, set RateLimitBurst=0 in /etc/systemd/journald.conf, "
             + "and run: sudo systemctl restart systemd-journald";
 
-    public bool HandsOver(string path) =>
-        File.Exists(agent.Unit) && File.ReadAllText(agent.Unit).Contains(ClientCertificate.NameOfCopy(path), StringComparison.Ordinal);
+    public string? FindForeignFile(byte[] config) => agent.IsInstalled
+        ? File.ReadAllText(agent.Unit).Contains(ServiceUnit.Mark, StringComparison.Ordinal) ? null : agent.Unit
+        : FileChanges.FindInTheWay(agent, config, agent.Program, Environment.ProcessPath!);
 
     public Task<bool> IsRunningAsync() => Machine.TrySystemctlAsync($"is-active {agent.Service}");
 

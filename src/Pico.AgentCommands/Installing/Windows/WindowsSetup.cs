@@ -40,14 +40,16 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
         [
             ("token-file", options.TokenFile), ("server-tls.key-file", options.ServerTls.KeyFile),
             ("server-tls.certificate-file", options.ServerTls.CertificateFile), ("server-tls.ca-file", options.ServerTls.CaFile),
-            ("http-proxy-ca-file", options.HttpProxy.CaFile), ("endpoints-file", settings.EndpointsFile),
+            ("http-proxy-ca-file", options.HttpProxy.CaFile), ("endpoints-file", settings.EndpointsFile), ("pod-labels-file", settings.PodLabelsFile),
             .. options.Endpoints.Select(endpoint => ($"ca of {endpoint.Id}", endpoint.Tls?.CaFile ?? "")),
-            .. InstallPlan.ListClientFiles(settings),
+            .. NamedFile.ListClientFiles(settings).Select(file => (file.Place, file.Path)),
         ];
         foreach (var (option, path) in files.Where(file => file.Path.Length > 0 && !IsProtected(file.Path)))
             problems.Add($"{option}: {path} is not in the folder whose rights install sets; copy it into {agent.Folder}, and give its whole path");
         return problems;
     }
+
+    public string? FindForeignFile(byte[] config) => agent.IsInstalled ? null : FileChanges.FindInTheWay(agent, config, agent.Program, program);
 
     public Task<bool> IsRunningAsync() => Task.FromResult(agent.IsInstalled && _service.IsRunning);
 
@@ -200,7 +202,8 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
     }
 
     private bool IsProtected(string path) =>
-        Path.IsPathFullyQualified(path) && agent.Folder.Equals(Path.GetDirectoryName(Path.GetFullPath(path)), StringComparison.OrdinalIgnoreCase);
+        Path.IsPathFullyQualified(path) && !NetworkPath.Is(path)
+        && agent.Folder.Equals(Path.GetDirectoryName(Path.GetFullPath(path)), StringComparison.OrdinalIgnoreCase);
 
     private void Tidy()
     {

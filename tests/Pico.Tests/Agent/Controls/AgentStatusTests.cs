@@ -104,6 +104,23 @@ public sealed class AgentStatusTests
         Assert.Contains("connected", (await StatusAsync("--status-socket", agent.Folder.File("status"))).Text, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Socket_ReplacesOnlyASocketThatWasLeft_AndNoEmptyFileOrLink()
+    {
+        using var folder = new TestFolder();
+        var (left, empty, link) = (folder.File("left"), folder.Write("lock", ""), folder.File("link"));
+        using var dead = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        dead.Bind(new UnixDomainSocketEndPoint(left));
+        File.CreateSymbolicLink(link, left);
+
+        Assert.All([empty, link], path => Assert.Throws<AgentConfigurationException>(() => new RunningAgent(new AgentOptions { StatusSocket = path })));
+        await using var node = new TestNode();
+        await using var agent = new RunningAgent(new AgentOptions { Servers = [node.Url], GracePeriod = TimeSpan.Zero, StatusSocket = left });
+
+        Assert.True(File.Exists(empty) && new FileInfo(link).LinkTarget == left);
+        await Eventually.TrueAsync(async () => (await StatusAsync("--status-socket", left)).Text.Contains("traffic", StringComparison.Ordinal));
+    }
+
     private static async Task<(int ExitCode, string Text)> StatusAsync(params string[] arguments)
     {
         using var output = new StringWriter();

@@ -18,8 +18,15 @@ public sealed class ConfigChangesTests
     [InlineData("a/proxy://?allow=10.2.0.0/16:1", "a/proxy://?allow=10.2.0.0/24:1", "narrows  a: allow loses 10.2.0.0/16:1")]
     [InlineData("a/1?access=token", "a/1?access=10.0.0.0/8", "WIDENS   a: access token → 10.0.0.0/8")]
     [InlineData("a/1?access=10.0.0.0/8", "a/1?access=token+10.1.0.0/16", "narrows  a: access 10.0.0.0/8 → token+10.1.0.0/16")]
-    [InlineData("a/1", "a/1?health=tcp", "changes  a: settings (none) → health=tcp")]
-    [InlineData("a/https://e", "a/https://e?client-certificate=c&client-key=k", "WIDENS   a: settings (none) → client-certificate=c&client-key=k")]
+    [InlineData("a/1", "a/1?health=tcp", "changes  a: health (none) → tcp")]
+    [InlineData("a/https://e?server-name=wiki", "a/https://e?server-name=payroll", "WIDENS   a: server-name wiki → payroll")]
+    [InlineData("a/1", "a/1,b/https://e?host=payroll&insecure=true", "WIDENS   b is new: https://e:443, insecure true, host payroll")]
+    [InlineData("a/22?until=1960-01-01T00:00Z", "a/22", "WIDENS   a had ended at 1960-01-01T00:00:00Z, and is served again: http://localhost:22")]
+    [InlineData(
+        "a/proxy://?allow=10.0.0.0/8:80\nbind-addr: ':80'", "a/proxy://?allow=10.0.0.0/8:80+10.0.0.5:80\nbind-addr: ':80'",
+        "WIDENS   a: allow gains 10.0.0.5:80")]
+    [InlineData("a/1\nhttp-proxy: http://ann:pw@corp:1", "a/1\nhttp-proxy: vendor:2", "WIDENS   http-proxy http://corp:1 → http://vendor:2")]
+    [InlineData("a/1\nhttp-proxy: http://ann:pw@corp:1", "a/1\nhttp-proxy: http://bob:pw@corp:1", "WIDENS   http-proxy is replaced")]
     [InlineData("a/1\nconnection-log: stdout", "a/1", "WIDENS   connection-log stdout → (none)")]
     [InlineData("a/1\ngrace-period: 0s", "a/1", "WIDENS   grace-period 0 → 1m")]
     [InlineData("a/1\nmax-bandwidth: 10Mbit/s", "a/1", "WIDENS   max-bandwidth 10Mbit/s → (none)")]

@@ -1,0 +1,61 @@
+using Pico.Agent.Endpoints;
+using Pico.Agent.Local;
+using Pico.AgentCommands.Endpoints;
+using Pico.AgentCommands.Installing;
+using Pico.AgentCommands.Status;
+using Pico.Configuration.Commands;
+using Pico.Options.Definitions;
+
+namespace Pico.AgentCommands.Checking;
+
+/// <summary>
+/// People check a vendor's file before they trust it. But the check uses the secrets and keys that the file names, and sends its health requests.
+/// So it names these first, and asks unless an agent on this machine does the same already.
+/// </summary>
+internal static class CheckConsent
+{
+    private const string Unasked =
+        "this file is not in force, and there is no terminal to ask at, so the check does what its first lines say. "
+        + "For a file that you have not read, use: install FILE --if-wider refuse";
+
+    /// <summary>False if the administrator does not want the check.</summary>
+    /// <param name="config">The file that is to be checked.</param>
+    /// <param name="context">The verb's.</param>
+    /// <param name="findInstalled">Gives the installed agents.</param>
+    public static async Task<bool> AskAsync(AgentConfig config, VerbContext context, Func<IEnumerable<InstalledAgent>> findInstalled)
+    {
+        var settings = config.Settings;
+        NamedFile[] files = [.. config.Files.Where(file => IsFromFile(file.Endpoint is null ? file.Option : OptionOf(file.Endpoint)))];
+        EndpointSpec[] asked = [.. AllEndpoints.Of(settings).Where(spec => spec.Health is { Path.Length: > 0 } && IsFromFile(OptionOf(spec)))];
+        if (files.Length + asked.Length == 0)
+            return true;
+
+        var report = new CheckReport(context.Out);
+        foreach (var file in files)
+            report.Note(CheckStep.File, file.Describe(settings.Agent.Servers));
+        foreach (var spec in asked)
+            report.Note(CheckStep.Health, $"{spec.Id}: {spec.Target} gets the request GET {spec.Health!.Path}");
+
+        // The check itself writes no file.
+        AgentConfig[] installed = [.. findInstalled().Select(AgentConfig.InForce)];
+        var usesNewFile = KnownFiles.FindNew(config, installed, installed).Intersect(files).Any(file => file.Use != FileUse.Written);
+        var sendsNewRequest = asked.Select(RequestOf).Except(installed.SelectMany(other => AllEndpoints.Of(other.Settings)).Select(RequestOf)).Any();
+        if (!(usesNewFile || sendsNewRequest) || await IsRunningAsync(settings, context))
+            return true;
+        return await Question.AskAsync(context, "This file is not in force. May the check do what the lines above say?", Unasked);
+
+        // What a flag or a variable names is the administrator's own choice.
+        bool IsFromFile(string option) =>
+            context.Effective.First(effective => effective.Name == option) is var value
+            && (value.IsDefault || value.Source.StartsWith($"{config.Path}:", StringComparison.Ordinal));
+
+        string OptionOf(EndpointSpec spec) => settings.Agent.Endpoints.Any(own => own.Id == spec.Id) ? "endpoints" : "endpoints-file";
+    }
+
+    private static (string, string?, string?, string?) RequestOf(EndpointSpec spec) => (spec.Target, spec.Tls?.ServerName, spec.Policy.Host, spec.Health?.Path);
+
+    // An agent that is not connected may lack the right to read a file, which this process has.
+    private static async Task<bool> IsRunningAsync(AgentSettings settings, VerbContext context) =>
+        await AgentState.TryAskAsync(settings.Agent.StatusSocket, context.Stopping) is { IsConnected: true, Config.Digest: var digest }
+        && digest == ConfigDigest.Of(context.ConfigContent.Span);
+}

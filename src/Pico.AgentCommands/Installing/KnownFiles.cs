@@ -1,0 +1,62 @@
+using Pico.Agent;
+using Pico.Agent.Dialing;
+using Pico.Options.Customers;
+using Pico.Options.Definitions;
+using Pico.Options.Files;
+
+namespace Pico.AgentCommands.Installing;
+
+/// <summary>
+/// The vendor writes the configuration and chooses its name. So each file that it names is new access, unless it is (1) in use for the same
+/// purpose and the same servers, (2) the secret that <c>install</c> has made for this name and these servers, or (3) the customer's own NAME.secret.
+/// </summary>
+internal static class KnownFiles
+{
+    /// <summary>The files of <paramref name="config"/> that are new access.</summary>
+    /// <param name="config">What is to be installed or checked.</param>
+    /// <param name="earlier">The configurations in force whose files it may use too.</param>
+    /// <param name="installed">The configurations in force of all installed agents.</param>
+    public static List<NamedFile> FindNew(AgentConfig config, IReadOnlyList<AgentConfig> earlier, IReadOnlyList<AgentConfig> installed) =>
+    [
+        .. from file in config.Files
+           where !earlier.Any(other => IsInUse(file, config, other)) && !IsMadeSecret(file, config) && !IsOwnSecret(file, config, installed)
+           select file,
+    ];
+
+    // (1)
+    private static bool IsInUse(NamedFile file, AgentConfig config, AgentConfig earlier)
+    {
+        var known = earlier.Files.FirstOrDefault(other => other.Option == file.Option && other.IsAt(file.Path) && ServiceOf(other) == ServiceOf(file));
+        if (known is null || file.Use is FileUse.Written or FileUse.Read)
+            return known is not null;
+        // A file that was edited in place, or an endpoints file, may name a key that the service has never got.
+        var isAtService = file.Use == FileUse.Obeyed || earlier.Agent?.HandsOver(known.Path) == true;
+        return isAtService && ReachesNobodyNew(earlier.Settings.Agent, config.Settings.Agent);
+    }
+
+    // (2)
+    private static bool IsMadeSecret(NamedFile file, AgentConfig config) =>
+        file == config.SecretFile && config.MadeSecret is { } made && file.IsAt(made)
+        && ReachesNobodyNew(new() { Servers = config.Settings.Agent.Servers }, config.Settings.Agent);
+
+    // (3) The vendor may also name its file after a db.secret that lies in the same folder, so only a secret of Pico's form counts.
+    private static bool IsOwnSecret(NamedFile file, AgentConfig config, IReadOnlyList<AgentConfig> installed)
+    {
+        var beside = Path.ChangeExtension(Path.GetFullPath(config.Path), "secret");
+        return file == config.SecretFile && file.IsAt(beside) && FileKind.IsRegular(beside)
+            && config.ReadSecret() is { } secret && CustomerSecret.HasPrefix(secret)
+            && !installed.Any(other => other.Files.Any(used => used.IsAt(beside)) || other.ReadSecret() == secret);
+    }
+
+    private static (string?, string?) ServiceOf(NamedFile file) => (file.Endpoint?.Target, file.Endpoint?.Tls?.ServerName);
+
+    // The same URL leads to somebody else under another TLS name, or through a proxy that can read the connection.
+    private static bool ReachesNobodyNew(AgentOptions before, AgentOptions after)
+    {
+        var (was, tls) = (before.ServerTls, after.ServerTls);
+        var hasSameServers = !after.Servers.Except(before.Servers).Any() && tls.ServerName == was.ServerName;
+        var hasNewProxy = after.HttpProxy.Url is not ("" or HttpProxySettings.None) && after.HttpProxy.Url != before.HttpProxy.Url;
+        var isSealed = !tls.Insecure && (tls.CaFile, tls.CaPem) == (was.CaFile, was.CaPem) && after.Servers.All(server => server.Scheme == "wss");
+        return hasSameServers && (!hasNewProxy || isSealed);
+    }
+}

@@ -1,0 +1,65 @@
+using Pico.Agent.Endpoints;
+using Pico.AgentCommands.Endpoints;
+using Pico.Configuration.Loading;
+using Pico.Options.Definitions;
+using Pico.Options.Files;
+
+namespace Pico.AgentCommands.Installing;
+
+/// <summary>A file of this machine that a configuration names.</summary>
+/// <param name="Option">The option, or the setting of <paramref name="Endpoint"/>, that names it.</param>
+/// <param name="Path">Its path, as it is written.</param>
+/// <param name="Use">What the agent does with it.</param>
+/// <param name="Endpoint">The endpoint that it is for; null if it is for the whole agent.</param>
+internal sealed record NamedFile(string Option, string Path, FileUse Use, EndpointSpec? Endpoint = null)
+{
+    /// <summary>The option that names the file with the agent's secret.</summary>
+    public const string TokenFile = "token-file";
+
+    /// <summary>Where the configuration names it, such as <c>client-key of erp</c>.</summary>
+    public string Place => Endpoint is null ? Option : $"{Option} of {Endpoint.Id}";
+
+    /// <summary>The files to which <paramref name="settings"/> give access, by the declarations of its options and endpoint settings.</summary>
+    public static IEnumerable<NamedFile> ListIn(AgentSettings settings)
+    {
+        var ofOptions =
+            from file in OptionsFile.ListFiles(AgentSettings.Definitions, settings)
+            where !(file.Use == FileUse.Written && LogOutput.IsStandardOutput(file.Path))
+            select new NamedFile(file.Name, file.Path, file.Use);
+        var ofEndpoints =
+            from endpoint in AllEndpoints.Of(settings)
+            from setting in SettingDefinition.All
+            where setting.Rule.File != FileUse.None
+            select new NamedFile(setting.Name, setting.Value(endpoint) as string ?? "", setting.Rule.File, endpoint);
+        return ofOptions.Concat(ofEndpoints).Where(file => file.Path.Length > 0 && (file.Use != FileUse.Read || NetworkPath.Is(file.Path)));
+    }
+
+    /// <summary>The client certificates and keys of all endpoints.</summary>
+    public static IEnumerable<NamedFile> ListClientFiles(AgentSettings settings) =>
+        ListIn(settings).Where(file => file is { Endpoint: not null, Use: FileUse.Login });
+
+    /// <summary>True if <paramref name="path"/> is this file's.</summary>
+    public bool IsAt(string path) =>
+        Resolve(Path).Equals(Resolve(path), OperatingSystem.IsWindows() ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal);
+
+    /// <summary>What happens with it, for an administrator who does not know the option.</summary>
+    public string Describe(IEnumerable<Uri> servers)
+    {
+        var vendor = ConfigChanges.Describe(servers);
+        return Use switch
+        {
+            FileUse.Sent => $"{Place}: the content of {Path} is sent to {vendor}",
+            FileUse.Login when Endpoint is not null => $"{Place}: {vendor} is logged in at {Endpoint.Target} with {Path}",
+            FileUse.Login => $"{Place}: the agent logs in at {vendor} with {Path}",
+            FileUse.Obeyed => $"{Place}: {vendor} can reach what {Path} lists, also after that file changes",
+            FileUse.Written => $"{Place}: the agent writes to {Path}",
+            _ => $"{Place}: Windows logs in as you at the machine that has {Path}",
+        };
+    }
+
+    // After a link, .. leads the kernel to another folder than .NET. So such a path equals only itself.
+    private static string Resolve(string path) =>
+        path.Length == 0 || path.Contains("..", StringComparison.Ordinal) || path.Contains('\0', StringComparison.Ordinal) || NetworkPath.Is(path)
+            ? path
+            : System.IO.Path.GetFullPath(path);
+}

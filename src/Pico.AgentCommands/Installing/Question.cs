@@ -1,0 +1,22 @@
+using Pico.Configuration.Commands;
+
+namespace Pico.AgentCommands.Installing;
+
+/// <summary>Asks the administrator before a vendor's file gets more access.</summary>
+internal static class Question
+{
+    /// <summary>True if the answer is yes. Without a terminal it gives <paramref name="warning"/>, and true.</summary>
+    public static async Task<bool> AskAsync(VerbContext context, string question, string warning)
+    {
+        // A program that runs the verb with writers of its own has no terminal either.
+        if (Console.IsInputRedirected || Console.IsErrorRedirected || context.Error != Console.Error)
+        {
+            context.Warn(warning);
+            return true;
+        }
+
+        await context.Error.WriteAsync($"{question} [y/N] ");
+        var answer = await Task.Run(Console.ReadLine).WaitAsync(context.Stopping);
+        return answer?.Trim().ToUpperInvariant() is "Y" or "YES";
+    }
+}

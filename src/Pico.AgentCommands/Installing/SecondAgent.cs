@@ -1,0 +1,43 @@
+using Pico.AgentCommands.Endpoints;
+using Pico.Options.Definitions;
+
+namespace Pico.AgentCommands.Installing;
+
+/// <summary>A vendor's file under a new name starts a second agent, which has none of the first one's limits, and outlives its <c>stop</c>.</summary>
+internal static class SecondAgent
+{
+    /// <summary>What widens if <paramref name="config"/> is installed beside <paramref name="installed"/>. Nothing, if that is another vendor's.</summary>
+    /// <param name="config">The file under the new name.</param>
+    /// <param name="secret">Its secret; null if it has none, or may not be read yet.</param>
+    /// <param name="installed">The configuration in force of another agent.</param>
+    /// <param name="now">The time, for <c>until</c>.</param>
+    public static IEnumerable<Change> Compare(AgentConfig config, string? secret, AgentConfig installed, DateTimeOffset now)
+    {
+        if (installed.Agent is not { } first || FindBond(config, secret, installed) is not { } bond)
+            return [];
+        var second = new Change(Effect.Widens, $"a second agent starts beside {first.Service}, which {bond}. Its limits and its stop do not hold for this one");
+        var wider =
+            from change in installed.HasMistakes ? [] : ConfigChanges.Compare(installed.Settings, config.Settings, now)
+            where change.Effect == Effect.Widens
+            select change with { Text = $"compared with {first.Service}, {change.Text}" };
+        return [second, .. wider];
+    }
+
+    private static string? FindBond(AgentConfig config, string? secret, AgentConfig installed)
+    {
+        var endpoints = AllEndpoints.Of(installed.Settings);
+        if (installed.HasMistakes && endpoints.Count == 0)
+            return "has a file that cannot be read";
+        var hasSameFile = config.SecretFile is { } file && installed.SecretFile?.IsAt(file.Path) == true;
+        if (hasSameFile || (secret is not null && secret == installed.ReadSecret()))
+            return "has the same secret";
+        if (config.Settings.Agent.Servers.Select(PlaceOf).Intersect(installed.Settings.Agent.Servers.Select(PlaceOf)).Any())
+            return "has the same server";
+        return AllEndpoints.Of(config.Settings).FirstOrDefault(spec => endpoints.Any(other => other.Id == spec.Id)) is { } shared
+            ? $"also serves {shared.Id}"
+            : null;
+    }
+
+    // Another path or a final dot makes no other server.
+    private static (string, int) PlaceOf(Uri server) => (server.IdnHost.TrimEnd('.'), server.Port);
+}

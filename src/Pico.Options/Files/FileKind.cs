@@ -1,0 +1,41 @@
+using System.Runtime.InteropServices;
+using System.Text;
+
+namespace Pico.Options.Files;
+
+/// <summary>Tells what stands at a path, without opening it or following a link. To .NET, a socket, a pipe and a device are all empty files.</summary>
+public static class FileKind
+{
+    private const int CurrentFolder = -100; // AT_FDCWD
+    private const int NoFollow = 0x100; // AT_SYMLINK_NOFOLLOW
+    private const uint TypeAndLinks = 0x5; // STATX_TYPE | STATX_NLINK
+    private const int TypeBits = 0xF000; // S_IFMT
+    private const int Socket = 0xC000; // S_IFSOCK
+    private const int Regular = 0x8000; // S_IFREG
+
+    /// <summary>True for a Unix socket on Linux.</summary>
+    public static bool IsSocket(string path) => Ask(path) is { } status && (status.Mode & TypeBits) == Socket;
+
+    /// <summary>True for a regular file that is no symbolic link. On Linux, it has no other name either.</summary>
+    public static bool IsRegular(string path) => OperatingSystem.IsLinux()
+        ? Ask(path) is { Links: 1 } status && (status.Mode & TypeBits) == Regular
+        : new FileInfo(path) is { Exists: true, LinkTarget: null };
+
+    private static Status? Ask(string path) =>
+        OperatingSystem.IsLinux() && Stat(CurrentFolder, Encoding.UTF8.GetBytes(path + '\0'), NoFollow, TypeAndLinks, out var status) == 0 ? status : null;
+
+    // Unlike that of stat, its structure is the same on all processors. glibc has it since 2.28.
+    [DllImport("libc", EntryPoint = "statx")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int Stat(int folder, byte[] path, int flags, uint mask, out Status status);
+
+    [StructLayout(LayoutKind.Explicit, Size = 256)]
+    private struct Status
+    {
+        [FieldOffset(16)]
+        public uint Links;
+
+        [FieldOffset(28)]
+        public ushort Mode;
+    }
+}

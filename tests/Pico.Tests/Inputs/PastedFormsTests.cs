@@ -1,0 +1,53 @@
+using Pico.Agent.Proxying;
+using Pico.Options;
+using Pico.Options.Endpoints;
+using Pico.Options.Types;
+using Pico.Server.Auth;
+
+namespace Pico.Tests.Inputs;
+
+/// <summary>Values as they come from a web page, a mail or another tool's output.</summary>
+public sealed class PastedFormsTests
+{
+    [Theory]
+    [InlineData("10 Mbits/s")]
+    [InlineData("10 Mbits/sec")]
+    [InlineData("10\u00A0Mbit/s")]
+    [InlineData("10\u202FMbit/second\u00A0")]
+    [InlineData("1.25 MBytes/sec")]
+    [InlineData("1250 kB/sec")]
+    public void Rate_IsRead(string text) => Assert.Equal((true, 10_000_000), (Bandwidth.TryParse(text, out var rate), rate));
+
+    [Theory]
+    [InlineData("1.5MiB", 1_572_864)]
+    [InlineData("0.5Gi", 536_870_912)]
+    [InlineData("1.5\u00A0MB", 1_500_000)]
+    [InlineData("0.0001KiB", 1)]
+    [InlineData("1.000", -1)]
+    [InlineData("1,5MiB", -1)]
+    [InlineData("99999999999999999999.5GiB", -1)]
+    public void Size_IsRead_UnlessItIsUnclear(string text, long expected) =>
+        Assert.Equal(expected, OptionTypes.Size(0, long.MaxValue).TryParse(text, out var size) ? size : -1);
+
+    [Theory]
+    [InlineData("job-42\u00A0\u00A0# left in May")]
+    [InlineData("job-42 \u00A0# left in May")]
+    [InlineData("-\u00A0\"job-42\"\u202F# left in May")]
+    [InlineData("\e[01;31m\e[Kjob-42\e[m\e[K")]
+    [InlineData("subject\u00A0\u00A0\u00A0job-42")]
+    public void RevokedLine_RevokesItsSubject_WithoutADoubt(string line)
+    {
+        var entry = Assert.Single(RevokedReader.Read(line));
+
+        Assert.Contains("job-42", entry.Names);
+        Assert.Null(entry.Doubt);
+    }
+
+    [Fact]
+    public void ListsAndTimes_WithSpacesOfOtherKinds_AreRead()
+    {
+        Assert.Equal("a.corp:1+b.corp:2", AllowList.Parse("a.corp:1,\u00A0b.corp:2\n", out _)?.ToString());
+        Assert.Equal("token+10.0.0.0/8", AccessRule.TryParse("token\u00A010.0.0.0/8", out var rule) ? $"{rule}" : null);
+        Assert.Equal("2027-01-31T18:00:00Z", Timestamp.TryParse("2027-01-31\u00A018:00Z", out var time) ? Timestamp.Format(time) : null);
+    }
+}
