@@ -1,9 +1,11 @@
+using System.Buffers.Text;
+
 namespace Pico.Options.Net;
 
 /// <summary>
 /// Chooses the proxy for each of Pico's clients: the one that is set, or else the one of the environment, or else that of Windows.
 /// <c>HTTPS_PROXY</c> wins over <c>https_proxy</c>, but <c>no_proxy</c> over <c>NO_PROXY</c>, as for curl.
-/// The environment's proxy is never used for loopback.
+/// The environment's proxy is never used for loopback. Nor is a door: it would hand Pico's requests and their tokens to a customer's service.
 /// </summary>
 /// <param name="url">A proxy for every target, or <see cref="None"/>. Empty: the environment decides.</param>
 /// <param name="environment">Reads a variable.</param>
@@ -47,12 +49,23 @@ public sealed class ProxyChoice(string url, Func<string, string?> environment)
             return null;
         foreach (var variable in target.Scheme is "wss" or "https" ? ForTls : ForClear)
         {
-            if (environment(variable) is { Length: > 0 } value)
-                return Parse(variable, value);
+            if (environment(variable) is { Length: > 0 } value && Parse(variable, value) is var proxy && !IsDoor(proxy, target))
+                return proxy;
         }
 
         return OperatingSystem.IsWindows() && _readSystem?.Invoke()?.For(target) is { } system ? Parse("the proxy of netsh winhttp", system) : null;
     }
+
+    // A door has many names and serves beside other ports, so its address alone does not give it away. Its login does.
+    private static bool IsDoor(HttpProxy proxy, Uri target) =>
+        (proxy.Address.IdnHost == target.IdnHost && proxy.Address.Port == target.Port) || (proxy.Login is var (_, password) && OpensADoor(password));
+
+    // A door takes a JWT that names endpoints in the claim "pico", or the token of a ServiceAccount.
+    private static bool OpensADoor(string password) =>
+        password.Trim().Split('.') is [_, var payload, _]
+        && Base64Url.IsValid(payload)
+        && Base64Url.DecodeFromChars(payload) is var claims
+        && (claims.AsSpan().IndexOf("\"pico\""u8) >= 0 || claims.AsSpan().IndexOf("\"kubernetes.io\""u8) >= 0);
 
     private static HttpProxy Parse(string source, string text) =>
         HttpProxy.TryParse(text, out var proxy, out var error) ? proxy : throw new FormatException($"{source}: {error}");

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Net.Sockets;
 using System.Text;
 using Pico.Options.Net;
@@ -7,6 +8,9 @@ namespace Pico.Tests.Agent;
 /// <summary>Which proxy leads to a server, by option and environment.</summary>
 public sealed class ProxyChoiceTests
 {
+    private const string JobClaims = """{"sub":"job-42","pico":{"endpoints":["acme-net"]}}""";
+    private const string AccountClaims = """{"aud":["pico-clients.pico.pico"],"kubernetes.io":{"namespace":"jobs"}}""";
+
     [Theory]
     [InlineData("", "wss://pico.test", "HTTPS_PROXY=http://a:1 HTTP_PROXY=http://b:2", "http://a:1")]
     [InlineData("", "ws://pico.test", "HTTPS_PROXY=http://a:1 HTTP_PROXY=http://b:2", "http://b:2")]
@@ -32,6 +36,22 @@ public sealed class ProxyChoiceTests
         var proxy = new ProxyChoice(option, variables.GetValueOrDefault).For(new Uri(server));
 
         Assert.Equal(expected, proxy?.ToString());
+    }
+
+    [Theory]
+    [InlineData("ws://pico.test:8000", "HTTP_PROXY", "http://pico.test:8000", "", false)]
+    [InlineData("ws://pico.test:8000", "HTTP_PROXY", "http://acme-net:TOKEN@10.96.0.7:8000", JobClaims, false)]
+    [InlineData("http://pico.test:8002", "http_proxy", "http://acme-net:TOKEN@pico.test:8000", JobClaims, false)]
+    [InlineData("wss://agents.test", "HTTPS_PROXY", "https://acme-net:TOKEN@door.test", AccountClaims, false)]
+    [InlineData("https://keys.test", "ALL_PROXY", "socks5h://acme-net:TOKEN@door.test:8000", JobClaims, false)]
+    [InlineData("ws://pico.test:8000", "HTTP_PROXY", "http://ann:TOKEN@proxy.test:3128", """{"sub":"ann"}""", true)]
+    [InlineData("ws://pico.test:8000", "HTTP_PROXY", "http://ann:a.b!.c@pico.test:3128", "", true)]
+    public void Door_IsNoProxyByAVariable_ButByTheOption(string target, string variable, string url, string claims, bool isUsed)
+    {
+        url = url.Replace("TOKEN", $"e30.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}.c2ln", StringComparison.Ordinal);
+
+        Assert.Equal(isUsed, new ProxyChoice("", name => name == variable ? url : null).For(new Uri(target)) is not null);
+        Assert.NotNull(new ProxyChoice(url, _ => null).For(new Uri(target)));
     }
 
     [Theory]
