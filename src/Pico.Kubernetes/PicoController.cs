@@ -105,16 +105,17 @@ public sealed partial class PicoController : IAsyncDisposable
         LogStarted(_identity, _options.Namespace, _options.WatchNamespaces.Count > 0 ? string.Join(", ", _options.WatchNamespaces) : "all");
         var elector = new LeaderElector(_client, _options.Namespace, _identity, _options.Leadership, _time, _logger);
         _admin.Metrics.IsLeader = () => elector.IsLeader;
-        var running = new List<Task> { _version.RunAsync(stop), _releases.RunAsync(stop) };
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        var running = new List<Task> { _version.RunAsync(over.Token), _releases.RunAsync(over.Token) };
         if (_webhook is not null)
         {
             await _webhook.StartAsync(stop); // 2.
-            running.Add(FollowCertificateAsync(stop));
+            running.Add(FollowCertificateAsync(over.Token));
         }
 
         running.Add(elector.RunAsync( // 3.
-            lost => new LeaderTerm(_client, _options, _identity, _version, _admin.Metrics, _time, _logger).RunAsync(_releases, lost), stop));
-        await EndAsync(Task.WhenAll(running), stop);
+            lost => new LeaderTerm(_client, _options, _identity, _version, _admin.Metrics, _time, _logger).RunAsync(_releases, lost), over.Token));
+        await EndAsync(Loops.WhenAllAsync(over, running), stop);
         LogStopped();
     }
 

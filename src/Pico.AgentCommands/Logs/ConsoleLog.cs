@@ -84,7 +84,7 @@ internal sealed class ConsoleLog : ILoggerFactory
                 if (_dropped > 0)
                     await _output.WriteAsync(Encoding.UTF8.GetBytes($"{Interlocked.Exchange(ref _dropped, 0)} messages were not logged: the output is too slow.\n"));
             }
-            catch (IOException)
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
                 // The output is closed, so the failure cannot be reported.
             }

@@ -38,7 +38,15 @@ internal sealed class JoinResolver(GossipOptions options, Action<IPEndPoint[]> o
     {
         while (!cancellation.IsCancellationRequested)
         {
-            onResolved(await ResolveAsync(cancellation));
+            try
+            {
+                onResolved(await ResolveAsync(cancellation));
+            }
+            catch (Exception exception) when (exception is not OperationCanceledException)
+            {
+                GossipLog.LoopFailed(logger, exception); // without this loop, a node that was cut off would not find the others again
+            }
+
             var interval = joined.IsCompletedSuccessfully ? options.RejoinInterval : EagerInterval;
             using var due = new CancellationTokenSource(interval * (0.8 + (0.4 * Random.Shared.NextDouble())), time);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(due.Token, cancellation);

@@ -79,7 +79,7 @@ internal sealed partial class EventRecorder(KubeClient client, string identity, 
             await CreateOrRenewAsync(name, entry, count + 1, stop);
             metrics.EventWritten(entry.Reason);
         }
-        catch (Exception e) when (e is not OperationCanceledException)
+        catch (Exception e) when (e is not OperationCanceledException || !stop.IsCancellationRequested) // a time-out must not end the loop
         {
             LogDropped(entry.Reason, $"{entry.Target.Key}", e.Message);
         }

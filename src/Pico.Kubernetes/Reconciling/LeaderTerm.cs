@@ -21,9 +21,11 @@ internal sealed partial class LeaderTerm(
     private static readonly TimeSpan LookAgain = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan UntilKnown = TimeSpan.FromSeconds(2);
 
-    /// <summary>Works until <paramref name="stop"/>.</summary>
-    public async Task RunAsync(ReleaseDirectory releases, CancellationToken stop)
+    /// <summary>Works until <paramref name="lost"/>. If one of its loops fails, it ends the others and throws, so that a new term begins.</summary>
+    public async Task RunAsync(ReleaseDirectory releases, CancellationToken lost)
     {
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(lost);
+        var stop = over.Token;
         await version.Known.WaitAsync(stop);
         using var queue = new WorkQueue<WorkItem>(time);
         var view = new ClusterView(client, options, releases, version.Current, time, logger);
@@ -61,7 +63,7 @@ internal sealed partial class LeaderTerm(
         running.Add(WorkWhenSyncedAsync());
         try
         {
-            await Task.WhenAll(running);
+            await Loops.WhenAllAsync(over, running);
         }
         finally
         {
@@ -76,7 +78,8 @@ internal sealed partial class LeaderTerm(
         {
             await view.Synced.WaitAsync(stop);
             LogSynced(view.Endpoints.Count, view.Pods.Count);
-            await Task.WhenAll(workers.RunAsync(options.Workers, stop), LookAgainAsync(planner, stop), options.CheckAgents ? checker.RunAsync(stop) : Task.CompletedTask); // 2.
+            var checking = options.CheckAgents ? checker.RunAsync(stop) : Task.CompletedTask;
+            await Loops.WhenAllAsync(over, workers.RunAsync(options.Workers, stop), LookAgainAsync(planner, stop), checking); // 2.
         }
 
         async Task<TimeSpan?> WorkAsync(WorkItem item, CancellationToken token)

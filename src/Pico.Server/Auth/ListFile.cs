@@ -83,9 +83,10 @@ internal sealed partial class ListFile(string name, WatchedFile file, Func<strin
                 (_content, _contentError) = (content, TryApply(content));
             error = _contentError;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e)
         {
-            error = e.Message;
+            // Nobody awaits a poll, so even an internal error has to show here.
+            error = e is IOException or UnauthorizedAccessException ? e.Message : $"internal error: {e.GetType().Name}: {e.Message}";
         }
 
         if (error is not null && error != _error)

@@ -3,6 +3,7 @@ using Pico.Gossip;
 using Pico.Server.Cluster.Balancing;
 using Pico.Server.Cluster.Discovery;
 using Pico.Server.Node;
+using Pico.Tunnel;
 
 namespace Pico.Server.Cluster;
 
@@ -22,8 +23,8 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
     {
         seeker.Start(gossip);
         evictor.Start();
-        _ = WatchJoiningAsync(gossip);
-        _ = WatchLifeAsync(gossip);
+        _ = WatchJoiningAsync(gossip).LogFaultAsync(logger, "joining the cluster");
+        _ = WatchLifeAsync(gossip).LogFaultAsync(logger, "watching this node's membership");
     }
 
     /// <inheritdoc/>

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Pico.Gossip;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Cluster.Members;
@@ -6,6 +7,7 @@ using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Tunnels;
+using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Admin.Events;
@@ -20,7 +22,8 @@ internal sealed class EventSources(EventLog log)
         services.GetRequiredService<AgentHistory>().Listen();
         services.GetRequiredService<OwnCustomers>().Listen();
         services.GetRequiredService<OwnLists>().Listen();
-        _ = services.GetRequiredService<Inheritance>().RunAsync();
+        var logger = services.GetRequiredService<ILogger<Inheritance>>();
+        _ = services.GetRequiredService<Inheritance>().RunAsync().LogFaultAsync(logger, "asking other nodes for their history");
         Listen(services.GetRequiredService<AgentTunnels>());
         Listen(services.GetRequiredService<RouteTable>());
         Listen(services.GetRequiredService<UpstreamConnector>());

@@ -218,7 +218,7 @@ internal sealed partial class CustomerBook : IDisposable
         }
 
         AwaitExpiries(after, now);
-        Changed?.Invoke();
+        RaiseChanged();
         foreach (var id in changed.SelectMany(record => record.Endpoints.Select(endpoint => endpoint.Id).Concat(record.WrongIds)).Distinct())
         {
             var hasOtherEntry = before.FindEndpoint(id)?.Endpoint != after.FindEndpoint(id)?.Endpoint;
@@ -228,6 +228,22 @@ internal sealed partial class CustomerBook : IDisposable
 
         foreach (var name in changed.Where(record => record.HasUnknownIds).Select(record => record.Name).Distinct())
             UnknownIdsChanged?.Invoke(name);
+    }
+
+    // A fault in one handler must neither keep a withdrawal from the others, nor end the loop that has brought the change.
+    private void RaiseChanged()
+    {
+        foreach (var handler in Delegate.EnumerateInvocationList(Changed))
+        {
+            try
+            {
+                handler();
+            }
+            catch (Exception exception)
+            {
+                LogNotApplied(_logger, exception);
+            }
+        }
     }
 
     // So an agent that has missed a rotation shows in its customer's status.
@@ -265,7 +281,7 @@ internal sealed partial class CustomerBook : IDisposable
         foreach (var end in ends)
         {
             await WallClock.WaitUntilAsync(end, _time, cancellationToken);
-            Changed?.Invoke();
+            RaiseChanged();
             foreach (var record in _file is null ? [] : list.All.Where(record => CustomerWarnings.EndOf(record) == end))
                 WarnIfExpired(record, end);
         }
@@ -279,6 +295,9 @@ internal sealed partial class CustomerBook : IDisposable
 
     [LoggerMessage(2798, LogLevel.Warning, "{Warning}")]
     private static partial void LogAdmitsNobody(ILogger logger, string warning);
+
+    [LoggerMessage(2770, LogLevel.Error, "Internal error after a change of the customers' records; the new records are in force.")]
+    private static partial void LogNotApplied(ILogger logger, Exception exception);
 
     [LoggerMessage(2764, LogLevel.Error, "Watching the customers' records failed and has stopped; the last records stay in force.")]
     private static partial void LogFailed(ILogger logger, Exception exception);

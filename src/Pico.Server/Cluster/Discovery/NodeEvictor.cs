@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Gossip;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
+using Pico.Tunnel;
 
 namespace Pico.Server.Cluster.Discovery;
 
@@ -43,7 +44,7 @@ internal sealed partial class NodeEvictor(
         peers.Went += (peer, reason) =>
         {
             if (reason == MemberDownReason.Failed && peer.Facts is { Place.Length: > 0 } facts)
-                _ = LookAfterAsync(discovery, peer, facts.Place, stop);
+                _ = LookAfterAsync(discovery, peer, facts.Place, stop).LogFaultAsync(logger, "evicting the pod of a lost node");
         };
     }
 

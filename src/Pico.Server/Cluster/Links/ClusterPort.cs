@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
+using Pico.Tunnel;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Cluster.Links;
@@ -44,7 +45,7 @@ internal sealed partial class ClusterPort(LinkAcceptor links, JoinGuard guard, C
     public void Start(GossipNode gossip)
     {
         metrics.Watch(gossip);
-        _ = AcceptAsync(_listener!, gossip, _closed.Token);
+        _ = AcceptAsync(_listener!, gossip, _closed.Token).LogFaultAsync(logger, "accepting other nodes");
     }
 
     /// <summary>Accepts nothing more; links live on. Idempotent.</summary>

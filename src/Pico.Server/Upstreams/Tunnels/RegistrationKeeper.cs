@@ -89,10 +89,23 @@ internal sealed partial class RegistrationKeeper(
             while (_changed.Reader.TryRead(out var id))
                 ids.Add(id);
             foreach (var id in ids)
-                routes.Reconsider(id);
+                TryApply(id, () => routes.Reconsider(id));
             foreach (var tunnel in ids.SelectMany(TunnelsOf).Distinct())
                 TryJudge(tunnel, ids);
-            streams.Review(ids);
+            TryApply(ids.Count == 1 ? ids.First() : $"{ids.Count} endpoints", () => streams.Review(ids));
+        }
+    }
+
+    // A fault in one step must cost neither the other steps nor later changes.
+    private void TryApply(string endpoints, Action step)
+    {
+        try
+        {
+            step();
+        }
+        catch (Exception exception)
+        {
+            LogNotApplied(exception, endpoints);
         }
     }
 
@@ -140,6 +153,9 @@ internal sealed partial class RegistrationKeeper(
 
     [LoggerMessage(2323, LogLevel.Error, "Watching PicoEndpoints failed and has stopped; endpoint ownership is no longer updated.")]
     private partial void LogFailed(Exception exception);
+
+    [LoggerMessage(2327, LogLevel.Error, "Internal error while applying a change to {Endpoints}; a part of it may be missing until the next change.")]
+    private partial void LogNotApplied(Exception exception, string endpoints);
 
     [LoggerMessage(2324, LogLevel.Error, "Internal error while rechecking the registrations of agent {Agent} ({AgentId}); they stay until the next change.")]
     private partial void LogNotJudged(Exception exception, string agent, string agentId);

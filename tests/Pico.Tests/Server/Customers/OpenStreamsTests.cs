@@ -31,6 +31,25 @@ public sealed class OpenStreamsTests
         await log.WaitForAsync("Ended 1 open streams to db: its access rule does not admit the client's address", Patience);
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task Fault_InOneChange_IsLogged_AndLaterChangesStillEndStreams()
+    {
+        using var log = new RecordingLogger();
+        var claims = new TestClaims();
+        await using var server = await TestServer.StartAsync(o => o.Upstream.Claims = claims, log);
+        await using var agent = await ServeAsync(server, "db", token: null);
+        await using var client = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
+        var stream = await OpenAsync(client, "db");
+
+        claims.BrokenPolicy = "db";
+        claims.Claim("db", null);
+        await log.WaitForAsync("Internal error while applying a change to db", Patience);
+        claims.BrokenPolicy = null;
+        claims.Declare("db", "access=192.0.2.0/24");
+
+        await Assert.ThrowsAnyAsync<IOException>(() => stream.ReadAsync(new byte[1], Stop).AsTask());
+    }
+
     [Slow]
     [Fact(Timeout = 300_000)]
     public async Task Change_ToOneOfAThousandRecords_WithTenThousandStreamsOpen_JudgesThatCustomersOnly()

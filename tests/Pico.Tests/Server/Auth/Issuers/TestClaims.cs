@@ -25,7 +25,11 @@ internal sealed class TestClaims : IEndpointClaims
 
     public string? OwnerOf(string endpointId) => IsBroken ? throw new InvalidOperationException("broken") : _owners.GetValueOrDefault(endpointId);
 
-    public EndpointPolicy PolicyOf(string endpointId) => _policies.GetValueOrDefault(endpointId, EndpointPolicy.None);
+    /// <summary>The endpoint whose policy cannot be read; null for none.</summary>
+    public string? BrokenPolicy { get; set; }
+
+    public EndpointPolicy PolicyOf(string endpointId) =>
+        endpointId == BrokenPolicy ? throw new InvalidOperationException("broken") : _policies.GetValueOrDefault(endpointId, EndpointPolicy.None);
 
     public void Declare(string endpointId, string settings)
     {

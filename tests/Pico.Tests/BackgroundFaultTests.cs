@@ -1,0 +1,53 @@
+using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Watching;
+using Pico.Server.Auth;
+using Pico.Server.Auth.Customers;
+using Pico.Tests.Agent;
+using Pico.Tests.Server.Customers;
+using Pico.Tunnel;
+
+namespace Pico.Tests;
+
+/// <summary>An exception in work that nobody awaits is logged, and costs no withdrawal.</summary>
+public sealed class BackgroundFaultTests
+{
+    [Fact]
+    public async Task Task_ThatFails_IsLogged_ButNotOneThatIsCancelled()
+    {
+        using var log = new RecordingLogger();
+
+        await Task.FromCanceled(new(canceled: true)).LogFaultAsync(log, "waiting");
+        await Task.FromException(new InvalidOperationException()).LogFaultAsync(log, "accepting");
+
+        var (level, message) = Assert.Single(log.Messages);
+        Assert.Equal(LogLevel.Error, level);
+        Assert.Contains("accepting has stopped", message, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task Loop_ThatFails_EndsTheOthers_AndItsExceptionIsThrown()
+    {
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+        var endless = Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, over.Token);
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Loops.WhenAllAsync(over, endless, Task.FromException(new InvalidOperationException())));
+    }
+
+    [Fact]
+    public void Handler_ThatFailsAtAChangeOfRecords_KeepsItFromNoOther()
+    {
+        using var log = new RecordingLogger();
+        var customers = new TestCustomers();
+        using var book = new CustomerBook(new TokenAuthOptions { CustomerSource = customers }, TimeProvider.System, log);
+        book.Start();
+        List<string> heard = [];
+        book.Changed += () => throw new InvalidOperationException();
+        book.Changed += () => heard.Add("changed");
+        book.EndpointChanged += heard.Add;
+
+        customers.Add("acme", "{name: db}");
+
+        Assert.Equal(["changed", "acme-db"], heard);
+        Assert.Single(log.Messages, line => line.Level == LogLevel.Error);
+    }
+}
