@@ -20,6 +20,9 @@ internal struct TriedUpstreams
     /// <summary>True if only upstreams that are <see cref="UpstreamTraits.OfCustomer"/> may be tried.</summary>
     public bool OnlyOfCustomer { get; init; }
 
+    /// <summary>The client's ServiceAccount, which an upstream's node must list (<see cref="Upstream.NodeLists"/>); null for other clients.</summary>
+    public string? Account { get; init; }
+
     /// <summary>The opens that still connect to a destination, so that another way to their agents would not help; null for none.</summary>
     public OpenRace? Connecting { readonly get; set; }
 
@@ -68,6 +71,7 @@ internal struct TriedUpstreams
         !Contains(upstream)
         && (!HasDestination || upstream.IsAnnounced)
         && (!OnlyOfCustomer || upstream.LeadsToCustomer)
+        && (Account is null || upstream.NodeLists(Account))
         && Connecting?.HasHopeIn(upstream.AgentKey) != true;
 
     /// <summary>True if <paramref name="upstream"/> was tried.</summary>

@@ -99,6 +99,9 @@ internal abstract class Upstream(string endpointId, EndpointProtocol protocol, T
     /// <summary>The timestamp until which it is left out: of ejected ones the earliest is used first.</summary>
     public virtual long EjectedUntil => IsSilent ? long.MaxValue - 1 : Volatile.Read(ref _ejection)?.Until ?? 0;
 
+    /// <summary>False if another node holds the tunnel, and that node's record does not list <paramref name="account"/>. Allocates nothing.</summary>
+    public virtual bool NodeLists(string account) => true;
+
     /// <summary>True if the upstream is not ejected, or if this caller gets to probe it.</summary>
     public virtual bool TryTake() => !IsSilent && (Volatile.Read(ref _ejection)?.TryTake() ?? true);
 

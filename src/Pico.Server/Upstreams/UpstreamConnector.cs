@@ -58,7 +58,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         Destination destination, StreamReuse reuse, IPEndPoint? client, ActivityContext trace, CancellationToken cancellationToken)
     {
         var (endpoint, admitted, agent) = destination;
-        var tried = new TriedUpstreams { Wanted = agent, OnlyOfCustomer = admitted.IsAccount };
+        var tried = new TriedUpstreams { Wanted = agent, OnlyOfCustomer = admitted.IsAccount, Account = admitted.Account };
         var error = ProxyError.None;
         if (!endpoint.TryBegin(ref tried, out var upstream, ref error)) // 1
         {
@@ -289,10 +289,12 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     {
         public bool HasDestination => Client?.Destination is not null;
 
-        public TriedUpstreams NoneTried => new() { Wanted = Agent, HasDestination = HasDestination, OnlyOfCustomer = OnlyOfCustomer };
+        public string? Account { get; init; }
+
+        public TriedUpstreams NoneTried => new() { Wanted = Agent, HasDestination = HasDestination, OnlyOfCustomer = OnlyOfCustomer, Account = Account };
 
         public static OpenRequest Of(Destination destination, StreamClient? client, ActivityContext trace) =>
-            new(destination.Endpoint, destination.Agent, client, trace, OnlyHere: false, destination.Client.IsAccount);
+            new(destination.Endpoint, destination.Agent, client, trace, OnlyHere: false, destination.Client.IsAccount) { Account = destination.Client.Account };
 
         public bool GoesToDestination(Upstream upstream) => HasDestination && upstream.TakesDestinations;
 

@@ -33,4 +33,7 @@ internal enum UpstreamTraits : ushort
 
     /// <summary>The agent is that of <c>pico check</c>. The two bits below this one mean something else in a route.</summary>
     Check = 256,
+
+    /// <summary>The node gossips the <c>clients</c> of the endpoint's record, unless there are none. Only nodes say this, to each other.</summary>
+    TellsClients = 512,
 }

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Gossip;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Routes;
+using Pico.Server.Upstreams.Access;
 
 namespace Pico.Server.Cluster.Members;
 
@@ -45,6 +46,8 @@ internal sealed partial class MemberObserver(
             Learn(peer, value);
         else if (key.SequenceEqual(".load"u8))
             peer.Load = NodeLoad.Decode(value);
+        else if (ClientsKey.EndpointOf(key) is { } endpointId)
+            routes.SetClients(peer, endpointId, ClientHashes.Read(value));
         else if (RouteValue.TryDecode(value, out var route))
             routes.Set(peer, key, route);
     }
@@ -52,7 +55,12 @@ internal sealed partial class MemberObserver(
     /// <inheritdoc/>
     public void OnValueRemoved(Member member, ReadOnlySpan<byte> key)
     {
-        if (peers.TryGet(member.Life, out var peer))
+        if (!peers.TryGet(member.Life, out var peer))
+            return;
+
+        if (ClientsKey.EndpointOf(key) is { } endpointId)
+            routes.SetClients(peer, endpointId, null);
+        else
             routes.Remove(peer, key);
     }
 

@@ -11,7 +11,7 @@ internal readonly record struct NodeView(Member Member, PeerNode? Peer)
     private const int OwnKeys = 2;
 
     /// <summary>How many endpoints it has.</summary>
-    public int Endpoints => Peer is null ? 0 : Math.Max(0, Member.Count - OwnKeys - Peer.AgentRoutes);
+    public int Endpoints => Peer is null ? 0 : Math.Max(0, Member.Count - OwnKeys - Peer.AgentRoutes - Peer.Clients.Count);
 
     /// <summary>
     /// <c>starting</c> (its metadata has not arrived, or names an obstacle), <c>ready</c>, <c>draining</c>, <c>suspect</c> (it did not answer lately),

@@ -1,6 +1,8 @@
+using System.Collections.Concurrent;
 using Pico.Gossip;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 
 namespace Pico.Server.Cluster.Members;
 
@@ -32,6 +34,9 @@ internal sealed class PeerNode(Member member)
 
     /// <summary>How many of its values in the gossip are routes to single agents.</summary>
     public int AgentRoutes { get; internal set; }
+
+    /// <summary>The <c>clients</c> of its records, by the endpoints of which it has a customer's tunnel. Each is a value in the gossip.</summary>
+    public ConcurrentDictionary<string, ClientHashes> Clients { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The link by which streams are opened there.</summary>
     public required PeerLink Link { get; init; }

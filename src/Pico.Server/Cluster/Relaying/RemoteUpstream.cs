@@ -70,6 +70,11 @@ internal sealed class RemoteUpstream(PeerNode peer, string endpointId, ulong age
     }
 
     /// <inheritdoc/>
+    /// <remarks>A node takes its list back after its route. That ends none of the streams that are still open there.</remarks>
+    public override bool NodeLists(string account) =>
+        Peer.Clients.TryGetValue(EndpointId, out var clients) ? clients.Admit(account) : (Traits & UpstreamTraits.TellsClients) == 0 || IsWithdrawn;
+
+    /// <inheritdoc/>
     public override bool TryTake() => IsPreferred && base.TryTake();
 
     /// <inheritdoc/>

@@ -10,6 +10,7 @@ namespace Pico.Server.Cluster.Relaying;
 /// <summary>
 /// Makes a changed record or PicoEndpoint of this node hold for the streams that other nodes relay to it, also if those nodes have not read the change.
 /// A relayed stream tells nothing of its client, so the other node gets the rule (<see cref="RelayedRule"/>, one in each line) and judges by it.
+/// Notices are for the streams that are open. For later ones, the rule is part of this node's routes in the gossip.
 /// </summary>
 internal sealed partial class RuleNotices
 {
@@ -31,7 +32,7 @@ internal sealed partial class RuleNotices
     public RuleNotices(OpenStreams streams, PeerDirectory peers, TimeProvider time, ILogger<RuleNotices> logger)
     {
         (_streams, _peers, _time, _logger) = (streams, peers, time, logger);
-        streams.Reviewed += ids => _ = SendAsync([.. ids]);
+        streams.Reviewed += ids => _ = SendAsync([.. ids]).LogFaultAsync(logger, "sending changed access rules to other nodes");
     }
 
     /// <summary>Takes the notice that another node sends on <paramref name="stream"/>.</summary>
@@ -44,7 +45,7 @@ internal sealed partial class RuleNotices
     private static IEnumerable<string> Notices(IEnumerable<RelayedRule> rules)
     {
         var notice = new StringBuilder();
-        foreach (var line in rules.Select(LineOf))
+        foreach (var line in rules.Select(rule => rule.ToLine(PeerQuestion.MaxQuestion)))
         {
             if (notice.Length + line.Length > PeerQuestion.MaxQuestion)
             {
@@ -57,9 +58,6 @@ internal sealed partial class RuleNotices
 
         yield return notice.ToString();
     }
-
-    // A list of clients that fits no notice must not cost the rest of the rule. The other node then judges by its own list alone.
-    private static string LineOf(RelayedRule rule) => $"{rule}\n" is { Length: <= PeerQuestion.MaxQuestion } line ? line : $"{rule with { Clients = null }}\n";
 
     private async Task SendAsync(string[] endpointIds)
     {

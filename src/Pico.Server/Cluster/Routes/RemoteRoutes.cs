@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Relaying;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Cluster.Routes;
@@ -11,7 +12,7 @@ namespace Pico.Server.Cluster.Routes;
 /// What other nodes have, in the route table. Called by the gossip's thread only, but for <see cref="Sort"/>. What concerns all routes of a node looks at every endpoint there is,
 /// which is rare, and costs no memory for each.
 /// </summary>
-internal sealed partial class RemoteRoutes(RouteTable routes, TimeProvider time, ILogger<RemoteRoutes> logger)
+internal sealed partial class RemoteRoutes(RouteTable routes, OpenStreams streams, TimeProvider time, ILogger<RemoteRoutes> logger)
 {
     /// <summary>A node has upstreams of an endpoint, or another number of them.</summary>
     public void Set(PeerNode peer, ReadOnlySpan<byte> key, RouteValue route)
@@ -53,6 +54,17 @@ internal sealed partial class RemoteRoutes(RouteTable routes, TimeProvider time,
         routes.Withdraw(upstream);
         if (agent != 0)
             peer.AgentRoutes--;
+    }
+
+    /// <summary>A node's record of an endpoint has other <paramref name="clients"/>; null if it has none, or if the node has lost its last tunnel.</summary>
+    public void SetClients(PeerNode peer, string endpointId, ClientHashes? clients)
+    {
+        if (clients is null)
+            peer.Clients.TryRemove(endpointId, out _);
+        else
+            peer.Clients[endpointId] = clients;
+        // The gossip must not wait for thousands of aborts.
+        ThreadPool.UnsafeQueueUserWorkItem(streams.ReviewClients, endpointId, preferLocal: false);
     }
 
     /// <summary>A node is gone.</summary>

@@ -1,12 +1,13 @@
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Cluster.Routes;
 
-/// <summary>Announces this node's routes whenever they change.</summary>
-internal sealed partial class RoutePublisher(RouteTable routes, ILogger<RoutePublisher> logger)
+/// <summary>Announces this node's routes, and the <c>clients</c> of their records, whenever they change.</summary>
+internal sealed partial class RoutePublisher(RouteTable routes, OpenStreams streams, ILogger<RoutePublisher> logger)
 {
     private readonly Lock _publishing = new(); // whoever publishes last has looked last
     private readonly Dictionary<string, Dictionary<string, RouteValue>> _ofAgents = []; // by endpoint, then by the gossip's key; under _publishing
@@ -39,7 +40,7 @@ internal sealed partial class RoutePublisher(RouteTable routes, ILogger<RoutePub
         }
     }
 
-    // Publish additions before removals, so that other nodes always have a route.
+    // Publish additions before removals, so that other nodes always have a route, and no route without its clients.
     private void Publish(GossipNode gossip, string endpointId)
     {
         var all = routes.TryGet(endpointId, out var endpoint) ? endpoint.Upstreams : [];
@@ -49,8 +50,11 @@ internal sealed partial class RoutePublisher(RouteTable routes, ILogger<RoutePub
         _ofAgents.Remove(endpointId, out var former);
         if (agents is not null)
             _ofAgents[endpointId] = agents;
+        var clients = HasCustomer(here) && streams.ClientsOf(endpointId) is { Count: > 0 } items ? ClientHashes.Of(items) : null;
         try
         {
+            if (clients is not null)
+                gossip.Set(ClientsKey.Of(endpointId), clients.Value);
             foreach (var (key, route) in agents?.Except(former ?? []) ?? [])
                 gossip.Set(key, route.Encode());
             if (here.IsEmpty)
@@ -62,7 +66,20 @@ internal sealed partial class RoutePublisher(RouteTable routes, ILogger<RoutePub
         {
             foreach (var key in former?.Keys.Where(key => agents?.ContainsKey(key) != true) ?? [])
                 gossip.Remove(key);
+            if (clients is null && streams.AdmitsAccounts)
+                gossip.Remove(ClientsKey.Of(endpointId));
         }
+    }
+
+    private static bool HasCustomer(ReadOnlySpan<Upstream> here)
+    {
+        foreach (var upstream in here)
+        {
+            if (upstream.LeadsToCustomer)
+                return true;
+        }
+
+        return false;
     }
 
     // A session stays with its agent. A destination that one agent has refused is worth a try at another, but not by another way to the same.
@@ -98,6 +115,8 @@ internal sealed partial class RoutePublisher(RouteTable routes, ILogger<RoutePub
         }
 
         traits |= ofAny & UpstreamTraits.Announced;
+        if (streams.AdmitsAccounts && traits.HasFlag(UpstreamTraits.OfCustomer))
+            traits |= UpstreamTraits.TellsClients;
         return new RouteValue(upstreams[0].Protocol, upstreams.Length, withdrawals, traits) { Policy = routes.Policies.Merge(upstreams) };
     }
 

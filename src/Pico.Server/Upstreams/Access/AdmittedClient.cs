@@ -36,8 +36,28 @@ internal readonly record struct AdmittedClient(IPAddress? Address, VerifiedToken
     /// <summary>True for a ServiceAccount, which only <see cref="UpstreamTraits.OfCustomer"/> upstreams may serve.</summary>
     public bool IsAccount => Token is { IsClientAccount: true };
 
+    /// <summary>Its ServiceAccount as <c>namespace/name</c>; null unless it <see cref="IsAccount"/>.</summary>
+    public string? Account => IsAccount ? Token!.Account : null;
+
     /// <summary>False if the client is a ServiceAccount that must not learn of <paramref name="endpoint"/>, since none of its agents may serve it.</summary>
-    public bool MayKnow(EndpointUpstreams endpoint) => !IsAccount || (Token!.Endpoints.Name(endpoint.EndpointId) && !endpoint.HasOnlyOtherAgents);
+    public bool MayKnow(EndpointUpstreams endpoint) =>
+        !IsAccount || (Token!.Endpoints.Name(endpoint.EndpointId) && !endpoint.HasOnlyOtherAgents && !IsUnlistedByTunnelNodes(endpoint));
+
+    /// <summary>True if the client is a ServiceAccount, and each node with a tunnel of the customer refuses it by its own record.</summary>
+    public bool IsUnlistedByTunnelNodes(EndpointUpstreams endpoint)
+    {
+        if (Account is not { } account)
+            return false;
+        var hasCustomer = false;
+        foreach (var upstream in endpoint.Upstreams)
+        {
+            if (upstream.LeadsToCustomer && upstream.NodeLists(account))
+                return false;
+            hasCustomer |= upstream.LeadsToCustomer;
+        }
+
+        return hasCustomer;
+    }
 
     /// <summary>What <paramref name="rule"/> and the endpoint's privacy have against this client. Allocates nothing.</summary>
     public AccessRefusal FindRefusal(ReadOnlySpan<char> endpointId, AccessRule rule, bool isPrivate)

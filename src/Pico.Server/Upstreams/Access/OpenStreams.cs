@@ -14,6 +14,7 @@ namespace Pico.Server.Upstreams.Access;
 /// Ends what is open to an endpoint when its permission is withdrawn: TCP connections, WebSockets, running responses, and streams that other nodes relay.
 /// <code>
 ///   a record or a PicoEndpoint changes ─▶ new terms for that endpoint ─▶ each of its watches judges its stream again
+///   another node gossips other clients ────────────────────────────────▶ the watches of that endpoint do
 ///   a client's token is revoked ───────────────────────────────────────▶ all watches do
 ///   a token with the claim pico.cutOff expires ────────────────────────▶ its own watches do
 /// </code>
@@ -42,6 +43,12 @@ internal sealed partial class OpenStreams
 
     /// <summary>False on a node without records, PicoEndpoints or revoked clients. There only a token can ask for a watch.</summary>
     public bool IsEnabled => _routes.Policies.HasDeclarations || _clients.CanWithdraw;
+
+    /// <summary>True if a ServiceAccount can be a client of this node.</summary>
+    public bool AdmitsAccounts => _accountLists is not null;
+
+    /// <summary>The <c>clients</c> of this node's record of <paramref name="endpointId"/>; null unless it <see cref="AdmitsAccounts"/>.</summary>
+    public IReadOnlyList<string>? ClientsOf(string endpointId) => _accountLists?.List.ClientsOf(endpointId);
 
     /// <summary>True if a stream that was admitted with <paramref name="token"/>, or without any, can lose its permission.</summary>
     public bool NeedsWatch(VerifiedToken? token) => IsEnabled || token is { CutOffAt: not null };
@@ -78,13 +85,20 @@ internal sealed partial class OpenStreams
         {
             if (!_endpoints.TryGetValue(id, out var endpoint))
                 continue;
-            Renew(endpoint);
+            TryRenew(endpoint);
             judged += Review(endpoint, static watch => watch.Review());
         }
 
         if (judged > 0)
             LogJudged(_logger, judged, endpointIds.Count);
         Reviewed?.Invoke(endpointIds);
+    }
+
+    /// <summary>Another node's record of <paramref name="endpointId"/> has other clients. Never throws.</summary>
+    public void ReviewClients(string endpointId)
+    {
+        if (_endpoints.TryGetValue(endpointId, out var endpoint))
+            Review(endpoint, static watch => watch.Client is { IsAccount: true } ? watch.Review() : null);
     }
 
     /// <summary>Judges this node's clients whose streams pass the node <paramref name="nodeId"/> by that node's <paramref name="rule"/>.</summary>
@@ -101,7 +115,7 @@ internal sealed partial class OpenStreams
     {
         if (!_endpoints.TryGetValue(endpointId, out var endpoint))
             return [];
-        var clients = _accountLists is not null && endpoint.Terms.Entry is not null ? string.Join(',', _accountLists.List.ClientsOf(endpointId)) : null;
+        var clients = endpoint.Terms.Entry is not null && ClientsOf(endpointId) is { } items ? string.Join(',', items) : null;
         return from watch in endpoint.Snapshot()
                let upstream = watch.Upstream
                where watch.RelayedFor is not null && upstream is not null
@@ -118,6 +132,15 @@ internal sealed partial class OpenStreams
             return Withdrawal.Revoked;
         return token.CutOffAt is { } end && _time.GetUtcNow() >= end ? Withdrawal.CutOff : null;
     }
+
+    /// <summary>
+    /// Why a stream that another node has just accepted must not begin; null if it may. A narrower rule replaces that node's route.
+    /// If that happened while the stream was opened, the node's notice has not found the stream.
+    /// </summary>
+    public Withdrawal? FindLateWithdrawal(AdmittedClient client, Upstream upstream) =>
+        upstream is { IsWithdrawn: true, Proximity: not Proximity.Here } && _routes.TryGet(upstream.EndpointId, out var endpoint) && endpoint.Policy is var now
+            ? Withdrawal.Of(client.FindRefusal(upstream.EndpointId, now.Access, now.IsPrivate))
+            : null;
 
     /// <summary>What this node's records and PicoEndpoints say of <paramref name="endpointId"/> now.</summary>
     public StreamTerms TermsOf(string endpointId) => _routes.Policies.TermsOf(endpointId);
@@ -167,6 +190,18 @@ internal sealed partial class OpenStreams
         {
             if (endpoint.Watches.Remove(watch) && endpoint.Watches.Count == 0)
                 endpoint.IsDropped = _endpoints.TryRemove(endpoint.Id, out _);
+        }
+    }
+
+    private void TryRenew(WatchedEndpoint endpoint)
+    {
+        try
+        {
+            Renew(endpoint);
+        }
+        catch (Exception exception)
+        {
+            AuthLog.NotEnded(_logger, exception); // the other endpoints of this change must still be judged
         }
     }
 

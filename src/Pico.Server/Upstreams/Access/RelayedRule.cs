@@ -11,9 +11,13 @@ namespace Pico.Server.Upstreams.Access;
 internal sealed record RelayedRule(string EndpointId, AccessRule Access, bool IsPrivate)
 {
     private const string ClientsWord = "clients=";
+    private const string HashesWord = "client-hashes=";
 
     /// <summary>The <c>clients</c> of its record, with commas between them; null if the rule says nothing of ServiceAccounts.</summary>
     public string? Clients { get; init; }
+
+    /// <summary>The same, for a list that is too long for a notice; else null.</summary>
+    public ClientHashes? Hashes { get; init; }
 
     /// <summary>Reads what <see cref="ToString"/> wrote. Further words are for later versions.</summary>
     public static bool TryParse(string line, [NotNullWhen(true)] out RelayedRule? rule)
@@ -24,19 +28,26 @@ internal sealed record RelayedRule(string EndpointId, AccessRule Access, bool Is
         var access = AccessRule.OfPort;
         if (written != "-" && !AccessRule.TryParse(written, out access))
             return false;
-        var clients = words.Skip(3).FirstOrDefault(word => word.StartsWith(ClientsWord, StringComparison.Ordinal));
-        rule = new(id, access, words[1] == "private") { Clients = clients?[ClientsWord.Length..] };
+        rule = new(id, access, words[1] == "private") { Clients = ValueOf(ClientsWord), Hashes = ClientHashes.Parse(ValueOf(HashesWord)) };
         return true;
+
+        string? ValueOf(string name) => words.Skip(3).FirstOrDefault(word => word.StartsWith(name, StringComparison.Ordinal))?[name.Length..];
     }
 
     /// <summary>What it has against <paramref name="client"/>.</summary>
     public AccessRefusal FindRefusal(AdmittedClient client) =>
-        client.IsAccount && Clients is not null && !CustomerClients.Admit(Clients.Split(','), client.Token!.Account)
-            ? AccessRefusal.Unlisted
-            : client.FindRefusal(EndpointId, Access, IsPrivate);
+        client.Account is { } account && !Lists(account) ? AccessRefusal.Unlisted : client.FindRefusal(EndpointId, Access, IsPrivate);
+
+    /// <summary>The rule as a line of at most <paramref name="maxLength"/> characters. Nodes before 0.5.0 ignore the hashes of a long list.</summary>
+    public string ToLine(int maxLength) => $"{this}\n" is var line && (line.Length <= maxLength || Clients is null)
+        ? line
+        : $"{this with { Clients = null, Hashes = ClientHashes.Of(Clients!.Split(',')) }}\n";
 
     /// <summary>One line, such as <c>acme-db private 10.0.0.0/8 clients=jobs/acme-sync</c>.</summary>
     public override string ToString() =>
         $"{EndpointId} {(IsPrivate ? "private" : "public")} {(Access.Restricts ? Access.ToString() : "-")}"
-        + (Clients is null ? "" : $" {ClientsWord}{Clients}");
+        + (Clients is null ? "" : $" {ClientsWord}{Clients}")
+        + (Hashes is null ? "" : $" {HashesWord}{Hashes}");
+
+    private bool Lists(string account) => Clients is not null ? CustomerClients.Admit(Clients.Split(','), account) : Hashes?.Admit(account) != false;
 }

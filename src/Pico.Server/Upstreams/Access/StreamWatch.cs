@@ -54,6 +54,8 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
                     return false;
             }
 
+            if (upstream is not null && Client is { } client && EndFor(streams.FindLateWithdrawal(client, upstream)) is not null)
+                return false;
             WaitForCutOff(Client?.Token?.CutOffAt);
             return !_isOver;
         }
@@ -66,7 +68,7 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
             (_isActive, _upstream) = (false, null);
     }
 
-    /// <summary>Ends the user, once, if this node's own lists refuse it now. Gives the reason if it did.</summary>
+    /// <summary>Ends the user, once, if this node's own lists, or the gossiped clients of its tunnel's node, refuse it now. Gives the reason if it did.</summary>
     public Withdrawal? Review()
     {
         lock (_lock)
@@ -131,7 +133,8 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
             return Withdrawal.OtherAgent;
         var terms = _endpoint!.Terms;
         var (ofTerms, isPrivate) = _upstream is { } upstream ? (terms.FindWithdrawal(upstream), terms.IsPrivate(upstream)) : (terms.Closure, false);
-        return ofTerms ?? Withdrawal.Of(Client?.FindRefusal(_endpoint.Id, terms.Rule, isPrivate));
+        var isUnlistedThere = Client?.Account is { } account && _upstream?.NodeLists(account) == false;
+        return ofTerms ?? Withdrawal.Of(isUnlistedThere ? AccessRefusal.Unlisted : Client?.FindRefusal(_endpoint.Id, terms.Rule, isPrivate));
     }
 
     private Withdrawal? EndFor(Withdrawal? withdrawal)
