@@ -104,6 +104,7 @@ internal sealed class RemoteUpstream(PeerNode peer, string endpointId, ulong age
             ClientAddress = client?.Address,
             Destination = client?.Destination,
             Subject = client?.Subject,
+            CarriesRequests = client is { CarriesRequests: true },
             Trace = trace,
             AgentKey = agentKey,
             OnlyOfCustomer = LeadsToCustomer,

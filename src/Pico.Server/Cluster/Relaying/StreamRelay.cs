@@ -117,7 +117,7 @@ internal sealed partial class StreamRelay(
         // Not disposed of: the callback may come at any time, and there is no timer in it.
         var lostInterest = new CancellationTokenSource();
         asked.OnBroken(static s => ((CancellationTokenSource)s!).Cancel(), lostInterest);
-        var client = new StreamClient(open.ClientAddress, open.Destination, open.Subject);
+        var client = new StreamClient(open.ClientAddress, open.Destination, open.Subject, open.CarriesRequests);
         return connector.ConnectHereAsync(endpoint, client, lostInterest.Token, open.AgentKey, open.OnlyOfCustomer); // 2
     }
 
