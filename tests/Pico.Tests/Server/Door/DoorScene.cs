@@ -71,14 +71,17 @@ internal sealed class DoorScene : IAsyncDisposable
     }
 
     /// <summary>Adds a customer with the <paramref name="entry"/> <c>net</c>. Its agent has <paramref name="address"/> for it, by default a proxy.</summary>
-    public async Task AddCustomerAsync(string name, string entry = "{name: net}", string? address = null)
+    public async Task AddCustomerAsync(string name, string entry = "{name: net}", string? address = null, string[]? clients = null)
     {
+        var secret = Customers.Add(name, entry);
+        if (clients is not null)
+            Customers.Change(name, record => record with { Clients = clients });
         _agents.Add(new(new AgentOptions
         {
             Endpoints = EndpointSpecParser.Parse([$"{name}-net/{address ?? $"proxy://?allow={Service}"}"], []),
             Servers = [new($"ws://{TunnelNode.Server.UpstreamAddress}")],
             Connections = 1,
-            Token = Customers.Add(name, entry),
+            Token = secret,
             ConnectionLog = _folder.File($"{name}.log"),
             GracePeriod = TimeSpan.FromSeconds(1),
         }));

@@ -237,11 +237,8 @@ public sealed class ServiceAccountClientTests : IAsyncDisposable
         }
     }
 
-    private async Task AddCustomerAsync(string name, string address, string client, string entry = "{name: net}")
-    {
-        await _scene.AddCustomerAsync(name, entry, address);
-        _scene.Customers.Change(name, record => record with { Clients = [client] });
-    }
+    private Task AddCustomerAsync(string name, string address, string client, string entry = "{name: net}") =>
+        _scene.AddCustomerAsync(name, entry, address, [client]);
 
     private void StartAgent(string endpoint, string token) => _owned.Add(new RunningAgent(new AgentOptions
     {
