@@ -68,7 +68,7 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
             (_isActive, _upstream) = (false, null);
     }
 
-    /// <summary>Ends the user, once, if this node's own lists, or the gossiped clients of its tunnel's node, refuse it now. Gives the reason if it did.</summary>
+    /// <summary>Ends the user, once, if this node's lists, or the clients of its tunnel's node, refuse it now. Gives the reason if it did.</summary>
     public Withdrawal? Review()
     {
         lock (_lock)
