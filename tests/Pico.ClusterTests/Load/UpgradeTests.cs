@@ -14,13 +14,14 @@ public sealed class UpgradeTests(PicoRelease pico)
     private const string Second = "76efb38";
     private const string Third = "072ad27";
     private const string Fourth = "28da831";
+    private const string Fifth = "6d46d44";
     private const string Remote = "customer";
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
     private static readonly string[] KeyValues = ["auth.agents.keysSecret=customer-keys", "auth.agents.publicKeyEntries={pico.pub}"];
 
     /// <summary>At a rate that a whole cluster on two cores can bear. <c>make test-images</c> makes this release's images too.</summary>
     [Fact]
-    public Task LastRelease_UpgradedAndRolledBackAtALowRate_KeepsEveryResourceAndRequest() => UpgradeAndRollBackAsync(Fourth, requestsPerSecond: 3);
+    public Task LastRelease_UpgradedAndRolledBackAtALowRate_KeepsEveryResourceAndRequest() => UpgradeAndRollBackAsync(Fifth, requestsPerSecond: 3);
 
     [Theory]
     [Trait(UnderLoad.Trait, UnderLoad.Runs)]
@@ -28,6 +29,7 @@ public sealed class UpgradeTests(PicoRelease pico)
     [InlineData(Second)]
     [InlineData(Third)]
     [InlineData(Fourth)]
+    [InlineData(Fifth)]
     public Task Release_UpgradedAndRolledBackUnderLoad_KeepsEveryResourceAndRequest(string released) =>
         UpgradeAndRollBackAsync(released, requestsPerSecond: 30);
 
@@ -50,6 +52,7 @@ public sealed class UpgradeTests(PicoRelease pico)
             if (released is not (First or Second))
                 ways.Add(("acme-web", await ConnectByRecordAsync(scene, released)));
             await UntilIdIsHeldAsync(scene, released);
+            await UntilAccountIsAdmittedAsync(scene, released);
             await using var client = await LoadClient.StartAsync(scene, PicoRelease.Namespace);
             var stored = await StoredAsync(scene);
 
@@ -77,6 +80,7 @@ public sealed class UpgradeTests(PicoRelease pico)
                 await scene.Kubectl.RunAsync("wait", "picoendpoints", "--all", "--for=condition=Ready", "--timeout=60s", "--namespace", scene.Name);
                 Assert.Equal(stored, await StoredAsync(scene));
                 await UntilIdIsHeldAsync(scene, released);
+                await UntilAccountIsAdmittedAsync(scene, released);
             }
         }
         finally
@@ -149,6 +153,7 @@ public sealed class UpgradeTests(PicoRelease pico)
     private static async Task<string> ConnectByRecordAsync(TestNamespace scene, string released)
     {
         var secret = CustomerSecret.Create();
+        var clients = HasClients(released) ? $"clients: [{scene.Name}/default]" : "";
         await scene.Kubectl.ApplyAsync(PicoRelease.Namespace, $$"""
             apiVersion: pico.dev/v1alpha1
             kind: PicoCustomer
@@ -156,6 +161,7 @@ public sealed class UpgradeTests(PicoRelease pico)
             spec:
               credentials: [{sha256: "{{CustomerSecret.Hash(secret)}}", expires: "2099-01-31T18:00:00Z"}]
               endpoints: [{name: web, port: 80, public: true, hostHeader: web, maxStreams: 500}, {name: net, protocol: TCP}]
+              {{clients}}
             """);
         return await StartAgentAsync(scene, released, "acme-web", secret);
     }
@@ -167,6 +173,23 @@ public sealed class UpgradeTests(PicoRelease pico)
             return;
         await scene.Kubectl.UntilAsync("the record holds acme-net", PicoRelease.Namespace, "pcu/acme", Patience, (JsonNode record) =>
             record["status"]?["heldIds"] is JsonArray held && held.Any(id => (string?)id == "acme-net"));
+    }
+
+    // From 0.4.0 on, a record lists the ServiceAccounts that may reach its customer.
+    private static bool HasClients(string released) => released is not (First or Second or Third or Fourth);
+
+    private static async Task UntilAccountIsAdmittedAsync(TestNamespace scene, string released)
+    {
+        if (!HasClients(released))
+            return;
+        var token = await scene.Kubectl.RunAsync("create", "token", "default", "--namespace", scene.Name, "--audience", "pico-clients.pico.pico");
+        await Poll.UntilAsync("the door admits the account that the record lists", Patience, async _ =>
+        {
+            // Each try has its own way to the door, since a port-forward ends when it loses a connection.
+            await using var door = await PodPort.ForwardAsync(scene.Kubectl, PicoRelease.Namespace, "service/pico-proxy", 8000);
+            string[] proxy = ["--noproxy", "", "--proxy", door.Address.Authority, "--proxy-user", $"acme-web:{token.Trim()}"];
+            return (await Command.RunAsync(Tool.Curl, [.. proxy, "--silent", "--fail", "--max-time", "20", "http://web/"])).ExitCode == 0;
+        });
     }
 
     private static async Task<string> StartAgentAsync(TestNamespace scene, string released, string id, string token)

@@ -126,6 +126,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     [Theory]
     [InlineData(ReleasedPrograms.Third)]
     [InlineData(ReleasedPrograms.Fourth)]
+    [InlineData(ReleasedPrograms.Fifth)]
     public async Task Agent_OfARelease_IsAskedStoppedAndUpgraded_AndItsLimitsStay(string release)
     {
         const string Installed = "/etc/pico-agent/acme.yaml";

@@ -3,7 +3,7 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Released;
 
-/// <summary>No release opens a new tunnel in place of a resume, or asks for that. With one of them, the agent hears "unknown tunnel" and dials again.</summary>
+/// <summary>From 0.4.0 on, a server opens a new tunnel in place of a resume. With an earlier release, the agent hears "unknown tunnel" and dials again.</summary>
 [Slow(OnlyWaits = true)]
 public sealed class MixedRestartTests
 {
@@ -12,6 +12,8 @@ public sealed class MixedRestartTests
     [Theory(Timeout = 900_000)]
     [InlineData(ReleasedPrograms.Fourth, true)]
     [InlineData(ReleasedPrograms.Fourth, false)]
+    [InlineData(ReleasedPrograms.Fifth, true)]
+    [InlineData(ReleasedPrograms.Fifth, false)]
     public async Task Server_ThatIsKilledAndStarted_GetsBothTunnelsBack_WithARelease(string release, bool isServerOld)
     {
         var old = await ReleasedPrograms.GetAsync(release);
@@ -26,7 +28,8 @@ public sealed class MixedRestartTests
         await server.RestartAsync();
 
         await WaitForBothAsync(server);
-        await agent.Process.WaitForLogAsync("No tunnel: it cannot be resumed");
+        if (release == ReleasedPrograms.Fourth)
+            await agent.Process.WaitForLogAsync("No tunnel: it cannot be resumed");
         await using var forward = await ForwardProcess.StartAsync(server.Proxy, "tcp", old);
         await using var connection = await RawConnection.ConnectAsync(new Uri($"tcp://127.0.0.1:{forward.Port}"));
         await connection.SendAsync("back");

@@ -21,10 +21,13 @@ internal static class ReleasedPrograms
     /// <summary>The commit of the fourth release, 0.3.0.</summary>
     public const string Fourth = "28da831";
 
+    /// <summary>The commit of the fifth release, 0.4.0.</summary>
+    public const string Fifth = "6d46d44";
+
     private const int NotAvailable = 3;
 
     /// <summary>The commits of all releases.</summary>
-    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth];
+    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth];
 
     /// <summary>The same, as the rows of a theory.</summary>
     public static TheoryData<string> Releases => [.. All];

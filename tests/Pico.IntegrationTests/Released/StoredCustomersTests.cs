@@ -12,6 +12,7 @@ public sealed class StoredCustomersTests
     [Theory(Timeout = 900_000)]
     [InlineData(ReleasedPrograms.Third)]
     [InlineData(ReleasedPrograms.Fourth)]
+    [InlineData(ReleasedPrograms.Fifth)]
     public async Task Files_OfARelease_AdmitItsAgentAndTodays_AndRevokeAsBefore(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);
@@ -38,10 +39,12 @@ public sealed class StoredCustomersTests
         Assert.Equal("ok", await vendor.GetAsync(0, "globex-web"));
     }
 
-    [Fact(Timeout = 900_000)]
-    public async Task DoorKeyAndTokens_OfTheFourthRelease_OpenOnlyTheirEndpoint_AndKeepTheirCutOff()
+    [Theory(Timeout = 900_000)]
+    [InlineData(ReleasedPrograms.Fourth)]
+    [InlineData(ReleasedPrograms.Fifth)]
+    public async Task DoorKeyAndTokens_OfARelease_OpenOnlyTheirEndpoint_AndKeepTheirCutOff(string release)
     {
-        var old = await ReleasedPrograms.GetAsync(ReleasedPrograms.Fourth);
+        var old = await ReleasedPrograms.GetAsync(release);
         await using var web = await WebService.StartAsync(app => app.MapGet("/", () => "ok"));
         await using var vendor = new Vendor();
         (await PicoProgram.RunAsync(old, "token", ["key", "--out", vendor.Folder.Path, "--name", "clients"])).Succeeded();

@@ -43,6 +43,7 @@ public sealed class ReleasedNamesTests
     [InlineData("28da831", "agentOptions/install/options/if-wider")]
     [InlineData("28da831", "picoCustomer/v1alpha1/status.heldIds")]
     [InlineData("28da831", "resources/PicoCustomer/shortNames")]
+    [InlineData("6d46d44", "picoCustomer/v1alpha1/spec.clients")]
     public async Task Name_ThatIsRemoved_IsMissed(string release, string path)
     {
         var then = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(Folder, release + ".json"), TestContext.Current.CancellationToken));

@@ -1,0 +1,54 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Pico.IntegrationTests.Customers;
+using Pico.IntegrationTests.Fixtures;
+using Pico.Tests.Kubernetes;
+
+namespace Pico.IntegrationTests.Released;
+
+/// <summary>From 0.4.0 on, a record lists the ServiceAccounts that may reach its customer. Today's servers admit the same ones.</summary>
+[Slow(OnlyWaits = true)]
+public sealed class StoredClientsTests
+{
+    private const string Audience = "pico-clients.pico.pico";
+
+    [Fact(Timeout = 900_000)]
+    public async Task Clients_ThatTheFifthReleaseWrote_AloneReachTheirCustomer_ByTheDoorAndByItsForward()
+    {
+        var old = await ReleasedPrograms.GetAsync(ReleasedPrograms.Fifth);
+        using var cluster = new TokenIssuer("cluster");
+        var keys = JsonNode.Parse(TokenIssuer.Jwks(cluster))!.AsObject();
+        using var api = new FakeApiServer { Intercept = request => request.RequestUri!.AbsolutePath == "/openid/v1/jwks" ? FakeApiServer.Json(keys) : null };
+        await using var apiPort = await FakeApiPort.StartAsync(api);
+        await using var web = await WebService.StartAsync(app => app.MapGet("/", () => "ok"));
+        await using var vendor = new Vendor();
+        var kubeConfig = vendor.Folder.Write("kubeconfig", apiPort.KubeConfig);
+        await vendor.StartAsync(1, ["acme-web"], release: null, "--proxy.client-audience", Audience, "--kube-config", kubeConfig);
+        var node = vendor.Nodes[0];
+        string[] invitation =
+        [
+            "acme", $"web/127.0.0.1:{web.Port}", "--client", "jobs/sync", "--client", "reports/*",
+            "--server", $"wss://localhost:{node.Upstream.Port}", "--out", vendor.FileOf("acme"),
+        ];
+        vendor.Records["acme"] = (await PicoProgram.RunAsync(old, "invite", invitation)).Succeeded().Text;
+
+        vendor.Apply();
+        (await PicoProgram.RunAsync("check-customers", vendor.Folder.File("customers.yaml"))).Succeeded();
+        vendor.StartAgent(old, "--config", vendor.FileOf("acme"));
+
+        await vendor.UntilAsync("the listed account gets in", async _ => await AskAsync("jobs", "sync") == "200");
+        Assert.Equal("200", await AskAsync("reports", "monthly"));
+        Assert.Equal("407", await AskAsync("jobs", "other"));
+        Assert.Equal("407", await AskAsync("shop", "sync"));
+        var token = vendor.Folder.Write("token", cluster.MintForAccount("jobs", "sync", Audience));
+        await using var sidecar = await ForwardProcess.StartAsync(node.Proxy, "acme-web", old, "--token-file", token);
+        Assert.Equal("ok", (await Command.RunAsync(Tool.Curl, "--silent", "--noproxy", "*", $"http://127.0.0.1:{sidecar.Port}/")).Succeeded().Text);
+
+        async Task<string> AskAsync(string @namespace, string account)
+        {
+            var login = $"acme-web:{cluster.MintForAccount(@namespace, account, Audience)}";
+            string[] proxy = ["--noproxy", "", "--proxy", node.Proxy.Authority, "--proxy-user", login];
+            return (await Command.RunAsync(Tool.Curl, [.. proxy, "--silent", "--output", "/dev/null", "--write-out", "%{http_code}", "http://web/"])).Text;
+        }
+    }
+}
