@@ -76,7 +76,7 @@ jobs:
     steps:
       - if: matrix.container
         shell: sh
-        run: apk add bash
+        run: apk add bash jq
       - uses: actions/checkout@v7
       - if: ${{ !matrix.container }}
         uses: ./.github/actions/tools
@@ -88,6 +88,7 @@ jobs:
             dotnet publish "src/${program#*:}" --runtime "$RUNTIME" --output "$name" "-p:Version=$VERSION" -p:RestoreLockedMode=false
             rm -rf "$name"/*.{pdb,dbg,dSYM}
             for file in LICEN[CS]E* NOTICE*; do cp "$file" "$name"; done
+            release/notices "$name" "src/${program#*:}" "$RUNTIME"
             "$name/$name" version
             tar -czf "$name-$VERSION-$RUNTIME.tar.gz" -C "$name" .
           done
