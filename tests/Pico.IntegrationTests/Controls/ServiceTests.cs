@@ -88,7 +88,8 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         await RunAsync("./pico-agent install /etc/pico-agent/acme.yaml", exitCode: 1, "Nothing is installed");
         Assert.Equal(before, await RunAsync(AllFiles));
         WriteFile($"token: {_secret}");
-        await RunAsync("./pico-agent install acme.yaml");
+        await RunAsync("./pico-agent install acme.yaml", exitCode: 1, "/etc/pico-agent/acme.yaml is in the way");
+        await RunAsync("rm /etc/pico-agent/acme.yaml; ./pico-agent install acme.yaml");
 
         WriteFile($"token: {_secret}\n{taken}");
         await RunAsync("./pico-agent install acme.yaml", exitCode: 1, "cannot listen on");
