@@ -1,12 +1,12 @@
 # Everything a contributor does, by one word each. Needs the .NET SDK (global.json).
-# Each kind of test installs what it uses where it may, and names the command where it may not.
+# `make test` installs nothing. Each other kind of test installs what it uses where it may, and names the command where it may not.
 
 RID ?= linux-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,x64)
 CONFIGURATION ?= Release
 ARGS ?=
-# 1: the tests start the native programs that ship. These need a C compiler and minutes for their first build, and then start six times as fast.
+# 1: the fuller tests start the native programs that ship. These need a C compiler and minutes for their first build, and then start six times as fast.
 NATIVE ?= $(if $(and $(filter Linux,$(shell uname -s)),$(or $(shell command -v clang || command -v gcc),$(INSTALLS_COMPILER))),1,0)
-INSTALLS_COMPILER = $(and $(filter test test-slow test-cluster,$(MAKECMDGOALS)),$(filter 0,$(shell id -u)),$(shell command -v apt-get))
+INSTALLS_COMPILER = $(and $(filter test-full test-slow test-cluster,$(MAKECMDGOALS)),$(filter 0,$(shell id -u)),$(shell command -v apt-get))
 VERSION := $(shell sed -n 's:.*<Version>\(.*\)</Version>.*:\1:p' Directory.Build.props)
 ARCHITECTURES ?= x64 arm64
 
@@ -17,25 +17,31 @@ TOOLS := tools-quick tools-slow tools-cluster tools-bench tools-lint tools-relea
 export DOTNET_NOLOGO := 1
 export DOTNET_CLI_TELEMETRY_OPTOUT := 1
 
-.PHONY: run build build-quick lock $(TOOLS) test test-slow test-unit test-cluster benchmarks bench bench-distance bench-scale soak simulate
+.PHONY: run build build-basic build-quick lock $(TOOLS) test test-full test-slow test-unit test-cluster benchmarks bench bench-distance bench-scale soak simulate
 .PHONY: format lint publish publish-agent publish-server images test-images released-images release docs site pictures manifests
 
-## run: a server, an agent and a small service on this machine; Ctrl-C ends all of it
-# This build has its own folder, so that no other build takes its unchecked files as up to date.
+# `make run` and `make test` build without analyzers. That build has its own folder, so that no other build takes its unchecked files as up to date.
 # It fetches nothing for native code, so the lock files do not apply to it, in CI either.
-DEMO_BUILD := --artifacts-path artifacts/demo -p:RunAnalyzers=false -p:GenerateDocumentationFile=false -p:EnforceCodeStyleInBuild=false -p:NuGetAudit=false \
-	-p:PublishAot=false -p:IsAotCompatible=false -p:RuntimeIdentifiers= -p:UseAppHost=false \
+UNCHECKED := $(CURDIR)/artifacts/unchecked
+UNCHECKED_BUILD := --artifacts-path "$(UNCHECKED)" -p:RunAnalyzers=false -p:GenerateDocumentationFile=false -p:EnforceCodeStyleInBuild=false -p:NuGetAudit=false \
+	-p:PublishAot=false -p:IsAotCompatible=false -p:RuntimeIdentifiers= \
 	-p:RestorePackagesWithLockFile=false -p:RestoreLockedMode=false -p:NuGetLockFilePath=none
 # One short build gains nothing from optimising the compiler's own methods a second time, or from its collector for servers.
-DEMO_RUNTIME := DOTNET_TC_CallCountThreshold=0x400 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=0x4000000
+SHORT_BUILD := DOTNET_TC_CallCountThreshold=0x400 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=0x4000000
+
+## run: a server, an agent and a small service on this machine; Ctrl-C ends all of it
 run:
 	@echo "Building Pico …"
-	@$(DEMO_RUNTIME) $(DOTNET_BUILD) src/Pico.Cli --configuration Release $(DEMO_BUILD)
-	@exec dotnet artifacts/demo/bin/Pico.Cli/release/pico.dll demo $(ARGS)
+	@$(SHORT_BUILD) $(DOTNET_BUILD) src/Pico.Cli --configuration Release $(UNCHECKED_BUILD) -p:UseAppHost=false
+	@exec dotnet "$(UNCHECKED)/bin/Pico.Cli/release/pico.dll" demo $(ARGS)
 
 build:
 	@echo "Building everything …"
 	@$(DOTNET_BUILD) --configuration $(CONFIGURATION)
+
+build-basic:
+	@echo "Building Pico and its tests …"
+	@$(SHORT_BUILD) $(DOTNET_BUILD) tests/Pico.Tests --configuration $(CONFIGURATION) $(UNCHECKED_BUILD)
 
 build-quick:
 	@echo "Building the tests …"
@@ -51,8 +57,12 @@ $(TOOLS): tools-%:
 # run_tests PARTS: what could not be installed is said again at the end, since it explains the skipped tests
 run_tests = status=0; bash tests/run "$(1)" $(CONFIGURATION) $(ARGS) || status=$$?; cat artifacts/tools/lacking >&2; exit $$status
 
-## test: the tests that hold on a busy machine and need no Kubernetes cluster
-test: tools-quick build-quick
+## test: Pico.Tests without the slow ones; needs only the SDK and openssl. After `make build`, `make -o build-basic test UNCHECKED=` tests that build
+test: build-basic
+	@ArtifactsPath="$(UNCHECKED)" bash tests/run basic $(CONFIGURATION) $(ARGS)
+
+## test-full: these, and all other tests that hold on a busy machine and need no Kubernetes cluster: real clients, the chart, the gossip's simulation
+test-full: tools-quick build-quick
 	@$(call run_tests,quick)
 
 ## test-slow: real waits, ten at once; then load, browsers and allocations, one after the other. PARTS=waiting or PARTS=serial for one of the two
@@ -62,9 +72,8 @@ test-slow: tools-slow build
 
 ## test-unit: the quick loop; the faster namespaces of Pico.Tests, without fuzzing
 QUICK := Agent Configuration Promise Resilience Server.Limits Server.Observing Server.Upstreams Tunnel
-test-unit:
-	@$(DOTNET_BUILD) tests/Pico.Tests --configuration $(CONFIGURATION)
-	@PROJECTS=Pico.Tests bash tests/run quick $(CONFIGURATION) --filter-namespace Pico.Tests $(QUICK:%='Pico.Tests.%*') \
+test-unit: build-basic
+	@ArtifactsPath="$(UNCHECKED)" bash tests/run basic $(CONFIGURATION) --filter-namespace Pico.Tests $(QUICK:%='Pico.Tests.%*') \
 		--filter-not-class '*FuzzTests' --filter-not-trait 'Runs=*' $(ARGS)
 
 ## test-cluster: on the Kubernetes that KUBECONFIG names, else in K3s where Docker runs; needs the images of `make test-images`
@@ -72,9 +81,9 @@ test-cluster: tools-cluster build-quick
 	@$(call run_tests,cluster)
 
 ifeq ($(NATIVE),1)
-test test-slow test-cluster: publish
-test test-slow test-cluster: export PICO_TEST_BINARY ?= $(CURDIR)/artifacts/publish/server/pico
-test test-slow test-cluster: export PICO_TEST_AGENT_BINARY ?= $(CURDIR)/artifacts/publish/agent/pico-agent
+test-full test-slow test-cluster: publish
+test-full test-slow test-cluster: export PICO_TEST_BINARY ?= $(CURDIR)/artifacts/publish/server/pico
+test-full test-slow test-cluster: export PICO_TEST_AGENT_BINARY ?= $(CURDIR)/artifacts/publish/agent/pico-agent
 endif
 
 benchmarks:

@@ -23,13 +23,15 @@ jobs:
     container: {image: "debian:12", options: --privileged --init}
     timeout-minutes: 60
     steps:
-      - run: apt-get update && apt-get install --yes bzip2 curl git libicu72 make && git config --global --add safe.directory "$PWD"
+      - run: apt-get update && apt-get install --yes bzip2 curl git libicu72 make openssl && git config --global --add safe.directory "$PWD"
       - uses: actions/checkout@v7
       - uses: ./.github/actions/tools
+      # It comes first, to show that it needs none of the programs that the other tests install.
+      - run: env --unset CI make test
       # With the tools of a release, the programs under test hold OpenSSL, as those that ship do.
       - run: tests/tools release && make build lint site
       # With CI=true a skipped test fails the run. Here the tests of a release's files are skipped, since there is none.
-      - run: env --unset CI make test
+      - run: env --unset CI PROJECTS="Pico.IntegrationTests Pico.SimulationTests Pico.ClusterTests" make test-full
 
   # What Wine cannot show: certificate checks, client certificates, who may read the secret, and traffic by Windows's own TLS and TCP.
   windows:

@@ -13,10 +13,12 @@ public sealed partial class EventIdTests
 
         var ids = sources.SelectMany(f => Id().Matches(File.ReadAllText(f)).Select(m => (Id: m.Groups[1].Value, File: Path.GetFileName(f)))).ToList();
 
+        // So no way to write an ID escapes the pattern.
+        Assert.Equal(sources.Sum(f => File.ReadAllText(f).AsSpan().Count("[LoggerMessage(")), ids.Count);
         Assert.NotEmpty(ids);
         Assert.Empty(ids.GroupBy(i => i.Id).Where(g => g.Count() > 1).Select(g => $"{g.Key}: {string.Join(", ", g.Select(i => i.File))}"));
     }
 
-    [GeneratedRegex(@"LoggerMessage\(\s*(\d+),")]
+    [GeneratedRegex(@"LoggerMessage\(\s*(?:EventId = )?(\d+),")]
     private static partial Regex Id();
 }

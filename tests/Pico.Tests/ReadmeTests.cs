@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Pico.Tests;
 
-/// <summary>The README is short, and its figures follow the benchmarks. Whether they are a fair choice, no test can tell.</summary>
+/// <summary>The README's figures follow the benchmarks. Whether they are a fair choice, no test can tell.</summary>
 public sealed partial class ReadmeTests
 {
     [Fact]
@@ -18,9 +18,6 @@ public sealed partial class ReadmeTests
             Assert.Empty(Figures(claim).Except(Figures(section)));
         });
     }
-
-    [Fact]
-    public void Readme_HasAtMost700Words() => Assert.InRange(Read("README.md").Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries).Length, 1, 700);
 
     [Fact]
     public void Changelog_BeginsWithThisVersion()

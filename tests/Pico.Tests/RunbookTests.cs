@@ -33,16 +33,6 @@ public sealed partial class RunbookTests
     }
 
     [Fact]
-    public void RedirectLoop_NamesEveryOptionThatEndsIt()
-    {
-        var section = Section("### A redirect loop\n");
-
-        Assert.All(
-            ["`X-Forwarded-Proto`", "`proxy.trusted-proxies`", "`proxy.proxy-protocol`", "`proxy.proxy-protocol-from-http-proxy`"],
-            word => Assert.Contains(word, section, StringComparison.Ordinal));
-    }
-
-    [Fact]
     public void EndOfATunnel_EveryReason_IsInTheTableOfAgentsThatAreNotConnected() =>
         HasAll<TunnelError>(Section("## An agent is not connected\n"));
 

@@ -4,7 +4,7 @@ namespace Pico.Tests;
 
 /// <summary>
 /// Marks a test or a class that needs a quiet machine or real time: load, a browser, a real wait, or what the whole process allocates.
-/// <c>make test</c> leaves it out, and <c>make test-slow</c> runs such tests one after the other.
+/// <c>make test</c> and <c>make test-full</c> leave it out, and <c>make test-slow</c> runs such tests one after the other.
 /// </summary>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
 internal sealed class SlowAttribute : Attribute, ITraitAttribute

@@ -35,7 +35,7 @@ internal static class ReleasedPrograms
     /// <summary>The surroundings in which the programs of <paramref name="release"/> are started.</summary>
     public static async Task<Surroundings> GetAsync(string release)
     {
-        Assert.True(TestContext.Current.Test?.Traits.ContainsKey("Runs") != false, "make test builds no old release. Mark this test with [Slow].");
+        Assert.True(TestContext.Current.Test?.Traits.ContainsKey("Runs") != false, "make test-full builds no old release. Mark this test with [Slow].");
         var script = Path.Combine(Repository.Root, "tests", "released");
         var result = await new Command(Tool.Bash, script, release) { Timeout = TimeSpan.FromMinutes(12) }.RunAsync();
         if (result.ExitCode == NotAvailable)

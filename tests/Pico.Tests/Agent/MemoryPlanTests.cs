@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
 using Pico.Agent;
 using Pico.Agent.Dialing;
 using Pico.Agent.Forwarding;
@@ -12,13 +14,15 @@ public sealed class MemoryPlanTests
 {
     private const long MiB = 1024 * 1024;
 
-    /// <summary>The table in docs/sizing.md.</summary>
+    /// <summary>The table in docs/sizing.md: a limit in MiB, and the connections without and with TLS.</summary>
+    public static TheoryData<int, int, int> Table =>
+    [
+        .. Regex.Matches(File.ReadAllText(Path.Combine(Repository.Root, "docs", "sizing.md")), @"(?m)^\| (\d+) MiB[^|]*\| ([\d,]+) \| ([\d,]+) \|")
+            .Select(row => (Number(row.Groups[1]), Number(row.Groups[2]), Number(row.Groups[3]))),
+    ];
+
     [Theory]
-    [InlineData(32, 384, 64)]
-    [InlineData(64, 960, 160)]
-    [InlineData(128, 2112, 352)]
-    [InlineData(256, 4416, 736)]
-    [InlineData(512, 9984, 1664)]
+    [MemberData(nameof(Table))]
     public void Container_WithALimit_AdmitsWhatTheManualSays(int limit, int plain, int withTls)
     {
         static int Count(MemoryPlan plan, bool hasTls)
@@ -93,6 +97,8 @@ public sealed class MemoryPlanTests
         await agent.DisposeAsync();
         Assert.Equal(plan.Windows, pair.Client.FreeWindow);
     }
+
+    private static int Number(Group cell) => int.Parse(cell.ValueSpan, NumberStyles.AllowThousands, CultureInfo.InvariantCulture);
 
     // The runtime gives the heap three quarters.
     private static MemoryPlan OfContainer(int mebibytes) => new(mebibytes * MiB * 3 / 4, IsLimited: true);
