@@ -21,6 +21,9 @@ internal readonly record struct ExchangeFacts(RequestKind Request, ProxyError Fa
     /// <summary>The stream belongs to this client (<see cref="ClientStreams"/>).</summary>
     public bool IsOwn { get; init; }
 
+    /// <summary>It is a plain request at the door for a TCP endpoint. The stream stands for the connection that the client would have without Pico.</summary>
+    public bool IsPlainToTcp { get; init; }
+
     /// <summary>The request continues the login by which the service authenticates the stream.</summary>
     public bool IsInHandshake { get; init; }
 
@@ -35,6 +38,9 @@ internal readonly record struct ExchangeFacts(RequestKind Request, ProxyError Fa
 
     /// <summary>The client has closed its side long after its request, and the service was told (<see cref="Connections.ClientFin"/>).</summary>
     public bool HasClientLeft { get; init; }
+
+    /// <summary>Request and response have passed whole, whether or not the service keeps its connection.</summary>
+    public bool IsWhole { get; init; }
 
     /// <summary>Request and response have passed whole, nothing follows them, and the service keeps its connection.</summary>
     public bool IsStreamClean { get; init; }

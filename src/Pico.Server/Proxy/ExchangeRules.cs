@@ -64,19 +64,20 @@ internal static class ExchangeRules
     public static StreamFate FateOf(in ExchangeFacts facts)
     {
         if (facts.Fault != ProxyError.None)
-            return StreamFate.Close;
+            return facts is { IsPlainToTcp: true, IsUndelivered: true } ? StreamFate.Finish : StreamFate.Close;
         if (!facts.IsStreamClean || facts.HasClientLeft)
-            return facts.Offer == AuthenticationOffer.Step ? StreamFate.LoseHandshake : StreamFate.Close;
+            return facts.Offer == AuthenticationOffer.Step ? StreamFate.LoseHandshake : facts.IsWhole ? StreamFate.Finish : StreamFate.Close;
         if (facts.IsOwn || facts.Request.Authenticates || facts.Offer != AuthenticationOffer.None)
             return StreamFate.KeepForClient;
-        return facts.Request.IsLong ? StreamFate.Close : StreamFate.Share;
+        return !facts.Request.IsLong ? StreamFate.Share : facts.IsWhole ? StreamFate.Finish : StreamFate.Close;
     }
 
     /// <summary>How a try that is not repeated ends for the client. A service that stops because its client has left is not at fault.</summary>
     public static ExchangeOutcome Judge(in ExchangeFacts facts) => facts switch
     {
         { Fault: ProxyError.UpstreamUnreachable, HasClientLeft: true } => new(ProxyError.ClientGone),
-        { Fault: ProxyError.UpstreamUnreachable, HasAnswerBegun: false } => new(facts.Fault, ProblemCase.Unanswered, facts.IsInHandshake),
+        { Fault: ProxyError.UpstreamUnreachable, HasAnswerBegun: false } =>
+            new(facts.Fault, ProblemCase.Unanswered, PassesCloseOn: facts.IsInHandshake || facts is { IsPlainToTcp: true, IsReused: true }),
         { Fault: ProxyError.UpstreamTimeout, IsLineInTrouble: true } => new(facts.Fault, ProblemCase.LateLine),
         { Fault: ProxyError.UpstreamProtocolError, IsHeadTooLarge: true } => new(facts.Fault, ProblemCase.LargeHead),
         _ => new(facts.Fault),
@@ -92,13 +93,13 @@ internal static class ExchangeRules
 
     /// <summary>True if the client gets a closed connection instead of an error, so that it tries again.</summary>
     /// <param name="outcome">How its request has ended.</param>
-    /// <param name="isHttp1">It speaks HTTP/1.x. There it would take an error in the middle of a login for a wrong password.</param>
+    /// <param name="isHttp1">It speaks HTTP/1.x, so the connection carries only this request.</param>
     /// <param name="isEventSource">
     /// It asks for events, and has passed no HTTP proxy. Browsers reconnect after a network error, but not after a 502.
     /// An HTTP proxy would return 502 anyway, and mark this node as failing.
     /// </param>
     public static bool ClosesWithoutAnswer(in ExchangeOutcome outcome, bool isHttp1, bool isEventSource) =>
-        (outcome.IsHandshakeLost && isHttp1) || (isEventSource && RestartWait.Helps(outcome.Error));
+        (outcome.PassesCloseOn && isHttp1) || (isEventSource && RestartWait.Helps(outcome.Error));
 
     /// <summary>The decision of Pico's that has broken a client's stream; <see cref="EndCause.None"/> if there was none.</summary>
     /// <param name="permission">The stream's watch, if it has one.</param>
@@ -113,5 +114,8 @@ internal static class ExchangeRules
 /// <summary>How a request ends for its client.</summary>
 /// <param name="Error">What it is answered with; <see cref="ProxyError.None"/> if it has its response.</param>
 /// <param name="Case">How the error is worded.</param>
-/// <param name="IsHandshakeLost">The connection that the service was about to authenticate is gone.</param>
-internal readonly record struct ExchangeOutcome(ProxyError Error, ProblemCase Case = ProblemCase.Usual, bool IsHandshakeLost = false);
+/// <param name="PassesCloseOn">
+/// The service has closed a connection that was this client's, and the client should see just that. In the middle of a login it would take an error for a wrong
+/// password. After an earlier request, it decides by its own rules whether to try again.
+/// </param>
+internal readonly record struct ExchangeOutcome(ProxyError Error, ProblemCase Case = ProblemCase.Usual, bool PassesCloseOn = false);

@@ -47,14 +47,14 @@ internal sealed class ClientStreams : IDisposable
             var mayBeFrozen = entry.Upstream.IsSilent ? endpoint.Upstreams.Length > 1 : idle >= Upstream.SilentAfter && endpoint.HasOtherAgent(entry.Upstream);
             if ((mayBeFrozen || (onlyRecent && idle >= IdleStreams.RecentAge)) && !entry.IsInHandshake)
             {
-                _ = entry.Stream.DisposeAsync().AsTask(); // the client logs in again, at an agent that answers
+                entry.Upstream.Idle.Finish(entry.Stream); // the client logs in again, at an agent that answers
                 continue;
             }
 
             var error = entry.Upstream.BeginRequest();
             if (error != ProxyError.None)
             {
-                _ = entry.Stream.DisposeAsync().AsTask();
+                entry.Upstream.Idle.Finish(entry.Stream);
                 result = ConnectResult.Failed(error, $"The token of the agent of '{endpoint.EndpointId}' allows no more than there is just now.");
                 return true;
             }
@@ -78,6 +78,8 @@ internal sealed class ClientStreams : IDisposable
     {
         if (fate == StreamFate.Share)
             upstream.Idle.Return(stream, idleLifetime);
+        if (fate == StreamFate.Finish)
+            upstream.Idle.Finish(stream);
         if (fate is StreamFate.Close or StreamFate.LoseHandshake)
             stream.CloseAfterReading();
         if (fate is StreamFate.KeepForClient or StreamFate.LoseHandshake)
@@ -166,7 +168,7 @@ internal sealed class ClientStreams : IDisposable
         public void Close()
         {
             if (Upstream.Idle.TryRelease(Stream, out _))
-                _ = Stream.DisposeAsync().AsTask();
+                Upstream.Idle.Finish(Stream);
         }
     }
 }

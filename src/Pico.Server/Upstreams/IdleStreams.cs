@@ -28,6 +28,9 @@ internal sealed class IdleStreams(TimeProvider time)
     /// <summary>How often the streams are looked at.</summary>
     public static readonly TimeSpan TrimInterval = TimeSpan.FromSeconds(10);
 
+    /// <summary>How long a service has to answer the end of its connection with its own. A drain may have to wait for that.</summary>
+    public static readonly TimeSpan TimeToClose = TimeSpan.FromSeconds(2);
+
     private readonly Lock _access = new();
     private ITimer? _timer;        // under _access; there while a stream is, or was at the last look
     private Entry[] _entries = []; // under _access; the oldest first
@@ -46,7 +49,7 @@ internal sealed class IdleStreams(TimeProvider time)
         {
             if (IsUnused(stream))
                 return true;
-            Dispose(stream);
+            Finish(stream);
         }
 
         return false;
@@ -59,7 +62,7 @@ internal sealed class IdleStreams(TimeProvider time)
     public void Return(TunnelStream stream, TimeSpan lifetime)
     {
         if (stream.IsInputClosed || lifetime <= TimeSpan.Zero || stream.CreditHeldWhenIdle > MaxCredit || !TryPush(stream, lifetime))
-            Dispose(stream);
+            Finish(stream);
     }
 
     /// <summary>
@@ -78,7 +81,7 @@ internal sealed class IdleStreams(TimeProvider time)
             }
         }
 
-        Dispose(stream);
+        Finish(stream);
         return false;
     }
 
@@ -98,7 +101,7 @@ internal sealed class IdleStreams(TimeProvider time)
 
         if (idle < held.Lifetime && IsUnused(stream))
             return true;
-        Dispose(stream);
+        Finish(stream);
         return false;
     }
 
@@ -132,14 +135,27 @@ internal sealed class IdleStreams(TimeProvider time)
         }
 
         foreach (var stream in dropped ?? [])
-            Dispose(stream);
+            Finish(stream);
     }
 
-    /// <summary>Closes the streams that any client could rent.</summary>
+    /// <summary>Resets the streams that any client could rent. That frees their places at the agent at once, whatever their service does.</summary>
     public void Clear()
     {
         while (TryPop(StreamReuse.None, out var stream))
-            Dispose(stream);
+            stream.CloseAfterReading();
+    }
+
+    /// <summary>
+    /// Closes a stream that nobody reads or writes any more, so that its service sees a FIN. It is reset if the service does not close its side within
+    /// <see cref="TimeToClose"/>.
+    /// </summary>
+    public void Finish(TunnelStream stream)
+    {
+        stream.CompleteOutput();
+        if (stream.IsInputClosed)
+            stream.CloseAfterReading();
+        else
+            _ = AwaitEndAsync(stream);
     }
 
     /// <summary>Closes all, and from now on whatever is returned.</summary>
@@ -152,9 +168,10 @@ internal sealed class IdleStreams(TimeProvider time)
             (held, _held) = (_held?.Keys.ToArray() ?? [], null);
         }
 
-        Clear();
+        while (TryPop(StreamReuse.None, out var shared))
+            Finish(shared);
         foreach (var stream in held)
-            Dispose(stream);
+            Finish(stream);
         Rest();
     }
 
@@ -195,7 +212,7 @@ internal sealed class IdleStreams(TimeProvider time)
             }
         }
 
-        expired?.ForEach(Dispose);
+        expired?.ForEach(Finish);
         return stream is not null;
     }
 
@@ -243,8 +260,24 @@ internal sealed class IdleStreams(TimeProvider time)
         timer?.Dispose();
     }
 
-    // Nobody reads an idle stream, so the blocks of what a service has sent unasked can return to their pool.
-    private static void Dispose(TunnelStream stream) => stream.CloseAfterReading();
+    // What a service sends unasked is left unread, so the stream's window bounds it.
+    private async Task AwaitEndAsync(TunnelStream stream)
+    {
+        using var patience = new CancellationTokenSource(TimeToClose, time);
+        try
+        {
+            while (await stream.Input.ReadAsync(patience.Token) is { IsCompleted: false } read)
+                stream.Input.AdvanceTo(read.Buffer.Start, read.Buffer.End);
+        }
+        catch (Exception e) when (e is OperationCanceledException or StreamException)
+        {
+            // The service keeps its side open, or the stream has broken.
+        }
+        finally
+        {
+            stream.CloseAfterReading();
+        }
+    }
 
     private readonly record struct Entry(TunnelStream Stream, long Since, TimeSpan Lifetime);
 }

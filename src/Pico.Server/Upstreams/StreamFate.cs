@@ -3,8 +3,11 @@ namespace Pico.Server.Upstreams;
 /// <summary>Where a stream goes after its exchange.</summary>
 internal enum StreamFate : byte
 {
-    /// <summary>It is closed.</summary>
+    /// <summary>It is reset.</summary>
     Close,
+
+    /// <summary>It is closed in order, since nothing on it was cut.</summary>
+    Finish,
 
     /// <summary>It is idle, and may serve any client.</summary>
     Share,

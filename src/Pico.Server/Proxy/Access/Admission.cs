@@ -53,7 +53,7 @@ internal static class Admission
         return new(error, facts.Policy, counts ? facts.Endpoint : null, error == ProxyError.NoAvailableUpstreams ? offline.Find(facts.Name) : null)
         {
             Problem = facts.Rule.TakesBasic ? ProblemCase.AsksForPassword
-                : error == ProxyError.Unauthorized && facts.MayAskForLogin ? ProblemCase.AsksForLogin
+                : error == ProxyError.Unauthorized && facts.MayAskForLogin && !IsForPico(facts.Token) ? ProblemCase.AsksForLogin
                 : ProblemCase.Usual,
         };
     }
@@ -69,6 +69,9 @@ internal static class Admission
         var fits = facts.IsTcp == (facts.Protocol == EndpointProtocol.Tcp) || facts.Pass is { IsPlainRequest: true }; // 4
         return fits ? ProxyError.None : ProxyError.ProtocolMismatch;
     }
+
+    // Whatever else Authorization holds may be the service's own login, also a JWT of the same identity provider.
+    private static bool IsForPico(in TokenResult refused) => refused is { Holder: not null, Failure: not (TokenFailure.Issuer or TokenFailure.Audience) };
 
     private static bool PortNeedsToken(in AdmissionFacts facts) =>
         facts.PortNeedsToken && !(facts.PortAllowsPreflights && facts.Admitted.IsExemptBy(facts.Rule));

@@ -44,8 +44,8 @@ internal ref struct AdmissionFacts
     public DoorPass? Pass { get; set; }
 
     /// <summary>
-    /// The client seems to take the port for a proxy: it sends an absolute URL by HTTP/1.1 to a door with keys, and has neither <c>Authorization</c> nor a
-    /// header of Pico's. git, Java and browsers send their login only after a 407.
+    /// The client seems to take the port for a proxy: it sends an absolute URL by HTTP/1.1 to a door with keys, and has no header of Pico's.
+    /// git, Java, .NET and browsers send their login only after a 407.
     /// </summary>
     public bool MayAskForLogin { get; set; }
 

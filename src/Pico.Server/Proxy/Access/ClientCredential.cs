@@ -19,8 +19,8 @@ internal ref struct ClientCredential
     /// <summary>The header that is for Pico alone, so that a service can have an <c>Authorization</c> of its own.</summary>
     public const string HeaderName = "x-pico-authorization";
 
-    /// <summary>How many characters of a header's name <see cref="ShowsOtherWay"/> needs at most.</summary>
-    public const int TellingLength = 16;
+    /// <summary>How the names of Pico's own headers begin. A client that sends one does not mean to log in at the door.</summary>
+    public const string OwnPrefix = "x-pico-";
 
     private ReadOnlySpan<byte> _value;
     private bool _isOwn;
@@ -36,10 +36,6 @@ internal ref struct ClientCredential
 
     /// <summary>True if this value of <c>Proxy-Authorization</c> is meant for the door, and not for another proxy.</summary>
     public static bool IsDoorLogin(string? value) => ProxyLogin.Parse(value) is { HoldsJwt: true };
-
-    /// <summary>True if a header of this <paramref name="name"/> shows that the client does not mean to log in at the door.</summary>
-    public static bool ShowsOtherWay(ReadOnlySpan<char> name) =>
-        name.Equals("Authorization", StringComparison.OrdinalIgnoreCase) || name.StartsWith("x-pico-", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>If it is of the scheme Basic (RFC 7617), its password counts as a bearer token from now on. The user's name is ignored.</summary>
     public void TakePassword()

@@ -15,6 +15,9 @@ internal sealed record DoorPass(string EndpointId, VerifiedToken Token, string? 
     /// <summary>True if it belongs to one plain request with a login, and not to a connection.</summary>
     public bool IsPlainRequest => Destination is not null;
 
+    /// <summary>True for a connection of <c>forward</c>, where only one port leads to the endpoint. At the door, every host and port does.</summary>
+    public bool IsOfForward { get; init; }
+
     /// <summary>The limits that the token carries; null if it has none.</summary>
     public JobLimit? Limit { get; } = ClientAccess.LimitOf(Token);
 

@@ -9,6 +9,7 @@ using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
 using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.Forwarded;
+using Pico.Server.Proxy.General;
 using Pico.Server.Proxy.Ports;
 using Pico.Server.Upstreams;
 
@@ -44,6 +45,7 @@ internal sealed partial class ConnectionSniffer(
                 break;
             case FirstBytesKind.Tls: // 3
                 LogTls(connection.ConnectionId, connection.RemoteEndPoint);
+                connection.Features.Get<TlsAttempt>()?.WasMade = true;
                 ProblemResponse.WriteHttp11(connection.Transport.Output, ProxyError.BadRequest, headOnly: false, close: true, time.GetUtcNow());
                 await connection.Transport.Output.FlushAsync(CancellationToken.None); // a client that has ended its side still reads
                 break;
@@ -56,6 +58,8 @@ internal sealed partial class ConnectionSniffer(
                     var tail = new ClientTail(connection, options.IdleTimeout, time);
                     connection.Features.Set(tail);
                     await using var halfOpen = new HalfOpenConnection(connection, time);
+                    if (door is { IsOpen: true })
+                        TakeWsTargets(halfOpen);
                     await next(halfOpen);
                     _ = tail.WatchCloseAsync();
                 }
@@ -65,6 +69,13 @@ internal sealed partial class ConnectionSniffer(
                 // Nothing was asked, so nothing is answered.
                 break;
         }
+    }
+
+    private static void TakeWsTargets(ConnectionContext connection)
+    {
+        var reader = new WsTargetReader(connection.Transport.Input);
+        connection.Transport = new DuplexPipe(reader, connection.Transport.Output);
+        connection.Features.Set(reader);
     }
 
     private async Task ServeHttp2Async(ConnectionContext connection)

@@ -51,8 +51,10 @@ internal static class ProblemRemedies
             + "Usually the cookies are too large.",
             "Send less, or raise the limit in Pico and the service."),
         ProxyError.ProtocolMismatch => (
-            "A client sent an HTTP request to a `tcp://` endpoint, or `pico forward` connected to an HTTP endpoint without a token that names it in full.",
-            "Use the matching client, or correct the [endpoint's address](endpoints.md#addresses)."),
+            "A client sent an HTTP request to a `tcp://` endpoint, or `pico forward` connected to an HTTP endpoint without a token that names it in full. "
+            + "Or a client of the door or of `pico forward` began TLS towards an HTTP endpoint.",
+            "Use the matching client, or correct the [endpoint's address](endpoints.md#addresses). "
+            + "Ask an HTTP endpoint for an `http://` URL, also if its service has TLS."),
         ProxyError.NoAvailableUpstreams => (
             "The name is misspelt, the agent [is not connected](#an-agent-is-not-connected), the endpoint [is refused](#an-endpoint-is-refused), or its "
             + "health check fails. A [private](records.md#private-endpoints) endpoint also gives this answer at the proxy port. "

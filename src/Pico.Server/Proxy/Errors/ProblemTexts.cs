@@ -16,8 +16,8 @@ internal static class ProblemTexts
         ProblemCase.WithoutTls => ("The port speaks TLS", "The request came as plain HTTP, but this port speaks TLS. Use https:// or wss://."),
         ProblemCase.MissesDoor => (
             "The request cannot pass the door",
-            "This port is a proxy only if the server has proxy.auth. It then takes SOCKS5, plain requests for http:// URLs, and CONNECT as a connection's "
-            + "first request. For an https:// URL, make the client send CONNECT."),
+            "This port is a proxy only if the server has proxy.auth. It then takes SOCKS5, plain requests for http:// and ws:// URLs, and CONNECT as a "
+            + "connection's first request. For an https:// or wss:// URL, make the client send CONNECT."),
         ProblemCase.AsksForLogin => (
             "The door needs a login",
             "Log in with the endpoint's ID as the user, and a token that names this ID in full as the password. The server's log says why a login is refused."),

@@ -40,10 +40,14 @@ internal readonly record struct ContextAdmission(
     public RefusalNote Note { get; init; }
 
     /// <summary>Collects the facts and decides. It takes Pico's token off the headers, and adds this hop to those of a request that it admits.</summary>
-    public static ValueTask<ContextAdmission> DecideAsync(HttpContext context, ClientAccess access, EndpointFinder endpoints) =>
-        RequestDoubts.Has(context.Request) ? ValueTask.FromResult(new ContextAdmission(ProxyError.BadRequest, EndpointPolicy.None))
-        : DoorRequest.Is(context, access) ? LogInAsync(context, access, endpoints)
-        : DecideAsync(context, access, endpoints, DoorRequest.MayAskForLogin(context, access), token: default);
+    public static ValueTask<ContextAdmission> DecideAsync(HttpContext context, ClientAccess access, EndpointFinder endpoints)
+    {
+        var isWs = WsTargetReader.BeginRequest(context);
+        return RequestDoubts.Has(context.Request) ? ValueTask.FromResult(new ContextAdmission(ProxyError.BadRequest, EndpointPolicy.None))
+            : DoorRequest.Is(context, access) ? LogInAsync(context, access, endpoints)
+            : isWs ? ValueTask.FromResult(DoorRequest.RefuseWs(context, access))
+            : DecideAsync(context, access, endpoints, DoorRequest.MayAskForLogin(context, access), token: default);
+    }
 
     /// <summary>Has the admitted request of <paramref name="context"/> aborted when its permission is withdrawn. Null if it cannot be.</summary>
     public StreamWatch? Watch(HttpContext context, OpenStreams streams)

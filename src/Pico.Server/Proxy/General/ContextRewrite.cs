@@ -17,7 +17,7 @@ internal static class ContextRewrite
     public static void Begin(HttpContext context, in ContextAdmission admitted)
     {
         var hop = context.Features.GetRequiredFeature<ForwardedHop>();
-        if (!HeadRewrite.IsNeeded(admitted.Policy, hop))
+        if (!HeadRewrite.IsNeeded(admitted.Endpoint!, admitted.Policy, hop, admitted.Pass))
             return;
 
         var headers = context.Request.Headers;
@@ -32,7 +32,7 @@ internal static class ContextRewrite
             ForwardedHost = Believed(ForwardedHeader.Host),
             ForwardedProto = Believed(ForwardedHeader.Proto),
         };
-        rewrite.Begin(admitted.Endpoint!, admitted.Policy, facts, headers.ContainsKey(HeadRewrite.NextAction));
+        rewrite.Begin(admitted.Endpoint!, admitted.Policy, facts, headers.ContainsKey(HeadRewrite.NextAction), admitted.Pass);
         foreach (var field in rewrite.RequestFields)
             Rewrite(headers, field, rewrite.ToService);
         context.Features.Set(rewrite);

@@ -13,7 +13,7 @@ using Pico.Tunnel.Proxying;
 namespace Pico.Server.Proxy.General;
 
 /// <summary>
-/// A plain request for an <c>http://</c> URL with a door's login, which is what <c>HTTP_PROXY</c> makes most clients send.
+/// A plain request for an <c>http://</c> or <c>ws://</c> URL with a door's login, which is what <c>HTTP_PROXY</c> makes most clients send.
 /// The login names the endpoint. The URL's host is a customer's, and never routes: an endpoint can happen to have that name.
 /// </summary>
 internal static class DoorRequest
@@ -25,7 +25,12 @@ internal static class DoorRequest
     /// <inheritdoc cref="AdmissionFacts.MayAskForLogin"/>
     public static bool MayAskForLogin(HttpContext context, ClientAccess access) =>
         HttpProtocol.IsHttp11(context.Request.Protocol) && OriginTarget.IsAbsolute(context) && access.IsEnabled && HasDoor(context, access)
-        && !context.Request.Headers.Keys.Any(static name => ClientCredential.ShowsOtherWay(name));
+        && !context.Request.Headers.Keys.Any(static name => name.StartsWith(ClientCredential.OwnPrefix, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>The refusal of a request for a <c>ws://</c> URL that has no login. Only the door takes that scheme.</summary>
+    public static ContextAdmission RefuseWs(HttpContext context, ClientAccess access) => MayAskForLogin(context, access)
+        ? new(ProxyError.Unauthorized, EndpointPolicy.None) { Problem = ProblemCase.AsksForLogin }
+        : new(ProxyError.BadRequest, EndpointPolicy.None);
 
     /// <summary>Takes the login off the request, and judges it. Gives the refusal, or null after it has given the request its <see cref="DoorPass"/>.</summary>
     public static async ValueTask<ContextAdmission?> LogInAsync(HttpContext context, ClientAccess access)

@@ -20,8 +20,8 @@ internal readonly record struct ForwardResult(ProxyError Error, string Detail = 
     /// <summary>How the error is worded.</summary>
     public ProblemCase Case { get; init; }
 
-    /// <summary>The connection that the service was about to authenticate is gone.</summary>
-    public bool IsHandshakeLost { get; init; }
+    /// <summary>The service has closed a connection that was this client's, and the client should see just that.</summary>
+    public bool PassesCloseOn { get; init; }
 
     /// <summary>What the stream to the service has broken with, if it has.</summary>
     public StreamError StreamError { get; init; }
@@ -29,7 +29,7 @@ internal readonly record struct ForwardResult(ProxyError Error, string Detail = 
     /// <summary>How the request ends for its client, as <see cref="ExchangeRules"/> have judged it.</summary>
     public ExchangeOutcome Outcome
     {
-        get => new(Error, Case, IsHandshakeLost);
-        init => (Error, Case, IsHandshakeLost) = value;
+        get => new(Error, Case, PassesCloseOn);
+        init => (Error, Case, PassesCloseOn) = value;
     }
 }

@@ -120,14 +120,13 @@ internal sealed class RequestHead(HeaderList fields)
         return false;
     }
 
-    /// <summary>True if it has a header that shows that the client does not mean to log in at the door. Allocates nothing.</summary>
-    public bool ShowsOtherWay(ReadOnlySpan<byte> head)
+    /// <summary>True if it has a header of Pico's own.</summary>
+    public bool HasPicoField(ReadOnlySpan<byte> head)
     {
-        Span<char> name = stackalloc char[ClientCredential.TellingLength];
+        const string Prefix = ClientCredential.OwnPrefix;
         foreach (ref readonly var field in Fields)
         {
-            var start = field.Name(head)[..Math.Min(field.Name(head).Length, name.Length)];
-            if (ClientCredential.ShowsOtherWay(name[..Encoding.Latin1.GetChars(start, name)]))
+            if (field.Name(head).Length >= Prefix.Length && Ascii.EqualsIgnoreCase(field.Name(head)[..Prefix.Length], Prefix))
                 return true;
         }
 

@@ -9,6 +9,7 @@ using Pico.Server.Observing;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.Forwarded;
+using Pico.Server.Proxy.General;
 using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Proxy.Routing;
 using Pico.Server.Proxy.Wire;
@@ -217,9 +218,12 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
         var status = Request.Parse(memory);
         if (status != HeadStatus.Complete)
             return Refuse(status == HeadStatus.TooLarge ? ProxyError.HeadTooLarge : ProxyError.BadRequest);
+        if (head.StartsWith(WsTargetReader.Start) && access.HasDoor(client.Port, client.Pass))
+            return IntakeStep.HandOver;
         if (Request.Method == HttpMethod.Connect || !RequestTarget.TryParse(Request.Target(head), Request.Method == HttpMethod.Options, out var target))
         {
-            Problem = Request.Method == HttpMethod.Connect && client.EndpointId is null ? ProblemCase.MissesDoor : ProblemCase.Usual;
+            var seeksDoor = Request.Method == HttpMethod.Connect || Request.HasDoorLogin(head);
+            Problem = seeksDoor && client.EndpointId is null ? ProblemCase.MissesDoor : ProblemCase.Usual;
             return Refuse(ProxyError.BadRequest);
         }
 
@@ -236,12 +240,13 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
 
         if (step == IntakeStep.Relay)
         {
-            Rewrite = HeadRewrite.IsNeeded(Policy, client.Hop) ? _rewrite ??= new() : null;
+            Rewrite = HeadRewrite.IsNeeded(Endpoint!, Policy, client.Hop, client.Pass) ? _rewrite ??= new() : null;
             Rewrite?.Begin(
                 Endpoint!,
                 Policy,
                 RequestObservation.FactsOf(Request, head, target, client.Hop, readsFields: client.Hop.IsTrusted) with { Client = Client.Address },
-                isNextAction: Policy.Origin is not null && Request.Has(head, HeadRewrite.NextAction));
+                isNextAction: Policy.Origin is not null && Request.Has(head, HeadRewrite.NextAction),
+                client.Pass);
             Head.Begin(head.Length + RoomForForwarded);
             ParentAt = RequestHeadWriter.Write(Head, Request, head, target, trail, _isForwarded ? Endpoint!.EndpointId : "", watch, Rewrite);
         }
@@ -262,7 +267,7 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
         Policy = endpoint?.Policy ?? EndpointPolicy.None;
         var facts = access.FactsOf(client.Port, name.Span, endpoint, Policy, routingError);
         facts.IsPreflight = Request.IsPreflight(head);
-        facts.MayAskForLogin = mayLogIn && access.IsEnabled && !Request.IsHttp10 && !Request.ShowsOtherWay(head);
+        facts.MayAskForLogin = mayLogIn && access.IsEnabled && !Request.IsHttp10 && !Request.HasPicoField(head);
         facts.Pass = client.Pass;
         facts.Client = Policy.NeedsClientAddress || access.Streams.IsEnabled ? RequestObservation.ClientOf(Request, head, trail, client) : null;
         if (Admission.NeedsToken(facts) && !TryTakeToken(head, ClientAccess.TakesBasic(endpoint, Policy)))

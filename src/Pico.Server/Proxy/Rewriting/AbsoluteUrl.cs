@@ -24,8 +24,14 @@ internal readonly record struct AbsoluteUrl(bool IsHttps, string Authority, stri
     public bool IsAt(string? authority) =>
         !string.IsNullOrEmpty(authority) && WithoutUsualPort(Authority).Equals(WithoutUsualPort(authority), StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>True if it names the host of <paramref name="authority"/>, with any port.</summary>
+    public bool IsAtHostOf(string authority) => WithoutPort(Authority).Equals(WithoutPort(authority), StringComparison.OrdinalIgnoreCase);
+
     /// <summary>The URL as text.</summary>
     public override string ToString() => (IsHttps ? Https : Http) + Authority + Rest;
+
+    private static ReadOnlySpan<char> WithoutPort(ReadOnlySpan<char> authority) =>
+        authority.LastIndexOf(':') is var colon && colon > authority.LastIndexOf(']') ? authority[..colon] : authority;
 
     private static ReadOnlySpan<char> WithoutUsualPort(ReadOnlySpan<char> authority) =>
         authority.EndsWith(":80") || authority.EndsWith(":443") ? authority[..authority.LastIndexOf(':')] : authority;

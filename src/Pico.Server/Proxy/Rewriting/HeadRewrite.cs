@@ -3,6 +3,7 @@ using System.Text;
 using Pico.Options.Endpoints;
 using Pico.Server.Observing;
 using Pico.Server.Observing.Tracing;
+using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Upstreams;
 
@@ -14,7 +15,8 @@ namespace Pico.Server.Proxy.Rewriting;
 ///   to the service   Host              the endpoint's host
 ///                    Origin, Referer   the endpoint's origin, if they name the client's address: a foreign site stays foreign
 ///                    Destination       the service's scheme and host, if it names the client's address (WebDAV)
-///   to the client    Location          the client's scheme and host, if it names either address
+///   to the client    Location          the client's scheme and host, if it names either address;
+///                                      http inside the door, where the agent adds the service's TLS
 ///   both ways        the session's field (<see cref="ClientSession"/>)
 /// </code>
 /// One object serves one request after the other. It allocates nothing for a request in which nothing changes.
@@ -33,6 +35,7 @@ internal sealed class HeadRewrite
     private EndpointPolicy _policy = EndpointPolicy.None;
     private bool _isHttps;
     private bool _isServicePlain;
+    private DoorPass? _pass;
 
     /// <summary>The request's session; null if its endpoint has none.</summary>
     public ClientSession? Session { get; private set; }
@@ -46,16 +49,19 @@ internal sealed class HeadRewrite
     /// <summary>The value of a Set-Cookie to add to the response; null for none.</summary>
     public string? NewCookie => Session?.NewCookie(_isHttps);
 
+    // The client has to say http:// for what the service calls https://.
+    private bool IsTlsAddedBehindDoor => _pass is not null && !_isServicePlain && !_isHttps;
+
     private string Authority => Encoding.Latin1.GetString(_authority.WrittenSpan);
 
     /// <summary>False if nothing can change in such an exchange.</summary>
-    public static bool IsNeeded(EndpointPolicy policy, ForwardedHop hop) =>
-        hop.IsSecure || hop.IsTrusted || policy is not { Host: null, Origin: null, Session: null };
+    public static bool IsNeeded(EndpointUpstreams endpoint, EndpointPolicy policy, ForwardedHop hop, DoorPass? pass) =>
+        hop.IsSecure || hop.IsTrusted || policy is not { Host: null, Origin: null, Session: null } || (pass is not null && !endpoint.IsPlain);
 
     /// <summary>Starts a request. <paramref name="facts"/> must hold its method, the headers of its URL, and the client if the policy needs it.</summary>
-    public void Begin(EndpointUpstreams endpoint, EndpointPolicy policy, in RequestFacts facts, bool isNextAction)
+    public void Begin(EndpointUpstreams endpoint, EndpointPolicy policy, in RequestFacts facts, bool isNextAction, DoorPass? pass)
     {
-        _policy = policy;
+        (_policy, _pass) = (policy, pass);
         _isServicePlain = endpoint.IsPlain;
         _isHttps = RequestedUrl.IsHttps(facts);
         _authority.ResetWrittenCount();
@@ -96,7 +102,8 @@ internal sealed class HeadRewrite
     }
 
     /// <summary>The names of the response's fields that pass through <see cref="ToClient"/>; either may be null.</summary>
-    public (string? Location, string? Session) ResponseFields => (_isHttps || Host is not null ? Location : null, Session?.ResponseField);
+    public (string? Location, string? Session) ResponseFields =>
+        (_isHttps || Host is not null || IsTlsAddedBehindDoor ? Location : null, Session?.ResponseField);
 
     /// <summary>The one of <see cref="ResponseFields"/> that has this name, if it may change; else null.</summary>
     public string? FindResponseField(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) => ResponseFields switch
@@ -114,7 +121,10 @@ internal sealed class HeadRewrite
         var authority = Authority;
         if (authority.Length == 0 || AbsoluteUrl.Parse(value) is not { } url)
             return value;
-        // A redirect to https is the service's will, and stays.
+        // A service names its own port, which the node does not know. For a client of forward, another port of localhost is another program.
+        if (IsTlsAddedBehindDoor && url.IsHttps && (_pass!.IsOfForward ? url.IsAt(authority) : url.IsAtHostOf(authority)))
+            return new AbsoluteUrl(false, authority, url.Rest).ToString();
+        // Any other redirect to https is the service's will, and stays.
         return url.IsAt(authority) ? (_isHttps && !url.IsHttps ? new AbsoluteUrl(true, authority, url.Rest).ToString() : value)
             : url.IsAt(Host) ? new AbsoluteUrl(_isHttps || (url.IsHttps && _isServicePlain), authority, url.Rest).ToString()
             : value;

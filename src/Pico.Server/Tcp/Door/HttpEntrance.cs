@@ -2,8 +2,10 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Logging;
 using Pico.Options;
 using Pico.Server.Errors;
+using Pico.Server.Limits;
 using Pico.Server.Observing;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Access;
@@ -29,13 +31,16 @@ internal sealed record HttpCaller(TcpCaller Caller, EndpointUpstreams Endpoint, 
 ///   connection ─1▶ admitted? ─2▶ in-memory listener ─3▶ bound to endpoint, token and address ─4▶ sniffer, as on the proxy port
 /// </code>
 /// </summary>
-internal sealed class HttpEntrance(RouteTable routes, ClientAccess access, OpenConnections open, RequestObserver observer, TimeProvider time)
+internal sealed partial class HttpEntrance(
+    RouteTable routes, ClientAccess access, OpenConnections open, RequestObserver observer, TimeProvider time, ILogger<HttpEntrance> logger)
 {
     /// <summary>How long a client of <c>forward</c> has to take its last response, after the node has ended its connection.</summary>
     private static readonly TimeSpan LastBytes = TimeSpan.FromMinutes(5);
 
     /// <summary>A connection is asked to close this long before its token is refused, so that the requests on their way are still served.</summary>
     private static readonly TimeSpan ExpiryNotice = TimeSpan.FromSeconds(5);
+
+    private LogThrottle _tlsLines;
 
     /// <summary>Where the connections reach Kestrel.</summary>
     public HandoverListener Listener { get; } = new() { EndPoint = HandoverEndPoint.Door };
@@ -79,8 +84,10 @@ internal sealed class HttpEntrance(RouteTable routes, ClientAccess access, OpenC
     {
         var (caller, endpoint, client, countBytes) = connection.Features.GetRequiredFeature<HttpCaller>();
         connection.RemoteEndPoint = caller.SureAddress is { } address ? new IPEndPoint(address, caller.Peer?.Port ?? 0) : null;
-        var pass = new DoorPass(endpoint.EndpointId, caller.Token!);
+        var pass = new DoorPass(endpoint.EndpointId, caller.Token!) { IsOfForward = caller.Entrance == TcpEntrance.Forward };
+        var tls = new TlsAttempt();
         connection.Features.Set(pass);
+        connection.Features.Set(tls);
         var (watch, work) = (caller.Observe(observer), connection.Features.GetRequiredFeature<ConnectionWork>());
         using var permission = access.Streams.NeedsWatch(caller.Token)
             ? access.Streams.Watch(cause => work.Cut("The permission was withdrawn.", cause))
@@ -95,6 +102,8 @@ internal sealed class HttpEntrance(RouteTable routes, ClientAccess access, OpenC
             _ = CloseBeforeExpiryAsync(connection, pass, over.Token);
             _ = CloseWhenUnservedAsync(connection, endpoint, over.Token);
             await next(connection); // 4
+            if (tls.WasMade && _tlsLines.TryTake(time))
+                LogTls(caller.Address, endpoint.EndpointId);
         }
         finally
         {
@@ -104,7 +113,8 @@ internal sealed class HttpEntrance(RouteTable routes, ClientAccess access, OpenC
             watch?.AddIn(bytes.In);
             watch?.AddOut(bytes.Out);
             watch?.Explain(cause);
-            watch?.End(endpoint.EndpointId, status: 0, cause == EndCause.None ? ProxyError.None : ProxyError.ClientGone);
+            var error = tls.WasMade ? ProxyError.ProtocolMismatch : cause == EndCause.None ? ProxyError.None : ProxyError.ClientGone;
+            watch?.End(endpoint.EndpointId, status: 0, error);
         }
     }
 
@@ -134,4 +144,10 @@ internal sealed class HttpEntrance(RouteTable routes, ClientAccess access, OpenC
         if (!over.IsCancellationRequested)
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
     }
+
+    [LoggerMessage(
+        2459, LogLevel.Warning,
+        "A client at {Address} began TLS towards the HTTP endpoint {EndpointId}, and was refused. Let it ask for an http:// URL: the agent adds TLS if the "
+        + "endpoint's address begins with https://. For TLS from the client to the service, use a tcp:// endpoint.")]
+    private partial void LogTls(IPAddress? address, string endpointId);
 }

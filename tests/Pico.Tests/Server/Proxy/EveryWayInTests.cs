@@ -11,6 +11,7 @@ public sealed class EveryWayInTests
 {
     private const string Get = "GET / HTTP/1.1\r\nHost: orders.test\r\n";
     private const string Post = "POST / HTTP/1.1\r\nHost: orders.test\r\n";
+    private const string Url = "GET http://orders.corp/ HTTP/1.1\r\nHost: orders.corp\r\n";
     private const string Loop = "CDN-Loop: pico;endpoint=orders, pico;endpoint=orders\r\n";
     private const string Bad = "400 bad_request";
     private const string Unsayable = "";
@@ -80,11 +81,17 @@ public sealed class EveryWayInTests
             Http2WithAuth = "401 unauthorized",
             OwnPortWithAuth = "401 unauthorized",
         },
-        new("URL with a wrong token", "GET http://orders.corp/ HTTP/1.1\r\nHost: orders.corp\r\n", "200")
+        new("URL with the service's login", Url, "200")
         {
             Token = DoorCaller.Basic("ann", "x").Replace("Proxy-", "", StringComparison.Ordinal),
-            WithAuth = "401 unauthorized",
+            WithAuth = "407 unauthorized",
+            Http2WithAuth = "401 unauthorized",
+            OwnPortWithAuth = "401 unauthorized",
         },
+        new("URL with a token", Url, "200"),
+        new("URL with an expired token", Url, "200") { Token = Bearer(TokenMint.Create("ES256", Now.AddDays(-1))), WithAuth = "401 token_expired" },
+        new("URL with an early token", Url, "200") { Token = Bearer(TokenMint.Create("ES256", Now.AddDays(1))), WithAuth = "401 unauthorized" },
+        new("URL with a header of Pico's", Url, "200") { Token = "X-Pico-Authorization: Bearer word\r\n", WithAuth = "401 unauthorized" },
         new("other proxy's password", $"GET http://orders.corp/ HTTP/1.1\r\nHost: orders.corp\r\n{DoorCaller.Basic("ann", "x")}", "200"),
     ];
 

@@ -21,6 +21,8 @@ public sealed class ExchangeRulesTests
     [InlineData("clean", false, "Share None Usual")]
     [InlineData("", false, "Close None Usual")]
     [InlineData("clean long", false, "Close None Usual")]
+    [InlineData("whole", false, "Finish None Usual")]
+    [InlineData("whole clean long", false, "Finish None Usual")]
     [InlineData("clean own", false, "KeepForClient None Usual")]
     [InlineData("clean authenticates", false, "KeepForClient None Usual")]
     [InlineData("clean step", false, "KeepForClient None Usual")]
@@ -30,7 +32,10 @@ public sealed class ExchangeRulesTests
     [InlineData("closed reused", false, "Close UpstreamUnreachable Unanswered")]
     [InlineData("closed idempotent", false, "Close UpstreamUnreachable Unanswered")]
     [InlineData("closed reused idempotent begun", false, "Close UpstreamUnreachable Usual")]
-    [InlineData("closed reused idempotent handshake", false, "Close UpstreamUnreachable Unanswered lost")]
+    [InlineData("closed reused idempotent handshake", false, "Close UpstreamUnreachable Unanswered passed on")]
+    [InlineData("closed plain", false, "Close UpstreamUnreachable Unanswered")]
+    [InlineData("closed plain reused", false, "Close UpstreamUnreachable Unanswered passed on")]
+    [InlineData("closed plain reused undelivered", true, "Finish UpstreamUnreachable Unanswered passed on")]
     [InlineData("refused", true, "Close Overloaded Usual")]
     [InlineData("late reused idempotent", false, "Close UpstreamTimeout Usual")]
     [InlineData("late line", false, "Close UpstreamTimeout LateLine")]
@@ -50,7 +55,7 @@ public sealed class ExchangeRulesTests
         var outcome = ExchangeRules.Judge(facts);
 
         Assert.Equal(isRepeated, ExchangeRules.MayRepeat(facts));
-        Assert.Equal(end, $"{ExchangeRules.FateOf(facts)} {outcome.Error} {outcome.Case}{(outcome.IsHandshakeLost ? " lost" : "")}");
+        Assert.Equal(end, $"{ExchangeRules.FateOf(facts)} {outcome.Error} {outcome.Case}{(outcome.PassesCloseOn ? " passed on" : "")}");
     }
 
     private static ExchangeFacts Facts(string words)
@@ -69,6 +74,8 @@ public sealed class ExchangeRulesTests
             IsUndelivered = Has("undelivered"),
             IsRefused = Has("refused"),
             HasClientLeft = Has("left"),
+            IsPlainToTcp = Has("plain"),
+            IsWhole = Has("whole"),
             IsStreamClean = Has("clean"),
             Offer = Has("step") ? AuthenticationOffer.Step : AuthenticationOffer.None,
             IsHeadTooLarge = Has("large-head"),

@@ -9,6 +9,7 @@ namespace Pico.Tests.Server.Upstreams;
 public sealed class IdleStreamsTests
 {
     private readonly TestClock _time = new();
+    private readonly List<TunnelStream> _services = [];
     private readonly IdleStreams _idle;
 
     public IdleStreamsTests() => _idle = new IdleStreams(_time);
@@ -86,7 +87,7 @@ public sealed class IdleStreamsTests
         _time.Advance(named);
 
         Assert.False(_idle.TryRent(StreamReuse.Any, out _));
-        Assert.Equal(0, pair.Server.StreamCount);
+        await ExpectOpenAsync(pair, 0);
     }
 
     [Fact]
@@ -110,7 +111,7 @@ public sealed class IdleStreamsTests
             _idle.Return((await OpenAsync(pair)).Server, IdleStreams.MaxAge);
 
         Assert.Equal(IdleStreams.MaxCount, _idle.Count);
-        Assert.Equal(IdleStreams.MaxCount, pair.Server.StreamCount);
+        await ExpectOpenAsync(pair, IdleStreams.MaxCount);
     }
 
     [Fact]
@@ -125,7 +126,7 @@ public sealed class IdleStreamsTests
 
         _idle.Trim();
 
-        Assert.Equal(1, pair.Server.StreamCount);
+        await ExpectOpenAsync(pair, 1);
         Assert.True(_idle.TryRent(StreamReuse.Any, out var rented));
         Assert.Same(young, rented);
     }
@@ -137,14 +138,14 @@ public sealed class IdleStreamsTests
         for (var i = 0; i < 2; i++)
         {
             _idle.Return((await OpenAsync(pair)).Server, IdleStreams.MaxAge);
-            Assert.Equal(1, pair.Server.StreamCount);
+            await ExpectOpenAsync(pair, 1);
 
             _time.Advance(IdleStreams.MaxAge + IdleStreams.TrimInterval);
 
             Assert.Equal(0, _idle.Count);
         }
 
-        Assert.Equal(0, pair.Server.StreamCount);
+        await ExpectOpenAsync(pair, 0);
     }
 
     [Fact]
@@ -158,8 +159,46 @@ public sealed class IdleStreamsTests
         _idle.Return(late, IdleStreams.MaxAge);
 
         Assert.False(_idle.TryRent(StreamReuse.Any, out _));
+        await ExpectOpenAsync(pair, 0);
+    }
+
+    [Fact]
+    public async Task Finish_OfAStreamWhoseServiceStaysOpen_SendsAFin_AndLaterAReset()
+    {
+        await using var pair = await TunnelPair.CreateAsync();
+        var (stream, service) = await OpenAsync(pair);
+
+        _idle.Finish(stream);
+
+        Assert.True((await service.Input.ReadAsync(TestContext.Current.CancellationToken)).IsCompleted);
+        Assert.Equal(StreamError.None, stream.Error);
+        _time.Advance(IdleStreams.TimeToClose);
+        await Eventually.TrueAsync(() => service.Error == StreamError.Cancelled);
+    }
+
+    [Fact]
+    public async Task Clear_ForAFullAgent_FreesItsPlacesAtOnce()
+    {
+        await using var pair = await TunnelPair.CreateAsync();
+        _idle.Return((await OpenAsync(pair)).Server, IdleStreams.MaxAge);
+
+        _idle.Clear();
+
         Assert.Equal(0, pair.Server.StreamCount);
     }
 
-    private static Task<(TunnelStream Server, TunnelStream Client)> OpenAsync(TunnelPair pair) => pair.OpenAsync(TestContext.Current.CancellationToken);
+    // Each service answers a FIN with its own.
+    private Task ExpectOpenAsync(TunnelPair pair, int count) => Eventually.TrueAsync(() =>
+    {
+        foreach (var service in _services.Where(service => service.IsInputClosed))
+            service.CompleteOutput();
+        return pair.Server.StreamCount == count;
+    });
+
+    private async Task<(TunnelStream Server, TunnelStream Client)> OpenAsync(TunnelPair pair)
+    {
+        var (server, client) = await pair.OpenAsync(TestContext.Current.CancellationToken);
+        _services.Add(client);
+        return (server, client);
+    }
 }

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Errors;
 using Pico.Server.Observing;
+using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Wire;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
@@ -35,7 +36,10 @@ internal sealed class Http1Exchange(HttpContext context, TunnelStream stream, Ex
     public TimeSpan IdleLifetime { get; private set; }
 
     /// <summary>True if the response was read to its end and the stream may carry another request.</summary>
-    public bool KeepsStream { get; set; }
+    public bool KeepsStream { get; private set; }
+
+    /// <summary>True if a part of the request's body was not sent.</summary>
+    public bool IsRequestCut { get; set; }
 
     /// <summary>
     /// Reads the head, dropping interim ones, and makes it the client's response, unless <paramref name="take"/> takes it (an accepted upgrade).
@@ -109,6 +113,9 @@ internal sealed class Http1Exchange(HttpContext context, TunnelStream stream, Ex
         Offer = ConnectionAuthentication.OfferIn(response.Status, head, _fields.Fields);
         IdleLifetime = IdleTimeout.In(head, _fields.Fields);
         ResponseApplier.Apply(context, response, head, _fields.Fields);
+        // Behind a proxy, clients begin a Windows login only if it promises them a connection of their own (RFC 4559 6).
+        if (Offer != AuthenticationOffer.None && context.Features.Get<DoorPass>() is { IsPlainRequest: true })
+            context.Response.Headers["Proxy-Support"] = "Session-Based-Authentication";
         // Kestrel makes chunks itself, but has no place for trailers in HTTP/1.1. A 205 has no body, and Kestrel lets nobody say how it would be framed.
         _writesChunks = response.Framing.Kind == BodyKind.Chunked && response.Status != StatusCodes.Status205ResetContent && HttpProtocol.IsHttp11(context.Request.Protocol);
         if (_writesChunks)

@@ -100,11 +100,13 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
             {
                 IsReused = connected.IsReused,
                 IsOwn = isOwn || job is not null,
+                IsPlainToTcp = job is not null,
                 IsInHandshake = connected.IsInHandshake,
                 HasAnswerBegun = exchange.HasBegun,
                 IsUndelivered = result.Error == ProxyError.UpstreamUnreachable && connected.Stream.HasDeliveredNothingSince(writtenBefore),
                 HasClientLeft = fin?.Release() == true && !result.IsUpgraded,
-                IsStreamClean = exchange.KeepsStream,
+                IsWhole = result is { Error: ProxyError.None, IsUpgraded: false } && !exchange.IsRequestCut,
+                IsStreamClean = exchange.KeepsStream && !exchange.IsRequestCut,
                 Offer = exchange.Offer,
                 IsHeadTooLarge = exchange.IsHeadTooLarge,
                 IsLineInTrouble = trouble is not null,
@@ -193,12 +195,13 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
             if (sending is not null)
             {
                 clock.Stop();
-                exchange.KeepsStream &= await sending;
+                exchange.IsRequestCut = !await sending;
             }
         }
     }
 
-    private StreamClient JobOf(HttpContext context, DoorPass pass) => new(ClientAddress(context), pass.Destination, options.SubjectToSend(pass.Token));
+    private StreamClient JobOf(HttpContext context, DoorPass pass) =>
+        new(ClientAddress(context), pass.Destination, options.SubjectToSend(pass.Token), CarriesRequests: true);
 
     // A TCP endpoint has no response-timeout that its owner could raise. So such a request may take as long as it could behind CONNECT.
     private EndpointPolicy AsForConnections(EndpointPolicy policy)
