@@ -39,6 +39,9 @@ internal static class Admission
             return new(ErrorOf(facts.Token, facts.Name), EndpointPolicy.None, null, null) { Problem = problem };
         }
 
+        if (facts.Endpoint is { } routed && facts.Admitted.IsUnlistedByTunnelNodes(routed))
+            return new(ProxyError.EndpointNotPermitted, EndpointPolicy.None, null, null);
+
         var refusal = facts.Admitted.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate);
         if (refusal == AccessRefusal.Private || facts.Policy.IsClosed || (facts.Endpoint is { } endpoint && !facts.Admitted.MayKnow(endpoint)))
         {
