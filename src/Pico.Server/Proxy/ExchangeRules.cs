@@ -63,13 +63,15 @@ internal static class ExchangeRules
     /// <summary>Where the stream goes. One that was opened in a client's name, or that the service has authenticated for one, is not for others.</summary>
     public static StreamFate FateOf(in ExchangeFacts facts)
     {
+        var end = facts.IsWhole ? StreamFate.Finish : StreamFate.Close;
+        // If the service has closed before the request reached it, nothing was cut.
         if (facts.Fault != ProxyError.None)
             return facts is { IsPlainToTcp: true, IsUndelivered: true } ? StreamFate.Finish : StreamFate.Close;
         if (!facts.IsStreamClean || facts.HasClientLeft)
-            return facts.Offer == AuthenticationOffer.Step ? StreamFate.LoseHandshake : facts.IsWhole ? StreamFate.Finish : StreamFate.Close;
+            return facts.Offer == AuthenticationOffer.Step ? StreamFate.LoseHandshake : end;
         if (facts.IsOwn || facts.Request.Authenticates || facts.Offer != AuthenticationOffer.None)
             return StreamFate.KeepForClient;
-        return !facts.Request.IsLong ? StreamFate.Share : facts.IsWhole ? StreamFate.Finish : StreamFate.Close;
+        return facts.Request.IsLong ? end : StreamFate.Share;
     }
 
     /// <summary>How a try that is not repeated ends for the client. A service that stops because its client has left is not at fault.</summary>

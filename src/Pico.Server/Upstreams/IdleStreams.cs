@@ -260,14 +260,13 @@ internal sealed class IdleStreams(TimeProvider time)
         timer?.Dispose();
     }
 
-    // What a service sends unasked is left unread, so the stream's window bounds it.
+    // Bytes that nobody has asked for get a reset at once, as they would from a closed socket.
     private async Task AwaitEndAsync(TunnelStream stream)
     {
         using var patience = new CancellationTokenSource(TimeToClose, time);
         try
         {
-            while (await stream.Input.ReadAsync(patience.Token) is { IsCompleted: false } read)
-                stream.Input.AdvanceTo(read.Buffer.Start, read.Buffer.End);
+            await stream.Input.ReadAsync(patience.Token);
         }
         catch (Exception e) when (e is OperationCanceledException or StreamException)
         {

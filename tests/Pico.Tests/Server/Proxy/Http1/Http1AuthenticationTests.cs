@@ -1,6 +1,5 @@
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Http1;
-using Pico.Tunnel;
 
 namespace Pico.Tests.Server.Proxy.Http1;
 
@@ -46,7 +45,7 @@ public sealed class Http1AuthenticationTests
             {
                 await LoginAsync(stream);
             }
-            catch (StreamException)
+            catch (EndOfStreamException)
             {
                 closed.SetResult();
             }
