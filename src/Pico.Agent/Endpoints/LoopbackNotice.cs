@@ -1,5 +1,6 @@
 using System.Net;
 using Pico.Options.Addresses;
+using Pico.Options.Net;
 
 namespace Pico.Agent.Endpoints;
 
@@ -21,7 +22,7 @@ public static class LoopbackNotice
 
     private static bool IsLoopback(string host)
     {
-        var name = host.TrimEnd('.').ToLowerInvariant();
+        var name = HostName.ToAscii(host).TrimEnd('.').ToLowerInvariant();
         return IPAddress.TryParse(name, out var address)
             ? IsLoopback(address)
             : name is "localhost" or "localhost.localdomain" or "ip6-localhost" || name.EndsWith(".localhost", StringComparison.Ordinal);

@@ -34,7 +34,7 @@ internal static class CheckConsent
         foreach (var file in files)
             report.Note(CheckStep.File, file.Describe(settings.Agent.Servers));
         foreach (var spec in asked)
-            report.Note(CheckStep.Health, $"{spec.Id}: {spec.Target} gets the request GET {spec.Health!.Path}");
+            report.Note(CheckStep.Health, $"{spec.Id}: {ConfigChanges.AddressOf(spec)} gets the request GET {spec.Health!.Path}");
 
         // The check itself writes no file.
         AgentConfig[] installed = [.. findInstalled().Select(AgentConfig.InForce)];

@@ -67,22 +67,33 @@ internal static class ConfigChanges
             yield return $"  {option.Name} {(option.Name == AgentSettings.ServerCa ? "(certificates)" : option.After)}";
     }
 
-    /// <summary>The servers, as the file has them.</summary>
-    public static string Describe(IEnumerable<Uri> servers) => string.Join(", ", servers.Select(SharedOptions.Server.Format));
+    /// <summary>The servers, with their names as DNS gets them. A letter of another alphabet must not make a stranger's name look like a known one.</summary>
+    public static string Describe(IEnumerable<Uri> servers) =>
+        string.Join(", ", servers.Select(server => $"{server.Scheme}://{HostName.Authority(server)}{server.AbsolutePath.TrimEnd('/')}"));
+
+    /// <summary>The same for the address of an endpoint.</summary>
+    public static string AddressOf(EndpointSpec spec) => (spec with { Host = HostName.ToAscii(spec.Host) }).Target;
 
     // The option http-proxy is a secret because of its password. The administrator must see its host.
     private static IEnumerable<OptionChange> CompareOptions(AgentSettings before, AgentSettings after) =>
         from option in OptionsFile.Compare(AgentSettings.Definitions, before, after)
         where option.Name != "endpoints"
-        select option.Name == "http-proxy" ? option with { Before = ProxyOf(before), After = ProxyOf(after) } : option;
+        select option.Name switch
+        {
+            "http-proxy" => option with { Before = ProxyOf(before), After = ProxyOf(after) },
+            "server" => option with { Before = Describe(before.Agent.Servers), After = Describe(after.Agent.Servers) },
+            _ => option,
+        };
 
     private static string ProxyOf(AgentSettings settings) =>
-        settings.Agent.HttpProxy.Url is var url && url is not ("" or ProxyChoice.None) && HttpProxy.TryParse(url, out var proxy, out _) ? $"{proxy}" : url;
+        settings.Agent.HttpProxy.Url is var url && url is not ("" or ProxyChoice.None) && HttpProxy.TryParse(url, out var proxy, out _)
+            ? Describe([proxy.Address])
+            : url;
 
     private static IEnumerable<Change> OfEndpoint(EndpointSpec before, EndpointSpec after, int ownPort)
     {
         if (before.Target != after.Target && !Ascii.EqualsIgnoreCase(before.Target, after.Target))
-            yield return new(Effect.Widens, FromTo("address", before.Target, after.Target));
+            yield return new(Effect.Widens, FromTo("address", AddressOf(before), AddressOf(after)));
         var (old, next) = (SettingsOf(before), SettingsOf(after));
         foreach (var (name, rule, value) in SettingDefinition.All.Where(setting => old.GetValueOrDefault(setting.Name) != next.GetValueOrDefault(setting.Name)))
         {
@@ -110,7 +121,7 @@ internal static class ConfigChanges
         var destinations = spec.Allow is { } allow ? $" to {string.Join(", ", allow.Rules)}" : "";
         var end = spec.UntilText is { } until ? $" until {until}" : "";
         var others = SettingsOf(spec with { Until = null }).Where(setting => setting.Key != "allow").Select(setting => $", {setting.Key} {setting.Value}");
-        return spec.Target + destinations + end + string.Concat(others);
+        return AddressOf(spec) + destinations + end + string.Concat(others);
     }
 
     private static string FromTo(string name, string? before, string? after) =>

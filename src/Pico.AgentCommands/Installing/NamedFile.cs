@@ -49,7 +49,7 @@ internal sealed record NamedFile(string Option, string Path, FileUse Use, Endpoi
         return Use switch
         {
             FileUse.Sent => $"{Place}: the content of {Path} is sent to {vendor}",
-            FileUse.Login when Endpoint is not null => $"{Place}: {vendor} is logged in at {Endpoint.Target} with {Path}",
+            FileUse.Login when Endpoint is not null => $"{Place}: {vendor} is logged in at {ConfigChanges.AddressOf(Endpoint)} with {Path}",
             FileUse.Login => $"{Place}: the agent logs in at {vendor} with {Path}",
             FileUse.Obeyed => $"{Place}: {vendor} can reach what {Path} lists, also after that file changes",
             FileUse.Written => $"{Place}: the agent writes to {Path}",

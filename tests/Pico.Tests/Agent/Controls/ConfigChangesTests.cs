@@ -14,6 +14,7 @@ public sealed class ConfigChangesTests
     [InlineData("a/1", "a/1,b/tcp://db:2", "WIDENS   b is new: tcp://db:2")]
     [InlineData("a/1,b/2", "a/1", "narrows  b is removed")]
     [InlineData("a/1", "a/2", "WIDENS   a: address http://localhost:1 → http://localhost:2")]
+    [InlineData("a/tcp://db.corp:1", "a/tcp://db.c\u043Erp:1", "WIDENS   a: address tcp://db.corp:1 → tcp://db.xn--crp-sed:1")]
     [InlineData("a/proxy://?allow=db.corp:1", "a/proxy://?allow=*.corp:1", "WIDENS   a: allow gains *.corp:1")]
     [InlineData("a/proxy://?allow=10.2.0.0/16:1", "a/proxy://?allow=10.2.0.0/24:1", "narrows  a: allow loses 10.2.0.0/16:1")]
     [InlineData("a/1?access=token", "a/1?access=10.0.0.0/8", "WIDENS   a: access token → 10.0.0.0/8")]
