@@ -143,7 +143,8 @@ public sealed class AgentSettings
             "connection-log", OptionTypes.Matching("output", "stdout, or a file's path", t => t.Length > 0 && !t.Contains('\0', StringComparison.Ordinal)),
             o => o.ConnectionLog, (o, v) => o.ConnectionLog = v,
             "Write a line of JSON for each connection to a service: to stdout, or to a file that is reopened after rotation. Off if unset.",
-            effect: ChangeRule.By<string>("a first log records more", (before, _) => before.Length == 0 ? Effect.Changes : Effect.Widens).Naming(FileUse.Written))
+            effect: ChangeRule.By<string>("a first log records more", (before, _) => before.Length == 0 ? Effect.Changes : Effect.Widens)
+                .Naming(FileUse.Written))
         .Add(
             "drain-key", OptionTypes.Matching("key", "letters and digits, 16 or more", t => t.Length >= 16 && t.All(char.IsAsciiLetterOrDigit)),
             o => o.DrainKey, (o, v) => o.DrainKey = v,

@@ -15,9 +15,8 @@ public static class LoopbackNotice
         ArgumentNullException.ThrowIfNull(spec);
         var isLocalService = spec.HasAddress && (IsLoopback(spec.Host) || resolved.Any(IsLoopback));
         string[] places = isLocalService ? [spec.Authority] : [.. spec.Allow?.RulesFor(IsLoopback) ?? []];
-        return places.Length == 0
-            ? null
-            : $"{spec.Id}: the service at {string.Join(", ", places)} will take the vendor for a local user. Make sure that it asks local users for a password.";
+        const string Notice = "will take the vendor for a local user. Make sure that it asks local users for a password.";
+        return places.Length == 0 ? null : $"{spec.Id}: the service at {string.Join(", ", places)} {Notice}";
     }
 
     private static bool IsLoopback(string host)

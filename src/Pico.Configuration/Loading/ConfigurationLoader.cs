@@ -17,7 +17,8 @@ internal static class ConfigurationLoader
 
     /// <summary>
     /// Reads the sources. <paramref name="others"/> are the options of the program's other verbs, whose variables may be set too, and which may stand in a file that a variable names.
-    /// <paramref name="hasUnreadFlags"/>: the command line had a mistake. <paramref name="given"/>: the content of the file that the flag names, which is then not opened.
+    /// <paramref name="hasUnreadFlags"/>: the command line had a mistake.
+    /// <paramref name="given"/>: the content of the file that the flag names, which is then not opened.
     /// </summary>
     public static LoadedOptions<T> Load<T>(
         OptionSet<T> options, IReadOnlyDictionary<string, RawValue> flags, IReadOnlyDictionary<string, string> environment,

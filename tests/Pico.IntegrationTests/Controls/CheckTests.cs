@@ -7,6 +7,9 @@ namespace Pico.IntegrationTests.Controls;
 /// <summary><c>pico-agent check</c> against a real server, with each fault that an administrator meets.</summary>
 public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTests.Vendor>
 {
+    private static string NativeAgent =>
+        PicoProgram.NativeAgent ?? throw Tool.Lacking("This test needs the native agent: make publish-agent, and set PICO_TEST_AGENT_BINARY.");
+
     [Fact]
     public async Task Check_WithNothingWrong_PassesEachStep_AndShowsNoSecret()
     {
@@ -32,7 +35,7 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
         using var folder = new TempFolder();
         var login = folder.Write("login", vendor.Secret);
         var config = (await File.ReadAllTextAsync(vendor.File)).Replace($"token: {vendor.Secret}", $"token-file: {login}", StringComparison.Ordinal);
-        var check = $"{string.Join(' ', PicoProgram.Pico)} check --config {folder.Write("acme.yaml", config)}";
+        var check = $"{NativeAgent} check --config {folder.Write("acme.yaml", config)}";
 
         var result = await Command.RunAsync(Tool.Bash, "-c", $"echo {answer} | script -qec '{check}' /dev/null");
 
@@ -44,7 +47,7 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
     [Fact]
     public async Task Check_WithAnUnknownName_NamesThatStep()
     {
-        var program = PicoProgram.NativeAgent ?? throw Tool.Lacking("This test needs the native agent: make publish-agent, and set PICO_TEST_AGENT_BINARY.");
+        var program = NativeAgent;
         await using var site = await Site.CreateAsync();
 
         var result = await site.RunAsync($"{program} check web/4000 --server wss://agents.example.com");

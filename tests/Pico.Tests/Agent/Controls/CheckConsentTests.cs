@@ -38,7 +38,8 @@ public sealed class CheckConsentTests
             async (settings, context) => await CheckConsent.AskAsync(new AgentConfig(path, settings, null), context, () => [agent]) ? 0 : 1);
 
         var exitCode = await new PicoProgram("pico-agent", "", [verb]).RunAsync(
-            ["check", "--config", path, .. flag.Split(' ', StringSplitOptions.RemoveEmptyEntries)], new Dictionary<string, string>(), output, error, TimeProvider.System);
+            ["check", "--config", path, .. flag.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
+            new Dictionary<string, string>(), output, error, TimeProvider.System);
 
         Assert.Equal((0, asks), (exitCode, $"{error}".Contains("no terminal to ask at", StringComparison.Ordinal)));
         Assert.Equal(line.Length == 0, $"{output}".Length == 0);

@@ -79,7 +79,8 @@ public sealed class InstallPlanTests : IDisposable
     public async Task CustomersOwnFilesAndProxy_WidenOnce_AndNotAtAnUpdateThatKeepsThem()
     {
         var (key, pem) = (_home.Write("me.key", ""), _home.Write("me.pem", ""));
-        var config = $"{Plain}token-file: /etc/ours\nhttp-proxy: http://proxy.corp:3128\nserver-tls: {{ca-file: {pem}, certificate-file: {pem}, key-file: {key}}}\n";
+        var config = $"{Plain}token-file: /etc/ours\nhttp-proxy: http://proxy.corp:3128\n"
+            + $"server-tls: {{ca-file: {pem}, certificate-file: {pem}, key-file: {key}}}\n";
 
         Assert.Equal(["server-tls.certificate-file", "server-tls.key-file", "token-file"], PlacesIn(await PlanAsync(config)));
         new AgentInAFolder(_installed).With(config);
@@ -235,7 +236,8 @@ public sealed class InstallPlanTests : IDisposable
     [InlineData(@"\ca.pem", false)]
     public void Path_ThatMayLeadWindowsToAnotherMachine_IsKnownByItsForm(string path, bool expected) => Assert.Equal(expected, NetworkPath.HasForm(path));
 
-    private static string[] PlacesIn(InstallPlan plan) => [.. plan.Changes.Where(change => change.Effect == Effect.Widens).Select(change => change.Text.Split(':')[0])];
+    private static string[] PlacesIn(InstallPlan plan) =>
+        [.. plan.Changes.Where(change => change.Effect == Effect.Widens).Select(change => change.Text.Split(':')[0])];
 
     private Task<InstallPlan> PlanAsync(string config, params InstalledAgent[] others) =>
         new AgentInAFolder(_installed).PlanAsync(_home.Write("acme.yaml", config), others);
