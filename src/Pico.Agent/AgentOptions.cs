@@ -53,10 +53,10 @@ public sealed class AgentOptions
     /// <summary>
     /// The first bound of the random wait before a lost or failed tunnel is tried again; it doubles with every failure. Default 250 ms.
     /// </summary>
-    public TimeSpan ReconnectMinDelay { get; set; } = TimeSpan.FromMilliseconds(250);
+    public TimeSpan ReconnectMinDelay { get; set; } = DialRule.Default.MinDelay;
 
     /// <summary>The greatest bound of that wait. Default 5 s.</summary>
-    public TimeSpan ReconnectMaxDelay { get; set; } = TimeSpan.FromSeconds(5);
+    public TimeSpan ReconnectMaxDelay { get; set; } = DialRule.Default.MaxDelay;
 
     /// <summary>TCP's congestion control for tunnels, where the kernel permits it; <c>system</c> leaves the kernel's default. Default <c>bbr</c>.</summary>
     public string CongestionControl { get; set; } = Tunnel.Lines.CongestionControl.Default;

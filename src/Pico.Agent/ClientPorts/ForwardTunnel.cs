@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
 using Pico.Agent.Net;
-using Pico.Agent.Tunnels;
 using Pico.Options;
 using Pico.Options.Net;
 using Pico.Tunnel;
@@ -17,8 +16,7 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
 
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
+    private static readonly DialRule Rule = new(DialRule.FirstPause, TimeSpan.FromSeconds(1));
 
     private readonly TunnelOptions _options = DialedTunnels.CreateOptions();
     private readonly string _id = Guid.NewGuid().ToString("N");
@@ -160,8 +158,7 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
 
     private async Task<TunnelConnection> DialUntilAsync(long asked, TimeSpan patience, CancellationToken cancellationToken)
     {
-        var backoff = new ReconnectBackoff(FirstPause, LongestPause, Random.Shared.NextDouble);
-        while (true)
+        for (var count = 1; ; count++)
         {
             try
             {
@@ -181,7 +178,7 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
                 (_trouble, _last) = (e, (time.GetTimestamp(), e));
                 if (!MayRepeat(e, asked, patience))
                     throw;
-                await Task.Delay(backoff.Next(e), time, cancellationToken);
+                await Task.Delay(Rule.Pause(Setback.NoTunnel, count, elapsed: default, isHurried: false, Random.Shared.NextDouble()), time, cancellationToken);
             }
         }
     }

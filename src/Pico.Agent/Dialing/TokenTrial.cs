@@ -1,8 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Pico.Agent.Tunnels;
-using Pico.Options.Customers;
-using Pico.Tunnel;
-using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Dialing;
 
@@ -17,9 +13,6 @@ namespace Pico.Agent.Dialing;
 /// <param name="logger">Where refusals are logged.</param>
 internal sealed partial class TokenTrial(Credential candidate, string file, ITunnelDialer dialer, TimeProvider time, ILogger logger)
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(15);
-
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly RepeatedMessage _refusal = new(time);
     private volatile string? _problem;
@@ -46,8 +39,7 @@ internal sealed partial class TokenTrial(Credential candidate, string file, ITun
     private async Task TryUntilAcceptedAsync(CancellationToken over)
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // the caller holds a lock
-        var backoff = new ReconnectBackoff(FirstPause, LongestPause, Random.Shared.NextDouble);
-        while (!candidate.IsAccepted)
+        for (var count = 1; !candidate.IsAccepted; count++)
         {
             try
             {
@@ -58,9 +50,11 @@ internal sealed partial class TokenTrial(Credential candidate, string file, ITun
             catch (Exception failure) when (!over.IsCancellationRequested)
             {
                 // The tunnels report a server that cannot be reached.
-                if (failure is TunnelException { Error: TunnelError.Unauthorized or TunnelError.TokenExpired })
+                var rejection = DialRule.FindRejection(failure, candidate);
+                if (rejection is not null)
                     Report(failure.Message.TrimEnd('.'));
-                await Task.Delay(backoff.Next(failure, CustomerSecret.HasPrefix(candidate.Token)), time, over);
+                var pause = DialRule.Default.Pause(rejection ?? Setback.Spare, count, elapsed: default, isHurried: false, Random.Shared.NextDouble());
+                await Task.Delay(pause, time, over);
             }
         }
     }

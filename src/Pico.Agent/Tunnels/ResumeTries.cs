@@ -1,3 +1,4 @@
+using Pico.Agent.Dialing;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Tunnels;
@@ -19,21 +20,11 @@ internal enum ResumeVerdict
 /// The rules for the tries after one break, without clock or log. Only a node's word ends them.
 /// A close or a refused dial says nothing of how long the node waits, since it may come from a proxy on the way.
 /// </summary>
-/// <param name="maxDelay">The configured bound on delays between tries.</param>
 /// <param name="random">Gives numbers from 0 to 1.</param>
-internal sealed class ResumeTries(TimeSpan maxDelay, Func<double> random)
+internal sealed class ResumeTries(Func<double> random)
 {
-    /// <summary>The shortest pause between two tries.</summary>
-    public static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
-
-    /// <summary>After a close, a node may wait for only a few seconds. For so long, the pauses stay short.</summary>
-    public static readonly TimeSpan HastyFor = TimeSpan.FromSeconds(10);
-
     /// <summary>For so long, a node that is still joining may hold the HELLO of a tunnel that can wait.</summary>
     public static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(2);
-
-    private static readonly TimeSpan HastyPause = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
 
     /// <summary>A credential counts as gone when it is refused for so long.</summary>
     private static readonly TimeSpan DoubtFor = TimeSpan.FromSeconds(5);
@@ -52,8 +43,8 @@ internal sealed class ResumeTries(TimeSpan maxDelay, Func<double> random)
     /// <summary>How many addresses the next dial skips. Every second one begins at the tunnel's own, which most likely leads to its node.</summary>
     public int Skipped => _failures % 2 == 0 ? 0 : (_failures / 2) + 1;
 
-    /// <summary>The bound on the pauses of a tunnel with something to save, <paramref name="elapsed"/> after its break.</summary>
-    public static TimeSpan LongestHurriedPause(TimeSpan elapsed) => elapsed < HastyFor ? HastyPause : LongestPause;
+    /// <summary>How many tries have failed.</summary>
+    public int Failures => _failures;
 
     /// <summary>
     /// How long a tunnel that was resumed through another node takes new streams before it is replaced: two to six times as long as its break.
@@ -90,14 +81,7 @@ internal sealed class ResumeTries(TimeSpan maxDelay, Func<double> random)
         }
     }
 
-    /// <summary>The pause after a try that has reached a node. It is random, so that a fleet's tries spread.</summary>
-    /// <param name="elapsed">The time since the break.</param>
+    /// <summary>What the last try, which has reached a node, means for the pause.</summary>
     /// <param name="isSpare">The tunnel is replaced, and has nothing to save.</param>
-    public TimeSpan Pause(TimeSpan elapsed, bool isSpare)
-    {
-        // Each try that reaches a node costs it a handshake.
-        var longest = _isUnknown ? maxDelay : LongestHurriedPause(elapsed);
-        var bound = isSpare ? maxDelay.Ticks : Math.Min(FirstPause.Ticks << Math.Clamp(_failures - 1, 0, 8), longest.Ticks);
-        return TimeSpan.FromTicks(Math.Min(bound, maxDelay.Ticks)) * ((1 + random()) / 2);
-    }
+    public Setback FindSetback(bool isSpare) => isSpare ? Setback.Spare : _isUnknown ? Setback.NotKnown : Setback.NotResumed;
 }

@@ -49,9 +49,6 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
     /// <summary>Raised for each try that fails during an <see cref="Outage"/>.</summary>
     public event Action<TunnelError>? Failed;
 
-    /// <summary>The configured bound on delays between tries.</summary>
-    public required TimeSpan MaxDelay { get; init; }
-
     /// <summary>Has the tunnel that a node has opened in place of this one.</summary>
     public Succession Succession => succession;
 
@@ -118,14 +115,14 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
     private async Task ResumeAsync(CancellationToken over)
     {
         var began = time.GetTimestamp();
-        var tries = new ResumeTries(MaxDelay, Random.Shared.NextDouble);
+        var tries = new ResumeTries(Random.Shared.NextDouble);
         while (tunnel.IsSilent && !tunnel.Completion.IsCompleted)
         {
             if (await TryAsync(tries, began, over) is not (var failure, var isAtOwnServer))
             {
                 // Something that cuts every connection at once must not make this spin.
-                await Task.Delay(ResumeTries.FirstPause, time, over);
-                (began, tries) = (time.GetTimestamp(), new ResumeTries(MaxDelay, Random.Shared.NextDouble));
+                await Task.Delay(DialRule.FirstPause, time, over);
+                (began, tries) = (time.GetTimestamp(), new ResumeTries(Random.Shared.NextDouble));
                 continue;
             }
 
@@ -143,12 +140,12 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
                 _displaced.TrySetResult(new TunnelEnd(TunnelError.NodeUnreachable, failure.Message));
             if (verdict == ResumeVerdict.GiveUp)
                 await WhileOnlySilentAsync(over);
-            var untilTurn = isAtOwnServer is null ? dialer.FindPause(tunnel.HasSomethingToSave) : null;
-            var pause = untilTurn ?? tries.Pause(time.GetElapsedTime(began), isSpare: Displaced.IsCompleted && !tunnel.HasSomethingToSave);
-            Report(error, failure.Message.TrimEnd('.'), pause);
+            var isSpare = Displaced.IsCompleted && !tunnel.HasSomethingToSave;
+            var setback = isAtOwnServer is null && dialer.IsFailing ? Setback.NoNode : tries.FindSetback(isSpare);
+            var pause = dialer.Plan(setback, tries.Failures, time.GetElapsedTime(began), () => tunnel.HasSomethingToSave);
+            Report(error, failure.Message.TrimEnd('.'), pause.Length);
             using var paused = CancellationTokenSource.CreateLinkedTokenSource(over);
-            var pausing = untilTurn is null ? Task.Delay(pause, time, paused.Token) : dialer.WaitForTurnAsync(() => tunnel.HasSomethingToSave, paused.Token);
-            await Task.WhenAny(pausing, _stopping.Task);
+            await Task.WhenAny(pause.WaitAsync(paused.Token), _stopping.Task);
             await paused.CancelAsync();
             over.ThrowIfCancellationRequested();
         }

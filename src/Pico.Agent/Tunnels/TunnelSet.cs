@@ -60,7 +60,7 @@ internal sealed partial class TunnelSet(
     public long Resumes => Statistics.Resumes + Sessions.Sum(static s => s.Tunnel.Line.Resumes);
 
     /// <summary>Makes the connections of all tunnels.</summary>
-    public SharedDialer Dialer { get; } = new(dialer, new DialPace(options.ReconnectMinDelay, options.ReconnectMaxDelay, Random.Shared.NextDouble), time);
+    public SharedDialer Dialer { get; } = new(dialer, new DialRule(options.ReconnectMinDelay, options.ReconnectMaxDelay), Random.Shared.NextDouble, time);
 
     /// <summary>Holds the tunnels until <paramref name="stop"/>, then leaves them all in order, within the grace period.</summary>
     public async Task RunAsync(CancellationToken stop)
@@ -70,8 +70,7 @@ internal sealed partial class TunnelSet(
         var slots = new Task[options.Connections];
         for (var i = 0; i < slots.Length; i++)
         {
-            var backoff = new ReconnectBackoff(options.ReconnectMinDelay, options.ReconnectMaxDelay, Random.Shared.NextDouble);
-            var slot = new TunnelSlot(this, backoff, time, logger);
+            var slot = new TunnelSlot(this, time, logger);
             slots[i] = slot.RunAsync(stop);
             // One after the other, so that each can say which nodes are held.
             await Task.WhenAny(slot.FirstTry, slots[i]);
@@ -122,7 +121,7 @@ internal sealed partial class TunnelSet(
         {
             var succession = new Succession(
                 Introduce, (dialed, answer) => TunnelSession.FromAnswer(dialed, answer, _tunnelOptions, table, forwarder, time, logger));
-            session.Resumer = new TunnelResumer(session.Tunnel, Dialer, session.Way, succession, time, logger) { MaxDelay = options.ReconnectMaxDelay };
+            session.Resumer = new TunnelResumer(session.Tunnel, Dialer, session.Way, succession, time, logger);
             session.Resumer.Changed += RaiseChanged;
             session.Resumer.Failed += Statistics.CountFailed;
         }

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
-using Pico.Options.Customers;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -11,7 +10,7 @@ namespace Pico.Agent.Tunnels;
 /// refusals a second tunnel to it is accepted, unless that node requested the move. (2) Once the endpoints are registered, leave the replaced tunnel
 /// (make before break). (3) Hold the tunnel until it closes, the node sends GO_AWAY or the token changes. Every minute, try to move a duplicate tunnel to
 /// another node, if there is one. (4) If a node has opened a new tunnel in place of a resume, go on with that one.
-/// (5) After any failure, wait and start again: by <see cref="DialPace"/> while no node is reached, and else by <see cref="ReconnectBackoff"/>.
+/// (5) After any failure, wait by <see cref="DialRule"/>, and start again.
 /// </summary>
 internal sealed partial class TunnelSlot
 {
@@ -36,22 +35,20 @@ internal sealed partial class TunnelSlot
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly RepeatedMessage _failure;
-    private readonly ReconnectBackoff _backoff;
     private readonly TaskCompletionSource _firstTry = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _duplicates;
     private int _full;
     private int _briefTunnels;
-    private TimeSpan _pause;
+    private int _setbacks; // in a row, of the kind NoTunnel
     private TunnelSession? _leaving;
     private Credential? _tried;
 
-    public TunnelSlot(TunnelSet set, ReconnectBackoff backoff, TimeProvider time, ILogger logger)
+    public TunnelSlot(TunnelSet set, TimeProvider time, ILogger logger)
     {
         _set = set;
         _time = time;
         _logger = logger;
         _failure = new RepeatedMessage(time);
-        _backoff = backoff;
     }
 
     /// <summary>Completes when the first try to connect is over, whether there is a tunnel or not.</summary>
@@ -68,11 +65,9 @@ internal sealed partial class TunnelSlot
             }
             catch (Exception failure) when (!stop.IsCancellationRequested)
             {
-                if (failure is TunnelLostException { WasLasting: true })
-                    _set.Dialer.Restart();
-                var untilTurn = failure is TunnelLostException || IsRejected(failure) ? null : _set.Dialer.FindPause(isHurried: false);
-                var delay = Report(failure, untilTurn ?? _backoff.Next(failure, CustomerSecret.HasPrefix(_tried?.Token)));
-                await WaitAsync(untilTurn is null ? delay : null, stop); // (5)
+                var pause = Plan(failure);
+                Report(failure, pause.Length);
+                await (IsRejected(failure) ? WaitForCredentialAsync(pause, stop) : WaitAsync(pause, stop)); // (5)
             }
             catch (Exception) when (stop.IsCancellationRequested)
             {
@@ -81,11 +76,27 @@ internal sealed partial class TunnelSlot
         }
     }
 
-    /// <summary>Waits for <paramref name="delay"/>, or without one for this slot's turn to dial.</summary>
-    private async Task WaitAsync(TimeSpan? delay, CancellationToken stop)
+    private DialPause Plan(Exception failure)
+    {
+        if (failure is TunnelLostException { WasLasting: true })
+            return StartAnew();
+        if (DialRule.FindRejection(failure, _tried) is { } rejection)
+            return _set.Dialer.Plan(rejection, count: 1);
+        var isUnreached = failure is not TunnelLostException && _set.Dialer.IsFailing;
+        return isUnreached ? _set.Dialer.Plan(Setback.NoNode, count: 1) : _set.Dialer.Plan(Setback.NoTunnel, ++_setbacks);
+    }
+
+    /// <summary>The pause after the loss of a tunnel that has lasted. Earlier failures do not count.</summary>
+    private DialPause StartAnew()
+    {
+        _set.Dialer.Restart();
+        return _set.Dialer.Plan(Setback.NoTunnel, _setbacks = 1);
+    }
+
+    private async Task WaitAsync(DialPause planned, CancellationToken stop)
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var pause = delay is null ? _set.Dialer.WaitForTurnAsync(static () => false, over.Token) : Task.Delay(delay.Value, _time, over.Token);
+        var pause = planned.WaitAsync(over.Token);
         // A node that drains refuses every try. It may be back right after its end, so those tries must not delay the next.
         var haste = _leaving is { IsMoving: true } ? _leaving.WhenHasteIsNeeded : _leaving?.Tunnel.Completion;
         if (await Task.WhenAny(pause, haste is { IsCompleted: false } ? haste : pause) == pause)
@@ -93,14 +104,18 @@ internal sealed partial class TunnelSlot
 
         // Its node has gone on so far. Now a tunnel is needed as soon as after any other loss.
         await over.CancelAsync();
-        _set.Dialer.Restart();
-        var first = _backoff.Next(new TunnelLostException(new TunnelEnd(TunnelError.None, ""), wasLasting: true));
-        await Task.Delay(first, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await StartAnew().WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>After a rejection: a long while, or until there is another credential than the rejected one; there may be one already.</summary>
+    private async Task WaitForCredentialAsync(DialPause pause, CancellationToken stop)
+    {
+        _tried!.Reject();
+        await _tried.Replaced.WaitAsync(pause.Length, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async Task HoldAsync(CancellationToken stop)
     {
-        await PauseAsync(stop);
         var session = await ConnectAsync(stop); // (1)
         _failure.Clear();
         while (true)
@@ -145,7 +160,7 @@ internal sealed partial class TunnelSlot
         _set.Leave(session, end);
         _set.RecordFailure(lost);
         if (lost.WasLasting)
-            _backoff.Reset();
+            _setbacks = 0;
         await _set.StartAsync(successor, acceptsDuplicate: false);
         return successor;
     }
@@ -242,7 +257,7 @@ internal sealed partial class TunnelSlot
         _set.Finish(left, GoAwayText.Replaced);
     }
 
-    private TimeSpan Report(Exception failure, TimeSpan delay)
+    private void Report(Exception failure, TimeSpan delay)
     {
         var kind = failure switch
         {
@@ -266,31 +281,9 @@ internal sealed partial class TunnelSlot
             LogRejected(failure.Message, delay.TotalSeconds);
         else
             LogFailed(failure.Message, delay.TotalSeconds);
-        if (!IsRejected(failure))
-            return delay;
-        _tried?.Reject();
-        _pause = delay;
-        return TimeSpan.Zero;
     }
 
     private static bool IsRejected(Exception failure) => failure is TunnelException { Error: TunnelError.Unauthorized or TunnelError.TokenExpired };
-
-    /// <summary>After a rejection: a long while, or until there is another credential than the rejected one; there may be one already.</summary>
-    private async Task PauseAsync(CancellationToken stop)
-    {
-        var pause = _pause;
-        _pause = TimeSpan.Zero;
-        if (pause == TimeSpan.Zero)
-            return;
-        try
-        {
-            await _tried!.Replaced.WaitAsync(pause, _time, stop);
-        }
-        catch (TimeoutException)
-        {
-            // Retry with the current token.
-        }
-    }
 
     [LoggerMessage(3311, LogLevel.Warning, "No tunnel: {Reason}. Next try in {Seconds:0.0} s.")]
     private partial void LogFailed(string reason, double seconds);

@@ -4,7 +4,6 @@ using Pico.Agent;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Health;
-using Pico.Agent.Tunnels;
 using Pico.Options.Customers;
 using Pico.Tunnel.Protocol;
 
@@ -88,7 +87,7 @@ public sealed class FirstContactTests : IDisposable
         _service.Listen();
         await using var agent = new RunningAgent(Options(node), _logger, _time);
         await _logger.WaitForAsync("rejected", TimeSpan.FromSeconds(20));
-        await _time.WhenTimerAsync(ReconnectBackoff.SecretMin, ReconnectBackoff.SecretMax);
+        await _time.WhenTimerAsync(TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
         node.Answer = "101 Switching Protocols";
 
         _time.Advance(TimeSpan.FromSeconds(14));

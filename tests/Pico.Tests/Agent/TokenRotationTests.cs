@@ -2,7 +2,6 @@ using System.Buffers.Text;
 using System.Text;
 using Pico.Agent;
 using Pico.Agent.Dialing;
-using Pico.Agent.Tunnels;
 using Pico.AgentCommands.Status;
 using Pico.Tests.Server;
 using Pico.Tunnel.Protocol;
@@ -78,12 +77,12 @@ public sealed class TokenRotationTests : IDisposable
         Assert.Contains(_logger.Messages, m => m.Level == Microsoft.Extensions.Logging.LogLevel.Error && m.Message.Contains("rejected", StringComparison.Ordinal));
 
         // The other timer in this range is the one that makes the agent ready.
-        await Eventually.TrueAsync(() => _time.Timers.Count(left => left >= ReconnectBackoff.RejectedMin) == 2);
+        await Eventually.TrueAsync(() => _time.Timers.Count(left => left >= TimeSpan.FromSeconds(30)) == 2);
         Assert.InRange(_time.Timers[^1], TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(60));
         Assert.False(node.Requests.Reader.TryRead(out _));
         _time.Advance(_time.Timers[^1]);
         await node.Requests.Reader.ReadAsync(Soon);
-        await _time.WhenTimerAsync(ReconnectBackoff.RejectedMin, ReconnectBackoff.RejectedMax);
+        await _time.WhenTimerAsync(TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(60));
 
         node.Answer = "101 Switching Protocols";
         _folder.Write("token", "good");

@@ -38,10 +38,9 @@ internal sealed class TroubledNetwork(ResumablePair pair, Wire first, Random ran
     /// <summary>Keeps the tunnel connected until <paramref name="work"/> has ended.</summary>
     public async Task RunAsync(Task work)
     {
-        var maxDelay = TimeSpan.FromSeconds(5);
-        var dialer = new SharedDialer(this, new DialPace(Step, maxDelay, Random.Shared.NextDouble), _clock);
+        var dialer = new SharedDialer(this, new DialRule(Step, TimeSpan.FromSeconds(5)), Random.Shared.NextDouble, _clock);
         var succession = new Succession(static () => new TunnelHello { Id = "agent-1" }, static (_, _) => throw new InvalidOperationException("not resumed"));
-        var resumer = new TunnelResumer(pair.Client, dialer, default, succession, _clock, NullLogger.Instance) { MaxDelay = maxDelay };
+        var resumer = new TunnelResumer(pair.Client, dialer, default, succession, _clock, NullLogger.Instance);
         while (!work.IsCompleted)
         {
             await Task.WhenAny(work, Task.Delay(TimeSpan.FromMilliseconds(1), TimeProvider.System));

@@ -12,6 +12,7 @@ public sealed class DialPaceTests
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MinDelay = Second / 4;
     private static readonly TimeSpan MaxDelay = 5 * Second;
+    private static readonly DialRule Rule = new(MinDelay, MaxDelay);
 
     private readonly TestClock _clock = new();
 
@@ -41,7 +42,7 @@ public sealed class DialPaceTests
     [InlineData(0.05, 0.05, true, 0.05)]
     public void FirstPause_ObeysTheOptions_ButSessionsDoNotWaitForTheLeastDelay(double min, double max, bool isHurried, double expected)
     {
-        var pace = new DialPace(min * Second, max * Second, () => 1);
+        var pace = new DialPace(new DialRule(min * Second, max * Second), () => 1);
 
         pace.RecordDial(TimeSpan.Zero);
         pace.RecordFailure(TimeSpan.Zero);
@@ -52,7 +53,7 @@ public sealed class DialPaceTests
     [Fact]
     public void Tunnel_ThatIsLostLateInAnOutage_IsInAHurryAgain()
     {
-        var pace = new DialPace(MinDelay, MaxDelay, () => 1);
+        var pace = new DialPace(Rule, () => 1);
         for (var seconds = 0; seconds < 60; seconds++)
             pace.RecordFailure(seconds * Second);
 
@@ -67,7 +68,7 @@ public sealed class DialPaceTests
     public async Task Tunnels_ThatWaitTogether_GetOneTurnForEachPause_AndAllGoWhenANodeAnswers()
     {
         var (network, dialer) = await FailOnceAsync(TunnelError.TransportLost);
-        var waits = Enumerable.Range(0, 4).Select(_ => dialer.WaitForTurnAsync(() => false, Cancel)).ToList();
+        var waits = Enumerable.Range(0, 4).Select(_ => WaitAsync(dialer, isHurried: false)).ToList();
 
         _clock.Advance(MinDelay);
         await _clock.WhenTimerAsync(MinDelay, count: 3);
@@ -84,9 +85,9 @@ public sealed class DialPaceTests
     public async Task Tunnel_WithSomethingToSave_GetsItsTurnBeforeAnIdleOne()
     {
         var (_, dialer) = await FailOnceAsync(TunnelError.TransportLost);
-        var (idle, hurried) = (dialer.WaitForTurnAsync(() => false, Cancel), dialer.WaitForTurnAsync(() => true, Cancel));
+        var (idle, hurried) = (WaitAsync(dialer, isHurried: false), WaitAsync(dialer, isHurried: true));
 
-        _clock.Advance(ResumeTries.FirstPause);
+        _clock.Advance(DialRule.FirstPause);
 
         await hurried;
         Assert.False(idle.IsCompleted);
@@ -104,12 +105,12 @@ public sealed class DialPaceTests
     [InlineData(2, 1, 12)]
     [InlineData(100, 1, 30)]
     public void Tunnel_ThatIsRelayed_IsReplacedLaterTheLongerItsBreakWas(int breakSeconds, double chance, int expected) =>
-        Assert.Equal(expected * Second, new ResumeTries(MaxDelay, () => chance).ReplaceAfter(breakSeconds * Second));
+        Assert.Equal(expected * Second, new ResumeTries(() => chance).ReplaceAfter(breakSeconds * Second));
 
     /// <summary>The times of all dials, when two tunnels are lost at once and each dial fails at once.</summary>
     private static List<TimeSpan> Simulate(bool isHurried, double chance, TimeSpan duration)
     {
-        var pace = new DialPace(MinDelay, MaxDelay, () => chance);
+        var pace = new DialPace(Rule, () => chance);
         List<TimeSpan> dials = [];
         for (var now = TimeSpan.Zero; now <= duration; now += dials.Count < 2 ? TimeSpan.Zero : pace.Pause(now, isHurried))
         {
@@ -121,12 +122,14 @@ public sealed class DialPaceTests
         return dials;
     }
 
+    private static Task WaitAsync(SharedDialer dialer, bool isHurried) => dialer.Plan(Setback.NoNode, count: 1, isHurried: () => isHurried).WaitAsync(Cancel);
+
     private static IEnumerable<TimeSpan> Pauses(List<TimeSpan> dials) => dials.Zip(dials.Skip(1), static (one, next) => next - one);
 
     private async Task<(Network Network, SharedDialer Dialer)> FailOnceAsync(TunnelError error)
     {
         var network = new Network(_clock) { Error = error };
-        var dialer = new SharedDialer(network, new DialPace(MinDelay, MaxDelay, () => 1), _clock);
+        var dialer = new SharedDialer(network, Rule, () => 1, _clock);
         await Assert.ThrowsAsync<TunnelException>(() => dialer.DialAsync(new Credential(""), DialMode.Patient, Cancel));
         return (network, dialer);
     }

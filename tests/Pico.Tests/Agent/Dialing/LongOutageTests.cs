@@ -62,7 +62,7 @@ public sealed class LongOutageTests
     [InlineData(TunnelError.Unauthorized, null, "Replace Replace GiveUp")]
     public void Tries_ThatFailAfterOneMinuteAndFourAndSixtySecondsLater_AreJudgedByWhatANodeSays(TunnelError error, bool? isAtOwnServer, string expected)
     {
-        var tries = new ResumeTries(TimeSpan.FromSeconds(5), () => 0.5);
+        var tries = new ResumeTries(() => 0.5);
         int[] times = [60, 64, 120];
 
         var verdicts = times.Select(seconds => tries.Judge(error, isAtOwnServer, TimeSpan.FromSeconds(seconds)));
@@ -73,7 +73,7 @@ public sealed class LongOutageTests
     [Fact]
     public void Credential_ThatIsRefusedTwiceWithAnOutageBetween_IsNotGone()
     {
-        var tries = new ResumeTries(TimeSpan.FromSeconds(5), () => 0.5);
+        var tries = new ResumeTries(() => 0.5);
 
         tries.Judge(TunnelError.Unauthorized, null, TimeSpan.FromSeconds(1));
         tries.Judge(TunnelError.TransportLost, null, TimeSpan.FromSeconds(30));

@@ -2,7 +2,6 @@ using System.Buffers.Text;
 using System.Text;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
-using Pico.Agent.Tunnels;
 using Pico.Options.Customers;
 using Pico.Tests.Server;
 using Pico.Tunnel;
@@ -41,8 +40,8 @@ public sealed class TokenTrialTests : IAsyncDisposable
     public async Task Secret_ThatTheServerLearnsLater_TakesOverThen()
     {
         var (first, second) = (await BeginRefusedAsync("first"), File.ReadAllText(_folder.File("token")));
-        await _time.ElapseAsync(ReconnectBackoff.SecretMin, ReconnectBackoff.SecretMax);
-        var pause = await _time.WhenTimerAsync(ReconnectBackoff.SecretMin, ReconnectBackoff.SecretMax);
+        await _time.ElapseAsync(TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
+        var pause = await _time.WhenTimerAsync(TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
         Assert.Same(first, await _source.ReadAsync(Soon));
 
         _node.Refuses = _ => false;
@@ -130,7 +129,7 @@ public sealed class TokenTrialTests : IAsyncDisposable
         var credential = await BeginAsync(token);
         _node.Refuses = head => head.Contains(CustomerSecret.Prefix, StringComparison.Ordinal);
         Assert.Same(credential, await ChangeAsync(CustomerSecret.Create()));
-        await _time.WhenTimerAsync(ReconnectBackoff.SecretMin, ReconnectBackoff.SecretMax);
+        await _time.WhenTimerAsync(TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
         Assert.Contains("refuses the credential (HTTP 401)", _source.Problem, StringComparison.Ordinal);
         return credential;
     }

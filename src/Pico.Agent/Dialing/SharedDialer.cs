@@ -1,17 +1,23 @@
-using Pico.Agent.Dialing;
 using Pico.Options;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Agent.Tunnels;
+namespace Pico.Agent.Dialing;
+
+/// <summary>The pause before a dial.</summary>
+/// <param name="Length">How long it is, unless another tunnel takes the turn or reaches a node.</param>
+/// <param name="WaitAsync">Completes when the caller may dial.</param>
+internal readonly record struct DialPause(TimeSpan Length, Func<CancellationToken, Task> WaitAsync);
 
 /// <summary>
-/// Dials for all tunnels of an agent. While no node is reached, they take turns by <see cref="DialPace"/>, and the first dial that reaches one frees all.
+/// Dials for all tunnels of an agent or of <c>forward</c>, and plans each of their pauses by <see cref="DialRule"/>.
+/// While no node is reached, they take turns by <see cref="DialPace"/>, and the first dial that reaches one frees all.
 /// A turn is no lock: a dial that hangs holds the others up for only one pause. Any thread.
 /// </summary>
-internal sealed class SharedDialer(ITunnelDialer dialer, DialPace pace, TimeProvider time)
+internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<double> random, TimeProvider time)
 {
     private readonly Lock _lock = new(); // guards the pace
+    private readonly DialPace _pace = new(rule, random);
     private readonly ChangeSignal _restarted = new();
     private readonly long _epoch = time.GetTimestamp();
     private volatile string? _problem;
@@ -21,6 +27,9 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialPace pace, TimeProv
 
     /// <summary>Why the last dial has reached no node; null unless the tunnels take turns.</summary>
     public string? Problem => _problem;
+
+    /// <summary>True while the tunnels take turns.</summary>
+    public bool IsFailing => _problem is not null;
 
     private TimeSpan Now => time.GetElapsedTime(_epoch);
 
@@ -40,22 +49,33 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialPace pace, TimeProv
     {
         lock (_lock)
         {
-            pace.Restart();
+            _pace.Restart();
             _problem = null;
         }
 
         _restarted.Raise();
     }
 
-    /// <summary>The time until the agent's next dial; null unless the tunnels take turns.</summary>
-    public TimeSpan? FindPause(bool isHurried)
+    /// <summary>The pause after <paramref name="setback"/>. That after <see cref="Setback.NoNode"/> is all tunnels' own, and so are its count and time.</summary>
+    /// <param name="setback">What has happened last.</param>
+    /// <param name="count">How many setbacks the caller has had in a row, from 1.</param>
+    /// <param name="elapsed">The time since the first of them.</param>
+    /// <param name="isHurried">Says whether streams or clients wait for the dial. Default: none do.</param>
+    public DialPause Plan(Setback setback, int count, TimeSpan elapsed = default, Func<bool>? isHurried = null)
     {
+        isHurried ??= static () => false;
+        if (setback != Setback.NoNode)
+        {
+            var length = rule.Pause(setback, count, elapsed, isHurried(), random());
+            return new(length, token => Task.Delay(length, time, token));
+        }
+
         lock (_lock)
-            return pace.IsFailing ? pace.Pause(Now, isHurried) : null;
+            return new(_pace.Pause(Now, isHurried()), token => WaitForTurnAsync(isHurried, token));
     }
 
     /// <summary>Completes when the caller may dial. Whenever another tunnel takes the turn, the wait goes on.</summary>
-    public async Task WaitForTurnAsync(Func<bool> isHurried, CancellationToken cancellationToken)
+    private async Task WaitForTurnAsync(Func<bool> isHurried, CancellationToken cancellationToken)
     {
         // The signal is taken before the state is read, so that none is missed.
         for (var restarted = _restarted.Next; TakeTurn(isHurried()) is { Ticks: > 0 } pause; restarted = _restarted.Next)
@@ -74,9 +94,9 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialPace pace, TimeProv
     {
         lock (_lock)
         {
-            var pause = pace.Pause(Now, isHurried);
+            var pause = _pace.Pause(Now, isHurried);
             if (pause == TimeSpan.Zero)
-                pace.RecordDial(Now);
+                _pace.RecordDial(Now);
             return pause;
         }
     }
@@ -84,7 +104,7 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialPace pace, TimeProv
     private async Task<DialedTransport> RecordAsync(Func<Task<DialedTransport>> dial)
     {
         lock (_lock)
-            pace.RecordDial(Now);
+            _pace.RecordDial(Now);
         try
         {
             var dialed = await dial();
@@ -100,7 +120,7 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialPace pace, TimeProv
         {
             lock (_lock)
             {
-                pace.RecordFailure(Now);
+                _pace.RecordFailure(Now);
                 _problem = e.Message.TrimEnd('.');
             }
 
