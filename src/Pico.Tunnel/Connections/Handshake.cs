@@ -68,7 +68,7 @@ public sealed class Handshake(TunnelTransport transport, TunnelOptions options, 
     {
         using var block = BlockPool.Medium.Rent();
         hello = hello with { ReturnsCredit = true, KnowsReclaim = true };
-        var length = MessageCodec.WriteHello(block.Bytes.AsSpan(Payload, FrameHeader.MaxControlPayload), hello);
+        var length = HelloCodec.WriteHello(block.Bytes.AsSpan(Payload, FrameHeader.MaxControlPayload), hello);
         await SendAsync(transport, FrameType.Hello, block.Memory, length);
     }
 
@@ -159,7 +159,7 @@ public sealed class Handshake(TunnelTransport transport, TunnelOptions options, 
                 throw new TunnelException(reason, message);
             }
 
-            var hello = MessageCodec.ReadHello(payload, out var versionFits);
+            var hello = HelloCodec.ReadHello(payload, out var versionFits);
             if (!versionFits)
                 throw new TunnelException(TunnelError.VersionMismatch, $"the peer ({hello.Software}) does not speak version {MessageCodec.Version} of the tunnel protocol");
             return hello;

@@ -7,7 +7,7 @@ namespace Pico.Tests.Tunnel;
 /// <summary>Frames as a peer would write them, right and wrong.</summary>
 internal static class Frames
 {
-    public static byte[] Hello(string id) => Build(FrameType.Hello, 0, 0, span => MessageCodec.WriteHello(span, new TunnelHello { Id = id }));
+    public static byte[] Hello(string id) => Build(FrameType.Hello, 0, 0, span => HelloCodec.WriteHello(span, new TunnelHello { Id = id }));
 
     public static byte[] Open(uint id, uint window = 65_536) =>
         Build(FrameType.Open, 0, id, span => MessageCodec.WriteOpen(span, new StreamOpen { Protocol = EndpointProtocol.Tcp, RegistrationId = 1 }, window));

@@ -10,7 +10,7 @@ public sealed class ProtocolExampleTests
     public void Examples_InTheDocument_AreWhatTheCodeWrites()
     {
         Span<byte> payload = stackalloc byte[512];
-        var hello = MessageCodec.WriteHello(payload, new TunnelHello { Id = "a1", Name = "web" });
+        var hello = HelloCodec.WriteHello(payload, new TunnelHello { Id = "a1", Name = "web" });
         var expected = Frame(FrameType.Hello, 0, payload[..hello]);
         var register = MessageCodec.WriteRegister(payload, new Registration { Id = 1, EndpointId = "web", Protocol = EndpointProtocol.Http });
         expected = [.. expected, .. Frame(FrameType.Register, 1, payload[..register])];
