@@ -17,7 +17,7 @@ public sealed class AgentOptions
 
     /// <summary>
     /// The servers' upstream ports, <c>ws://</c>, <c>wss://</c>, <c>http://</c> or <c>https://</c> (<see cref="Dialing.ServerUrl"/>). With several, each
-    /// try to connect takes the next. Default <c>ws://localhost:8001</c>.
+    /// tunnel has its home at the next, and uses the others while that is away. Default <c>ws://localhost:8001</c>.
     /// </summary>
     public IReadOnlyList<Uri> Servers { get; set; } = [new("ws://localhost:8001")];
 

@@ -1,35 +1,40 @@
 namespace Pico.Agent;
 
-/// <summary>Bounds the noise of a failure that goes on: it is worth saying when its kind changes, and else once a minute. From any thread.</summary>
+/// <summary>
+/// Bounds the noise of failures that go on. Each kind is worth saying once a minute, also if kinds alternate.
+/// Whatever happens, only a few lines a minute are. From any thread.
+/// </summary>
 internal sealed class RepeatedMessage(TimeProvider time)
 {
+    private const int MaxLines = 6;
+
     private static readonly TimeSpan Pause = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
-    private string? _kind;
-    private long _saidAt;
+    private readonly List<(string Kind, long At)> _said = []; // in the last minute, the oldest first
+    private int _cleared; // how many of them came before the last success
+    private bool _hasSaid; // since the last success
 
     /// <summary>True if a failure of this kind should be said now.</summary>
     public bool ShouldSay(string kind)
     {
         lock (_lock)
         {
-            if (kind == _kind && time.GetElapsedTime(_saidAt) < Pause)
+            _cleared = Math.Max(0, _cleared - _said.RemoveAll(line => time.GetElapsedTime(line.At) >= Pause));
+            if (_said.Count >= MaxLines || _said.FindIndex(_cleared, line => line.Kind == kind) >= 0)
                 return false;
-            _kind = kind;
-            _saidAt = time.GetTimestamp();
-            return true;
+            _said.Add((kind, time.GetTimestamp()));
+            return _hasSaid = true;
         }
     }
 
-    /// <summary>All is well: the next failure is news. True if there was a failure.</summary>
+    /// <summary>All is well: the next failure is news. True if a failure was said.</summary>
     public bool Clear()
     {
         lock (_lock)
         {
-            var had = _kind is not null;
-            _kind = null;
-            return had;
+            (var hadSaid, _hasSaid, _cleared) = (_hasSaid, false, _said.Count);
+            return hadSaid;
         }
     }
 }

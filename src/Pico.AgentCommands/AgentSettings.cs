@@ -78,7 +78,7 @@ public sealed class AgentSettings
     private static OptionSet<AgentOptions> OfAgent() => new OptionSet<AgentOptions>()
         .Add(
             "server", OptionTypes.List(SharedOptions.Server), o => o.Servers, (o, v) => o.Servers = v,
-            "The servers' upstream port. Several are tried in turn.",
+            "The servers' upstream port. With several, each tunnel prefers the next in the list.",
             effect: ChangeRule.By<IReadOnlyList<Uri>>(
                 "fewer servers, or another order, let nobody new in", (before, after) => after.Except(before).Any() ? Effect.Widens : Effect.Changes))
         .Rule("server", o => o.Servers.Count == 0 ? "empty; give the upstream port of a server, such as ws://localhost:8001" : null)

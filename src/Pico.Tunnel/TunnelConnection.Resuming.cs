@@ -136,9 +136,9 @@ public sealed partial class TunnelConnection
     /// <summary>On the reader, whose connection has ended, maybe by a <paramref name="failure"/>. Null if it can read on; else why the tunnel ends.</summary>
     private async Task<TunnelEnd?> AwaitConnectionAsync(Exception? failure)
     {
-        var lost = _timedOut ?? (_resumable?.SendFailure is { } sending and not StreamException
-            ? new TunnelEnd(TunnelError.TransportLost, $"sending failed: {TransportFailure.Words(sending)}")
-            : Lost(failure));
+        var cause = _transport.CloseReason
+            ?? (_resumable?.SendFailure is { } sending and not StreamException ? $"sending failed: {TransportFailure.Words(sending)}" : null);
+        var lost = _timedOut ?? (cause is null ? Lost(failure) : new TunnelEnd(TunnelError.TransportLost, cause));
         if (_resumable is null || !_resumable.LeaveConnection())
         {
             if (_resumable is not { IsFruitless: true })
@@ -204,7 +204,7 @@ public sealed partial class TunnelConnection
                 ProbeInterval = Remote.ProbeInterval,
                 HasStream = Streams.All.Any(static stream => stream.Phase == StreamPhase.Open),
                 WasInUse = _isUsedByPeer,
-                WasSilent = _timedOut is not null || _silence.HasMissedProbe || unanswered >= SilenceWatch.ResumeAfter || earlier is { IsLong: true },
+                WasSilent = _timedOut is not null || _silence.HasMissedProbe || unanswered >= TunnelOptions.DialAfter || earlier is { IsLong: true },
                 IsRelayGone = isRelayGone,
                 WasAbandoned = wasAbandoned,
             };

@@ -62,31 +62,30 @@ public sealed partial class TunnelConnection
 
     /// <summary>
     /// Opens a stream and waits until the peer has connected to the service. After a <see cref="StreamException"/> no data has been sent, so any
-    /// request can try another upstream.
+    /// request can try another upstream. The caller's deadline is the only one: <paramref name="cancellationToken"/> resets the stream.
     /// </summary>
     public async ValueTask<TunnelStream> OpenAsync(StreamOpen open, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         TunnelStream? stream = null;
+        _silence.CountOpen(+1);
         try
         {
             // During an outage, the OPENs and RESETs of all requests would pile up before the data of the streams that wait.
             if (_resumable is not null && IsSilent)
-                await _silence.WhenLineIsBack().WaitAsync(_options.OpenTimeout, _time, cancellationToken);
+                await _silence.WhenLineIsBack().WaitAsync(cancellationToken);
             stream = Streams.BeginOpen(open);
-            await stream.Opened!.Task.WaitAsync(_options.OpenTimeout, _time, cancellationToken);
+            await stream.Opened!.Task.WaitAsync(cancellationToken);
             return stream;
-        }
-        catch (TimeoutException e)
-        {
-            stream?.Close();
-            var why = LineTrouble is { } trouble ? $": the line {trouble}" : "";
-            throw new StreamException(StreamError.ServiceTimeout, $"the stream was not accepted within {_options.OpenTimeout.TotalSeconds:0.#} s{why}", e);
         }
         catch (OperationCanceledException)
         {
             stream?.Close();
             throw;
+        }
+        finally
+        {
+            _silence.CountOpen(-1);
         }
     }
 

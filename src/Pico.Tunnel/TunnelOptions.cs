@@ -6,6 +6,9 @@ namespace Pico.Tunnel;
 /// <summary>The bounds of one tunnel. The defaults are what docs/protocol.md recommends and are the same on both sides.</summary>
 public sealed record TunnelOptions
 {
+    /// <summary>A probe that is unanswered for this long makes an agent or a forwarder dial, and a node keep the tunnel for the longer time.</summary>
+    public static readonly TimeSpan DialAfter = TimeSpan.FromSeconds(2);
+
     /// <summary>The defaults.</summary>
     public static TunnelOptions Default { get; } = new();
 
@@ -18,14 +21,14 @@ public sealed record TunnelOptions
     /// <summary>A peer that leaves a ping unanswered for this long is silent (<see cref="TunnelConnection.WatchForSilence"/>). Default: nobody looks.</summary>
     public TimeSpan? SilentAfter { get; init; }
 
+    /// <summary>With <see cref="SilentAfter"/>: this side probes only while the peer owes it an answer, whatever the peer's HELLO says.</summary>
+    public bool ProbesOnDemand { get; init; }
+
     /// <summary>Where the timers of keep-alive and probes are made. They may fire a little early. Default: by the tunnel's clock.</summary>
     public TimeProvider? Timers { get; init; }
 
     /// <summary>Both HELLOs must have come within this time. Default 10 s.</summary>
     public TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(10);
-
-    /// <summary>An open that was neither accepted nor refused within this time is reset. Default 15 s.</summary>
-    public TimeSpan OpenTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>How long the last frames of a tunnel that ends in order may take to be sent, after which nothing is missing at the peer. Default 10 s.</summary>
     public TimeSpan FlushTimeout { get; init; } = TimeSpan.FromSeconds(10);

@@ -79,6 +79,9 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
         }
     }
 
+    /// <summary>Why the peer has reset the stream, or why its tunnel has ended. Null if neither has broken it.</summary>
+    public string? PeerReason { get; internal set; }
+
     /// <summary>How many bytes were given to <see cref="WriteAsync(ReadOnlySequence{byte}, CancellationToken)"/> so far. For the one who writes.</summary>
     public long Written => Volatile.Read(ref _written);
 
@@ -220,6 +223,15 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
             if (_error != StreamError.None)
                 TellBroken();
         }
+    }
+
+    /// <summary>A token that is cancelled when the stream breaks. It takes the place of an <see cref="OnBroken"/> callback, and the reverse.</summary>
+    public CancellationToken CancelWhenBroken()
+    {
+        // Not disposed of: the callback may come at any time, and there is no timer in it.
+        var broken = new CancellationTokenSource();
+        OnBroken(static source => ((CancellationTokenSource)source!).Cancel(), broken);
+        return broken.Token;
     }
 
     /// <summary>

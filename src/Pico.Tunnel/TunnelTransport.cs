@@ -22,6 +22,18 @@ public abstract class TunnelTransport : IAsyncDisposable
     /// <summary>The socket under it; null if batches need no pacing.</summary>
     public virtual ILine? Line { get; init; }
 
+    /// <summary>What the far end has said when it closed the connection, in words; null if it has not said why.</summary>
+    public virtual string? CloseReason => null;
+
+    /// <summary>The size of the largest message that it sends; 0 if there is no limit.</summary>
+    public virtual int MaxMessageSize => 0;
+
+    /// <summary>Lowers <see cref="MaxMessageSize"/> to <paramref name="size"/>, unless that is 0.</summary>
+    public virtual void LimitMessages(int size)
+    {
+        // Only a WebSocket has messages.
+    }
+
     /// <summary>
     /// Receives at least one byte into <paramref name="buffer"/>, framing included; 0 means that the peer closed. With an empty buffer it
     /// waits until something can be received (or the peer closed), so that no buffer is held while idle.

@@ -8,53 +8,62 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.ClientPorts;
 
-/// <summary>The one tunnel of a port forwarder, opened on demand. One that the server asks to leave serves its streams to their end.</summary>
+/// <summary>
+/// The one tunnel of a port forwarder. It is dialled only for a connection that waits, and all that wait share one dial. A connection needs a dial if:
+/// <code>
+///   1 there is no tunnel, or it takes no new streams
+///   2 the tunnel is silent. If it is heard before the dial has won, it stays. Otherwise the opens that wait there are repeated
+///   3 the token has changed. If that dial fails, the connection takes the old tunnel, and a later one tries again
+/// </code>
+/// A tunnel that is replaced serves its streams to their end.
+/// </summary>
 internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider time, ILogger logger) : ITunnelHandler, IAsyncDisposable
 {
-    private const int ProbeBytes = 4 * 1024;
     private const int MaxOpens = 3;
 
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(4);
-    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(2);
-    private static readonly DialRule Rule = new(DialRule.FirstPause, TimeSpan.FromSeconds(1));
+    /// <summary>How long a connection that has a tunnel waits for a token file that hangs, or for a dial that has failed before.</summary>
+    private static readonly TimeSpan LongestDelay = TimeSpan.FromSeconds(2);
 
+    private readonly SharedDialer _dialer = new(dialer, DialRule.Default, Random.Shared.NextDouble, time);
     private readonly TunnelOptions _options = DialedTunnels.CreateOptions();
-    private readonly string _id = Guid.NewGuid().ToString("N");
+    private readonly TunnelHello _hello = new() { Id = Guid.NewGuid().ToString("N"), Name = Environment.MachineName, Software = UserAgent.Value };
+    private readonly CancellationTokenSource _over = new();
+    private readonly ChangeSignal _silenceChanged = new();
+    private readonly RepeatedMessage _said = new(time);
 
-    // Held while connecting, so that many connections at once cause one tunnel.
-    private readonly SemaphoreSlim _connecting = new(1);
-    private volatile TunnelConnection? _tunnel;
+    // Written by the one dial that runs.
+    private volatile HeldTunnel? _held;
+    private volatile FailedDial? _failed;
 
-    // The token that was dialled with last. Written while connecting, as is the next.
-    private volatile Credential? _credential;
-    private volatile Exception? _trouble;
-
-    // The last look at the token, and the same with a time-out. Guarded by _reading.
-    private readonly Lock _reading = new();
+    // Guarded by _lock: the last dial, the last look at the token, and the same with a time-out.
+    private readonly Lock _lock = new();
+    private Task<FailedDial?>? _dialing;
     private Task<Credential>? _read;
     private Task<Credential>? _readInTime;
-
-    // Guarded by _connecting.
-    private (long At, Exception? Failure) _last;
 
     /// <summary>How long dials are repeated for a stream while no server takes the tunnel. Default: one dial.</summary>
     public TimeSpan Patience { get; init; }
 
-    /// <summary>Why the last dial has failed; null if it has not.</summary>
-    public Exception? Trouble => _trouble;
+    /// <summary>Why the last dial has failed; null if it has not, or if a tunnel serves all the same.</summary>
+    public Exception? Trouble => _held is { Answers: true } ? null : _failed?.Failure;
 
-    /// <summary>Opens a stream; throws <see cref="StreamException"/> or <see cref="TunnelException"/> with the reason.</summary>
+    /// <summary>
+    /// Opens a stream; throws <see cref="StreamException"/> or <see cref="TunnelException"/> with the reason.
+    /// An open that nobody has answered is safe to repeat: at worst, the service sees a connection that ends without a byte.
+    /// </summary>
     public async Task<TunnelStream> OpenAsync(StreamOpen open, CancellationToken cancellationToken)
     {
-        for (var attempt = 1; ; attempt++)
+        var failures = 0;
+        while (true)
         {
             try
             {
-                return await OpenOnceAsync(open, cancellationToken);
+                if (await TryOpenAsync(await GetAsync(Patience, cancellationToken), open, cancellationToken) is { } stream)
+                    return stream;
             }
-            catch (StreamException e) when (attempt < MaxOpens && e.Error is (StreamError.TunnelLost or StreamError.Draining))
+            catch (StreamException e) when (++failures < MaxOpens && e.Error is (StreamError.TunnelLost or StreamError.Draining))
             {
-                // The tunnel went just then, and nothing was sent: once more.
+                // The tunnel went just then: once more.
             }
         }
     }
@@ -62,20 +71,38 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     /// <summary>The tunnel for the next stream. A token that has changed gets a new one, so that no stream is opened with a token about to expire.</summary>
     public async Task<TunnelConnection> GetAsync(TimeSpan patience, CancellationToken cancellationToken)
     {
-        var (seen, known) = (_tunnel, _credential);
-        var isCurrent = seen is { IsOpen: true } && !await IsReplacedAsync(known, cancellationToken);
-        return isCurrent ? seen! : await ConnectAsync(seen, known, patience, cancellationToken);
+        var asked = time.GetTimestamp();
+        if (_held is { Answers: true })
+            await RenewAsync(cancellationToken); // 3
+        // The signal is taken before the state is read, so that none is missed.
+        for (var changed = _silenceChanged.Next; _held is not { Answers: true }; changed = _silenceChanged.Next) // 1, 2
+        {
+            var dialing = JoinDial(credential: null);
+            if (await Task.WhenAny(dialing, changed).WaitAsync(cancellationToken) != dialing)
+                continue;
+            if (await dialing is not { } failed)
+                break;
+            // A silent tunnel may come back, until its keep-alive ends it.
+            if (_held is { Tunnel.IsOpen: true } silent)
+                await Task.WhenAny(failed.Pause, changed, silent.Tunnel.Completion).WaitAsync(cancellationToken);
+            else if (!failed.MayPass || time.GetElapsedTime(asked) >= patience)
+                throw new TunnelException((failed.Failure as TunnelException)?.Error ?? TunnelError.TransportLost, Cause.Of(failed.Failure), failed.Failure);
+        }
+
+        return _held!.Tunnel;
     }
 
     /// <summary>Closes the tunnel, if there is one.</summary>
-    public ValueTask CloseAsync() => _tunnel?.CloseAsync(TunnelError.None, "the forwarder stops") ?? ValueTask.CompletedTask;
+    public ValueTask CloseAsync() => _held?.Tunnel.CloseAsync(TunnelError.None, "the forwarder stops") ?? ValueTask.CompletedTask;
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        if (_tunnel is { } tunnel)
-            await tunnel.DisposeAsync();
-        _connecting.Dispose();
+        await _over.CancelAsync();
+        await (Volatile.Read(ref _dialing) ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_held is { } held)
+            await held.Tunnel.DisposeAsync();
+        _over.Dispose();
     }
 
     /// <inheritdoc/>
@@ -94,28 +121,74 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     /// <inheritdoc/>
     public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message) => _ = CloseWhenIdleAsync(tunnel);
 
-    private async ValueTask<TunnelStream> OpenOnceAsync(StreamOpen open, CancellationToken cancellationToken)
+    /// <inheritdoc/>
+    public void OnSilenceChanged(TunnelConnection tunnel, bool isSilent)
     {
-        var tunnel = await GetAsync(Patience, cancellationToken);
+        if (isSilent && _said.ShouldSay("silent"))
+            LogSilent(tunnel.Remote.Id, tunnel.RemoteAddress);
+        _silenceChanged.Raise();
+    }
+
+    /// <summary>Null if <paramref name="tunnel"/> has fallen silent, and another has taken its place.</summary>
+    private async Task<TunnelStream?> TryOpenAsync(TunnelConnection tunnel, StreamOpen open, CancellationToken cancellationToken)
+    {
         if (open.Destination is not null && !tunnel.Remote.TakesDestinations)
         {
             var software = PrintableText.Of(tunnel.Remote.Software);
             throw new TunnelException(TunnelError.VersionMismatch, $"the server ({software}) is too old for a destination; upgrade it to 0.4.0 or later");
         }
 
-        return await tunnel.OpenAsync(open, cancellationToken);
+        using var abandon = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var opening = tunnel.OpenAsync(open, abandon.Token).AsTask();
+        Task<TunnelConnection>? next = null;
+        for (var changed = _silenceChanged.Next; !opening.IsCompleted; changed = _silenceChanged.Next)
+        {
+            next = tunnel.IsSilent ? GetAsync(Patience, abandon.Token) : null; // 2
+            await Task.WhenAny(opening, next ?? changed);
+            if (next is { IsCompleted: true } && (!next.IsCompletedSuccessfully || await next != tunnel))
+                break;
+        }
+
+        await abandon.CancelAsync();
+        try
+        {
+            return await opening;
+        }
+        catch (OperationCanceledException) when (next is not null && !cancellationToken.IsCancellationRequested)
+        {
+            await next; // it says why there is no other
+            return null;
+        }
     }
 
-    private async Task<bool> IsReplacedAsync(Credential? known, CancellationToken cancellationToken)
+    private async Task RenewAsync(CancellationToken cancellationToken)
+    {
+        // Twice, since a dial that is under way may have an older token.
+        for (var dials = 0; dials < 2 && await ReadCredentialAsync(cancellationToken) is { } credential && credential != _held!.Credential; dials++)
+        {
+            var failed = _failed is { } last && last.Credential == credential ? last : null;
+            if (failed is { Pause.IsCompleted: false })
+                return;
+            Task dialing = JoinDial(credential);
+            await dialing.WaitAsync(failed is null ? Timeout.InfiniteTimeSpan : LongestDelay, time, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (!dialing.IsCompleted || _failed?.Credential == credential)
+                return;
+        }
+    }
+
+    /// <summary>Null if the file has no token, or hangs. The tunnel that is open then serves on.</summary>
+    private async Task<Credential?> ReadCredentialAsync(CancellationToken cancellationToken)
     {
         Task<Credential> inTime;
-        lock (_reading)
+        lock (_lock)
         {
             // A named pipe or a mount that hangs holds one thread, and delays only the first connections.
             if (_read is not { IsCompleted: false })
             {
-                _read = dialer.ReadCredentialAsync(CancellationToken.None);
-                _readInTime = _read.WaitAsync(ReadTimeout, time, CancellationToken.None);
+                _read = _dialer.ReadCredentialAsync(CancellationToken.None);
+                _readInTime = _read.WaitAsync(LongestDelay, time, CancellationToken.None);
             }
 
             inTime = _readInTime!;
@@ -123,99 +196,68 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
 
         try
         {
-            return await inTime.WaitAsync(cancellationToken) != known;
+            return await inTime.WaitAsync(cancellationToken);
         }
         catch (Exception e) when (e is TunnelException or TimeoutException)
         {
-            return false; // the tunnel that is open serves on
+            return null;
         }
     }
 
-    private async Task<TunnelConnection> ConnectAsync(TunnelConnection? seen, Credential? known, TimeSpan patience, CancellationToken cancellationToken)
+    /// <summary>The dial that is under way, or a new one. It gives null if <see cref="_held"/> is a tunnel that answers.</summary>
+    private Task<FailedDial?> JoinDial(Credential? credential)
     {
-        var asked = time.GetTimestamp();
-        await _connecting.WaitAsync(cancellationToken);
+        lock (_lock)
+            return _dialing is { IsCompleted: false } running ? running : _dialing = Task.Run(() => DialAsync(credential, _over.Token), CancellationToken.None);
+    }
+
+    private async Task<FailedDial?> DialAsync(Credential? credential, CancellationToken over)
+    {
+        var earlier = _failed;
         try
         {
-            var former = _tunnel;
-            var isRenewed = former != seen || _credential != known;
-            if (former is { IsOpen: true } && isRenewed)
-                return former;
-            // Callers that waited for the same attempt share its failure instead of retrying in turn.
-            if (_last.Failure is { } failure && _last.At >= asked && !MayRepeat(failure, asked, patience))
-                throw new TunnelException((failure as TunnelException)?.Error ?? TunnelError.TransportLost, Cause.Of(failure), failure);
-            var tunnel = _tunnel = await DialUntilAsync(asked, patience, cancellationToken);
-            // Close the old tunnel here: one that ran out of stream IDs, or has an older token, has received no GO_AWAY.
-            if (former is not null && former != tunnel)
-                _ = CloseWhenIdleAsync(former);
-            return tunnel;
+            // Whoever has mended a token or a certificate expects the next connection to work at once.
+            if (credential is null && earlier is { MayPass: true })
+                await earlier.Pause;
+            // The caller may have seen the tunnel before the last dial replaced it.
+            if (_held is { Answers: true } held && (credential is null || credential == held.Credential))
+                return null;
+            credential ??= await _dialer.ReadCredentialAsync(over);
+            Hold(new HeldTunnel(await ConnectAsync(credential, over), credential));
+            return _failed = null;
         }
-        finally
+        catch (Exception failure) when (!over.IsCancellationRequested)
         {
-            _connecting.Release();
+            var (count, isRenewal) = ((earlier?.Count ?? 0) + 1, _held is { Answers: true });
+            if (isRenewal && Cause.Of(failure) is var cause && _said.ShouldSay(cause))
+                LogNotRenewed(cause);
+            var setback = DialRule.FindRejection(failure, credential) ?? (isRenewal ? Setback.NoTunnel : _dialer.IsFailing ? Setback.NoNode : Setback.NotTaken);
+            return _failed = new FailedDial(failure, credential, count, _dialer.Plan(setback, count, isHurried: static () => true).WaitAsync(over));
         }
     }
 
-    private async Task<TunnelConnection> DialUntilAsync(long asked, TimeSpan patience, CancellationToken cancellationToken)
+    private void Hold(HeldTunnel dialed)
     {
-        for (var count = 1; ; count++)
-        {
-            try
-            {
-                var tunnel = await DialAsync(cancellationToken);
-                _trouble = null;
-                return tunnel;
-            }
-            catch (Exception e) when (!cancellationToken.IsCancellationRequested)
-            {
-                if (_tunnel is { IsOpen: true } former)
-                {
-                    var cause = Cause.Of(e);
-                    LogNotRenewed(cause);
-                    return former;
-                }
-
-                (_trouble, _last) = (e, (time.GetTimestamp(), e));
-                if (!MayRepeat(e, asked, patience))
-                    throw;
-                await Task.Delay(Rule.Pause(Setback.NoTunnel, count, elapsed: default, isHurried: false, Random.Shared.NextDouble()), time, cancellationToken);
-            }
-        }
+        var former = _held;
+        // A server that was only slow keeps its tunnel, and the opens that wait there.
+        var isNeedless = former is { Answers: true } && former.Credential == dialed.Credential;
+        if (!isNeedless)
+            _held = dialed;
+        if ((isNeedless ? dialed : former) is { } left)
+            _ = CloseWhenIdleAsync(left.Tunnel);
     }
-
-    // In a roll, a Service leads to servers that drain or are gone for a moment. A refused token or certificate stays refused.
-    private bool MayRepeat(Exception failure, long asked, TimeSpan patience) =>
-        time.GetElapsedTime(asked) < patience
-        && failure is TunnelException { Error: TunnelError.TransportLost or TunnelError.Draining or TunnelError.HandshakeTimeout }
-        && failure.InnerException is not TlsException { Fault: not TlsFault.Handshake };
 
     /// <summary>This tunnel cannot resume, so a path that drops large packets must be found before a stream stalls on it.</summary>
-    private async Task<TunnelConnection> DialAsync(CancellationToken cancellationToken)
+    private async Task<TunnelConnection> ConnectAsync(Credential credential, CancellationToken over)
     {
-        var tunnel = await HandshakeAsync(cancellationToken);
-        if (!SegmentSize.IsSupported || dialer.Segments.IsSmall(isBesideAnother: false))
+        while (true)
         {
-            tunnel.Start();
-            return tunnel;
+            var (transport, _) = await _dialer.DialAsync(credential, DialMode.Urgent, among: null, over);
+            var tunnel = await TunnelConnection.ConnectAsync(transport, _hello, this, _options, time, logger, over);
+            if (await PacketProbe.TryStartAsync(tunnel, _dialer.Segments, time, over))
+                return tunnel;
+            LogLargePackets(tunnel.RemoteAddress, SegmentSize.Small);
         }
-
-        var probe = PacketProbe.StartAsync(tunnel, ProbeBytes, CancellationToken.None);
-        await probe.WaitAsync(ProbeTimeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (probe.IsCompleted || cancellationToken.IsCancellationRequested)
-            return tunnel; // if it has ended, the open says why
-
-        _ = tunnel.CloseAsync(TunnelError.None, "large packets do not pass").AsTask();
-        dialer.Segments.Reduce();
-        LogLargePackets(tunnel.RemoteAddress, SegmentSize.Small);
-        return await DialAsync(cancellationToken);
-    }
-
-    private async Task<TunnelConnection> HandshakeAsync(CancellationToken cancellationToken)
-    {
-        var credential = _credential = await dialer.ReadCredentialAsync(cancellationToken);
-        var (transport, _) = await dialer.DialAsync(credential, DialMode.Brief, cancellationToken);
-        var hello = new TunnelHello { Id = _id, Name = Environment.MachineName, Software = UserAgent.Value };
-        return await TunnelConnection.ConnectAsync(transport, hello, this, _options, time, logger, cancellationToken);
     }
 
     /// <summary>The server closes what takes it too long.</summary>
@@ -229,6 +271,26 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
         "{Address} answered the handshake, but no large message. The path may drop large packets (MTU). New connections use segments of {Size} bytes.")]
     private partial void LogLargePackets(string address, int size);
 
-    [LoggerMessage(3606, LogLevel.Warning, "No tunnel opens with the new token, so connections use the previous one while it lasts: {Reason}")]
+    [LoggerMessage(3606, LogLevel.Warning, "No tunnel opens with the new token yet, so connections use the previous one while it lasts: {Reason}")]
     private partial void LogNotRenewed(string reason);
+
+    [LoggerMessage(3620, LogLevel.Information, "The server {Server} at {Address} is silent. New connections dial beside its tunnel")]
+    private partial void LogSilent(string server, string address);
+
+    private sealed record HeldTunnel(TunnelConnection Tunnel, Credential Credential)
+    {
+        public bool Answers => Tunnel is { IsOpen: true, IsSilent: false };
+    }
+
+    /// <param name="Failure">Why it has failed.</param>
+    /// <param name="Credential">What it has shown; null if there was none to read.</param>
+    /// <param name="Count">How many dials have failed in a row.</param>
+    /// <param name="Pause">Completes when the next one is due.</param>
+    private sealed record FailedDial(Exception Failure, Credential? Credential, int Count, Task Pause)
+    {
+        /// <summary>In a roll, a Service leads to servers that drain or are gone for a moment. A refused token or certificate stays refused.</summary>
+        public bool MayPass =>
+            Failure is TunnelException { Error: TunnelError.TransportLost or TunnelError.Draining or TunnelError.HandshakeTimeout }
+            && Failure.InnerException is not TlsException { Fault: not TlsFault.Handshake };
+    }
 }

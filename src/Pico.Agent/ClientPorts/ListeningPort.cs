@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
 using Pico.Agent.Net;
 using Pico.Options.Addresses;
 using Pico.Tunnel.Protocol;
@@ -9,10 +10,11 @@ namespace Pico.Agent.ClientPorts;
 /// <summary>A <see cref="ForwardedPort"/> that listens from its construction on, or throws <see cref="SocketException"/>.</summary>
 /// <param name="port">The port.</param>
 /// <param name="time">The clock.</param>
-internal sealed class ListeningPort(ForwardedPort port, TimeProvider time) : IDisposable
+/// <param name="logger">Where it warns of a port that it has on only one loopback.</param>
+internal sealed class ListeningPort(ForwardedPort port, TimeProvider time, ILogger logger) : IDisposable
 {
     /// <summary>One socket, or one for each loopback.</summary>
-    public Socket[] Sockets { get; } = ListeningSocket.Listen(port.Listen);
+    public Socket[] Sockets { get; } = ListeningSocket.Listen(port.Listen, logger);
 
     /// <summary>Where it listens.</summary>
     public IPEndPoint Address => (IPEndPoint)Sockets[0].LocalEndPoint!;

@@ -31,6 +31,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly ForwardingStatistics _traffic = new();
     private readonly ForwardTunnel _tunnel;
+    private readonly CutReport _cuts;
     private readonly BytePump _pump;
     private readonly RunningStreams _running = new();
     private readonly StreamRoom _memory = new(MemoryPlan.OfProcess);
@@ -56,13 +57,14 @@ public sealed partial class PortForwarder : IAsyncDisposable
         var dialer = new TunnelDialer([options.Server], ForwardPath, connector, credentials, time);
         var probeAddress = ListenPoint.Parse(options.ProbeAddress);
         _tunnel = new ForwardTunnel(dialer, time, _logger) { Patience = probeAddress is null ? TimeSpan.Zero : SidecarPatience };
+        _cuts = new CutReport(time, _logger);
         // It keeps nothing for a resume, so its reads may have more than an agent's.
         _pump = new BytePump(new ReceiveBuffers(2 * MemoryPlan.OfProcess.Reads), time, _traffic, servesClients: true);
         _sockets = SocketMemory.CreateBudget(MemoryPlan.OfProcess, time, _logger);
         try
         {
             foreach (var port in options.AllPorts)
-                _ports.Add(new ListeningPort(port, time));
+                _ports.Add(new ListeningPort(port, time, _logger));
             if (_sockets is not null)
                 _ports.ForEach(static port => Array.ForEach(port.Sockets, SocketBudget.Prepare));
             // Last, so that a probe passes only when all ports listen.
@@ -114,6 +116,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
         CloseListeners();
         _probes?.Dispose();
         await _tunnel.DisposeAsync();
+        _cuts.Dispose();
     }
 
     private void CloseListeners()
@@ -166,6 +169,10 @@ public sealed partial class PortForwarder : IAsyncDisposable
                 LogRecovered(port.Target);
             if (await _pump.RunAsync(stream, client) is { } broken && Cause.Of(broken) is var cause)
                 LogBroken(cause);
+            // A service such as PostgreSQL resets after its client's farewell.
+            var wasOver = stop.IsCancellationRequested || (client.HasEnded && stream.Error == StreamError.ServiceReset);
+            if (!wasOver && stream.PeerReason is { } reason)
+                _cuts.Record(port.Target, stream.Tunnel.Remote.Id, stream.Error, reason);
         }
         catch (Exception e)
         {

@@ -18,6 +18,9 @@ internal enum DialMode
 
     /// <summary>As <see cref="Resume"/>, for a tunnel with nothing to save: a refusal does not bring the next attempt sooner.</summary>
     ResumeIdle,
+
+    /// <summary>A client waits: others start beside the dial as for <see cref="Resume"/>, and each is given up after the connect time-out.</summary>
+    Urgent,
 }
 
 /// <summary>
@@ -46,14 +49,12 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
     private static readonly TimeSpan PatientTimeout = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<Task, Attempt> _running = [];
-    private TimeSpan _repeatDelay = mode is DialMode.Resume or DialMode.ResumeIdle ? FirstDelay : connectTimeout;
+    private TimeSpan _repeatDelay = IsHurried(mode) ? FirstDelay : connectTimeout;
     private long _progressAt;
     private int _tried; // how many addresses have had their turn; it goes on counting when they are repeated
 
     /// <summary>How long a connected attempt may wait for each answer.</summary>
-    public TimeSpan AnswerTimeout => mode == DialMode.Brief || connectTimeout > PatientTimeout ? connectTimeout : PatientTimeout;
-
-    private bool IsResume => mode is DialMode.Resume or DialMode.ResumeIdle;
+    public TimeSpan AnswerTimeout => mode is DialMode.Brief or DialMode.Urgent || connectTimeout > PatientTimeout ? connectTimeout : PatientTimeout;
 
     private bool HasUntried => _tried < ways;
 
@@ -105,7 +106,7 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
 
         void StartBeside()
         {
-            var repeats = IsResume || !HasUntried;
+            var repeats = IsHurried(mode) || !HasUntried;
             if (repeats && _repeatDelay < LongestDelay)
                 _repeatDelay = _repeatDelay * DelayGrowth < LongestDelay ? _repeatDelay * DelayGrowth : LongestDelay;
             Start(repeats ? ways : ways - _tried);
@@ -119,6 +120,8 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
         }
     }
 
+    private static bool IsHurried(DialMode mode) => mode is DialMode.Resume or DialMode.ResumeIdle or DialMode.Urgent;
+
     private void ReadProgress()
     {
         foreach (var running in _running.Values)
@@ -129,7 +132,7 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
     private TimeSpan? Delay()
     {
         // A new source port may get past a balancer's dead backend, which a repeated SYN does not.
-        if (IsResume)
+        if (IsHurried(mode))
             return _repeatDelay;
         if (!_running.Values.All(static attempt => attempt.IsConnected))
             return null;

@@ -13,14 +13,20 @@ internal enum Setback
     /// <summary>A node has refused a new tunnel, or the tunnel is lost.</summary>
     NoTunnel,
 
-    /// <summary>A node has answered, but has not resumed the tunnel.</summary>
-    NotResumed,
+    /// <summary>A node has answered, but has not taken the tunnel that streams or clients wait for.</summary>
+    NotTaken,
 
     /// <summary>Another server does not know the tunnel. It may belong to another cluster, and each try costs it a handshake.</summary>
     NotKnown,
 
     /// <summary>Nobody needs the dial soon: another tunnel serves, and there is nothing to save.</summary>
     Spare,
+
+    /// <summary>The tunnel works, but is not at its home, or shares its node with another.</summary>
+    Misplaced,
+
+    /// <summary>The node of a duplicate tunnel has met another. All of its agents hear of that at once.</summary>
+    NodeJoined,
 
     /// <summary>The token is rejected. It may be rotated, but hammering does not help.</summary>
     TokenRejected,
@@ -34,7 +40,7 @@ internal enum Setback
 /// A bound doubles with each setback in a row. The pause is a random share of it, so that a fleet's dials spread.
 /// </summary>
 /// <param name="MinDelay">The configured least bound.</param>
-/// <param name="MaxDelay">The configured bound on the pauses after a failure. A rejected credential waits longer.</param>
+/// <param name="MaxDelay">The configured bound on the pauses after a failure. A rejected credential and a misplaced tunnel wait longer.</param>
 internal sealed record DialRule(TimeSpan MinDelay, TimeSpan MaxDelay)
 {
     /// <summary>The rule with the options' defaults.</summary>
@@ -48,6 +54,7 @@ internal sealed record DialRule(TimeSpan MinDelay, TimeSpan MaxDelay)
 
     private static readonly TimeSpan HastyPause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ShortPause = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan FirstSearch = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SecretPause = TimeSpan.FromSeconds(13);
     private static readonly TimeSpan SlowPause = TimeSpan.FromMinutes(1);
 
@@ -70,10 +77,12 @@ internal sealed record DialRule(TimeSpan MinDelay, TimeSpan MaxDelay)
         return setback switch
         {
             Setback.NoNode when !isHurried => Grow(MinDelay, Capped(calm)) * Share(0.5, 1),
-            Setback.NoNode or Setback.NotResumed => Grow(FirstPause, Capped(hurried)) * Share(0.5, 1),
+            Setback.NoNode or Setback.NotTaken => Grow(FirstPause, Capped(hurried)) * Share(0.5, 1),
             Setback.NoTunnel => Grow(MinDelay, MaxDelay) * Share(0, 1),
             Setback.NotKnown => Grow(FirstPause, MaxDelay) * Share(0.5, 1),
             Setback.Spare => MaxDelay * Share(0.5, 1),
+            Setback.Misplaced => Grow(FirstSearch, SlowPause) * Share(0.75, 1.25),
+            Setback.NodeJoined => SlowPause * Share(0, 1),
             Setback.SecretRejected => SecretPause * Share(8.0 / 13, 1),
             _ => SlowPause * Share(0.5, 1),
         };

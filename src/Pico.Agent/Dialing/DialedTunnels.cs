@@ -28,8 +28,11 @@ internal static class DialedTunnels
             ReplayBudget = new ReplayBudget(memory.Replay),
             HasMemoryLimit = memory.IsLimited,
         };
+        // An agent's tunnel is watched because it resumes.
+        if (agent is null)
+            return options with { SilentAfter = TunnelOptions.DialAfter, ProbesOnDemand = true };
         // A stream's first window crosses the line before anything can pace it.
-        return agent is { MaxBandwidth: > 0 and var limit }
+        return agent.MaxBandwidth is > 0 and var limit
             ? options with { InitialWindow = options.MinWindow, PacedGrant = Math.Max(FairPace<PacedFlow>.PieceAt(limit), LeastGrant) }
             : options;
     }

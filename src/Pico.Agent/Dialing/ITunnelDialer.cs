@@ -13,7 +13,11 @@ internal interface ITunnelDialer
     Task<Credential> ReadCredentialAsync(CancellationToken cancellationToken);
 
     /// <summary>Gives a transport that is ready for a new tunnel's handshake. Throws <see cref="TunnelException"/> with the reason in words.</summary>
-    Task<DialedTransport> DialAsync(Credential credential, DialMode mode, CancellationToken cancellationToken);
+    /// <param name="credential">What it shows to the server.</param>
+    /// <param name="mode">How long it waits.</param>
+    /// <param name="among">The servers that it tries, in this order, by their places among those that are configured. Null for all, in turn.</param>
+    /// <param name="cancellationToken">Ends the dial.</param>
+    Task<DialedTransport> DialAsync(Credential credential, DialMode mode, int[]? among, CancellationToken cancellationToken);
 
     /// <summary>Dials for a resume, with the credential as it is now. It begins <paramref name="skipped"/> addresses after <paramref name="home"/>.</summary>
     Task<DialedTransport> RedialAsync(DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken);

@@ -1,4 +1,5 @@
 using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Dialing;
 
@@ -9,6 +10,24 @@ namespace Pico.Agent.Dialing;
 internal static class PacketProbe
 {
     private const int FrameSize = 8;
+    private const int BriefProbe = 4 * 1024;
+
+    /// <summary>
+    /// Starts <paramref name="tunnel"/>, with a brief probe unless the segments are small already. False if that has stalled:
+    /// the tunnel is then closed, and the next connections use small segments.
+    /// </summary>
+    public static async Task<bool> TryStartAsync(TunnelConnection tunnel, SegmentSize segments, TimeProvider time, CancellationToken cancellationToken)
+    {
+        var isNeeded = SegmentSize.IsSupported && !segments.IsSmall(isBesideAnother: false);
+        var probe = StartAsync(tunnel, isNeeded ? BriefProbe : 0, CancellationToken.None);
+        await probe.WaitAsync(2 * TunnelOptions.DialAfter, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (probe.IsCompleted || cancellationToken.IsCancellationRequested)
+            return true; // if it has ended, the first open says why
+
+        _ = tunnel.CloseAsync(TunnelError.None, "large packets do not pass").AsTask();
+        segments.Reduce();
+        return false;
+    }
 
     /// <summary>Starts <paramref name="tunnel"/>, which has no registrations. Completes when <paramref name="bytes"/> have passed each way.</summary>
     public static Task StartAsync(TunnelConnection tunnel, int bytes, CancellationToken cancellationToken)

@@ -37,8 +37,12 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
     public Task<Credential> ReadCredentialAsync(CancellationToken cancellationToken) => dialer.ReadCredentialAsync(cancellationToken);
 
     /// <inheritdoc cref="ITunnelDialer.DialAsync"/>
-    public Task<DialedTransport> DialAsync(Credential credential, DialMode mode, CancellationToken cancellationToken) =>
-        RecordAsync(() => dialer.DialAsync(credential, mode, cancellationToken));
+    public Task<DialedTransport> DialAsync(Credential credential, DialMode mode, int[]? among, CancellationToken cancellationToken) =>
+        RecordAsync(() => dialer.DialAsync(credential, mode, among, cancellationToken));
+
+    /// <summary>Dials some servers beside a tunnel that works. A failure says nothing of the other servers, so nobody waits for it.</summary>
+    public async Task<DialedTransport> SearchAsync(int[] among, CancellationToken cancellationToken) =>
+        await dialer.DialAsync(await ReadCredentialAsync(cancellationToken), DialMode.Brief, among, cancellationToken);
 
     /// <inheritdoc cref="ITunnelDialer.RedialAsync"/>
     public Task<DialedTransport> RedialAsync(DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken) =>

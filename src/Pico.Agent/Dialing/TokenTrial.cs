@@ -43,7 +43,7 @@ internal sealed partial class TokenTrial(Credential candidate, string file, ITun
         {
             try
             {
-                var dialed = await dialer.DialAsync(candidate, DialMode.Patient, over);
+                var dialed = await dialer.DialAsync(candidate, DialMode.Patient, among: null, over);
                 candidate.Accept();
                 await dialed.Transport.DisposeAsync();
             }

@@ -13,7 +13,7 @@ namespace Pico.Agent.Dialing;
 
 /// <summary>
 /// Connects to a server: names → addresses → <see cref="DialRound"/> → <see cref="ServerConnector"/> → WebSocket.
-/// Each new tunnel begins at the next server and address, so that an agent finds distinct nodes behind one name.
+/// Each new tunnel to a server begins at its next address, so that an agent finds distinct nodes behind one name.
 /// The first begins at random, so that many agents spread. Behind an HTTP proxy the names are the proxy's to resolve.
 /// </summary>
 internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, ServerConnector connector, ICredentialSource credentials, TimeProvider time)
@@ -24,7 +24,9 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
 
     private readonly Uri[] _servers = [.. servers.Select(Normalize)];
     private readonly ConcurrentDictionary<string, ResolvedName> _names = []; // of the servers and their proxies
-    private uint _dials = (uint)Random.Shared.Next();
+    private readonly int[] _dials = [.. servers.Select(static _ => Random.Shared.Next(ushort.MaxValue))]; // that began at each server
+    private int _turn;
+    private volatile int _maxMessageSize;
 
     /// <inheritdoc/>
     public SegmentSize Segments { get; } = new(time);
@@ -34,13 +36,14 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
 
     /// <summary>Dials with the credential as it is now, for somebody who waits.</summary>
     public async Task<DialedTransport> DialAsync(CancellationToken cancellationToken) =>
-        await DialAsync(await ReadCredentialAsync(cancellationToken), DialMode.Brief, cancellationToken);
+        await DialAsync(await ReadCredentialAsync(cancellationToken), DialMode.Brief, among: null, cancellationToken);
 
     /// <inheritdoc/>
-    public async Task<DialedTransport> DialAsync(Credential credential, DialMode mode, CancellationToken cancellationToken)
+    public async Task<DialedTransport> DialAsync(Credential credential, DialMode mode, int[]? among, CancellationToken cancellationToken)
     {
-        var (turn, server) = Math.DivRem(Interlocked.Increment(ref _dials), (uint)_servers.Length);
-        var targets = await ListAsync((int)server, addresses => addresses[turn % addresses.Length], connector.ConnectTimeout, cancellationToken);
+        among ??= AllFrom(Interlocked.Increment(ref _turn) - 1);
+        var turn = (uint)Interlocked.Increment(ref _dials[among[0]]);
+        var targets = await ListAsync(among, addresses => addresses[turn % addresses.Length], connector.ConnectTimeout, cancellationToken);
         return await DialAsync(targets, credential, mode, cancellationToken);
     }
 
@@ -48,18 +51,20 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
     public async Task<DialedTransport> RedialAsync(DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken)
     {
         var credential = await ReadCredentialAsync(cancellationToken);
-        var targets = await ListAsync(home.Server, _ => home.Address, HastyLookUp, cancellationToken);
+        var targets = await ListAsync(AllFrom(home.Server), _ => home.Address, HastyLookUp, cancellationToken);
         var first = skipped % targets.Length;
         return await DialAsync([.. targets[first..], .. targets[..first]], credential, mode, cancellationToken);
     }
 
-    /// <summary>The addresses of all servers, beginning with <paramref name="firstServer"/>. A name that is slow to resolve holds up no other.</summary>
-    private async Task<Target[]> ListAsync(int firstServer, Func<IPAddress[], IPAddress> firstOf, TimeSpan timeout, CancellationToken cancellationToken)
+    private int[] AllFrom(int first) => [.. Enumerable.Range(0, _servers.Length).Select(i => (int)((uint)(first + i) % _servers.Length))];
+
+    /// <summary>The addresses of the servers, in their order. A name that is slow to resolve holds up no other.</summary>
+    private async Task<Target[]> ListAsync(int[] among, Func<IPAddress[], IPAddress> firstOf, TimeSpan timeout, CancellationToken cancellationToken)
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var lookUps = new Task<Target[]>[_servers.Length];
+        var lookUps = new Task<Target[]>[among.Length];
         for (var i = 0; i < lookUps.Length; i++)
-            lookUps[i] = ResolveAsync((firstServer + i) % lookUps.Length, firstOf, lookUps.Length > 1 ? HastyLookUp : timeout, over.Token);
+            lookUps[i] = ResolveAsync(among[i], firstOf, lookUps.Length > 1 ? HastyLookUp : timeout, over.Token);
         Task all = Task.WhenAll(lookUps);
         await foreach (var ended in Task.WhenEach(lookUps))
         {
@@ -137,7 +142,10 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
             var connection = await connector.OpenAsync(socket, target.Server, target.Proxy, OnAnswer, either.Token);
             stream = connection.Stream;
             await WebSocketUpgrade.UpgradeAsync(stream, target.Server, path, credential.Token, either.Token, connection.CertificateEnd, connector.Tls);
-            return new WebSocketTransport(stream, isClient: true, connection.Remote) { Line = connection.Line };
+            var transport = new WebSocketTransport(stream, isClient: true, connection.Remote) { Line = connection.Line };
+            transport.LimitMessages(_maxMessageSize);
+            transport.Limited = size => _maxMessageSize = size;
+            return transport;
         }
         catch (Exception e)
         {

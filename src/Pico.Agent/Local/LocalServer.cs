@@ -42,7 +42,7 @@ internal sealed partial class LocalServer : IDisposable
     /// Throws <see cref="SocketException"/> when the address is taken.
     /// </summary>
     public LocalServer(IPEndPoint address, Func<LocalRequest, CancellationToken, Task<LocalResponse?>> answer, TimeProvider time, ILogger logger)
-        : this(ListeningSocket.Listen(address), answer, time, logger)
+        : this(ListeningSocket.Listen(address, logger), answer, time, logger)
     {
     }
 

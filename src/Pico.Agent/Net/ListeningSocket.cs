@@ -1,12 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
 using Pico.Options.Addresses;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Net;
 
 /// <summary>Listening for TCP connections.</summary>
-internal static class ListeningSocket
+internal static partial class ListeningSocket
 {
     private const int Backlog = 512;
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(100);
@@ -14,18 +15,21 @@ internal static class ListeningSocket
     /// <summary>
     /// Gives one socket, of both families where <see cref="IPAddress.IPv6Any"/> is asked for, or one for each loopback (<see cref="LocalhostEndPoint"/>). Throws <see cref="SocketException"/>.
     /// </summary>
-    public static Socket[] Listen(IPEndPoint address)
+    public static Socket[] Listen(IPEndPoint address, ILogger logger)
     {
         var socket = Open(address);
         if (address is not LocalhostEndPoint || !Socket.OSSupportsIPv6)
             return [socket];
+        var port = ((IPEndPoint)socket.LocalEndPoint!).Port;
         try
         {
-            return [socket, Open(new IPEndPoint(IPAddress.IPv6Loopback, ((IPEndPoint)socket.LocalEndPoint!).Port))];
+            return [socket, Open(new IPEndPoint(IPAddress.IPv6Loopback, port))];
         }
-        catch (SocketException)
+        catch (SocketException e)
         {
-            return [socket]; // no such address, or another program is there: who tries ::1 first goes on to 127.0.0.1, or meant that program
+            if (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
+                LogShared(logger, port);
+            return [socket]; // without that address, who tries ::1 first goes on to 127.0.0.1
         }
     }
 
@@ -74,4 +78,8 @@ internal static class ListeningSocket
             }
         }
     }
+
+    [LoggerMessage(3621, LogLevel.Warning,
+        "Another program has port {Port} on ::1, and clients of localhost may reach that program. Choose another port, or let them use 127.0.0.1.")]
+    private static partial void LogShared(ILogger logger, int port);
 }

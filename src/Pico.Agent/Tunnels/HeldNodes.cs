@@ -28,6 +28,13 @@ internal sealed class HeldNodes
             return _sessions.TakeWhile(older => older != session).Any(older => older.Tunnel.Remote.Id == session.Tunnel.Remote.Id);
     }
 
+    /// <summary>How many tunnels were opened at <paramref name="server"/>.</summary>
+    public int CountAt(int server)
+    {
+        lock (_lock)
+            return _sessions.Count(session => session.Way.Server == server && !session.Tunnel.IsSilent);
+    }
+
     /// <summary>Idempotent.</summary>
     public void Release(TunnelSession session)
     {

@@ -18,6 +18,7 @@ internal enum ResumeVerdict
 
 /// <summary>
 /// The rules for the tries after one break, without clock or log. Only a node's word ends them.
+/// A node that misses the tunnel's own may be cut off from it. So its report counts only after the agent has tried for a while to reach that node itself.
 /// A close or a refused dial says nothing of how long the node waits, since it may come from a proxy on the way.
 /// </summary>
 /// <param name="random">Gives numbers from 0 to 1.</param>
@@ -29,6 +30,12 @@ internal sealed class ResumeTries(Func<double> random)
     /// <summary>A credential counts as gone when it is refused for so long.</summary>
     private static readonly TimeSpan DoubtFor = TimeSpan.FromSeconds(5);
 
+    /// <summary>After the report of a node with peers, a balancer gets some twenty dials to lead to the tunnel's node.</summary>
+    private static readonly TimeSpan SearchFor = TimeSpan.FromSeconds(8);
+
+    /// <summary>The report of a node without peers counts when no other node has answered for so long.</summary>
+    private static readonly TimeSpan DoubtLoneNodeFor = TimeSpan.FromSeconds(15);
+
     /// <summary>A node that passes the HELLO on says within 2 s if it cannot.</summary>
     private static readonly TimeSpan FirstHelloTimeout = TimeSpan.FromSeconds(2.5);
 
@@ -39,6 +46,9 @@ internal sealed class ResumeTries(Func<double> random)
     private int _unanswered;
     private bool _isUnknown;
     private TimeSpan? _refusedAt;
+    private TimeSpan? _missingSince; // the first report of a node with peers
+    private TimeSpan? _isolatedSince; // the first report of a node without
+    private TimeSpan _reportedAt; // the last of either
 
     /// <summary>How many addresses the next dial skips. Every second one begins at the tunnel's own, which most likely leads to its node.</summary>
     public int Skipped => _failures % 2 == 0 ? 0 : (_failures / 2) + 1;
@@ -59,17 +69,24 @@ internal sealed class ResumeTries(Func<double> random)
     /// <param name="error">How it failed.</param>
     /// <param name="isAtOwnServer">Whether its HELLO went to the server that the tunnel was opened at; null if the dial failed.</param>
     /// <param name="elapsed">The time since the break.</param>
-    public ResumeVerdict Judge(TunnelError error, bool? isAtOwnServer, TimeSpan elapsed)
+    /// <param name="isWorthSaving">The tunnel has something to save.</param>
+    /// <param name="hearsNode">Another tunnel of the agent has an answer from the tunnel's node.</param>
+    public ResumeVerdict Judge(TunnelError error, bool? isAtOwnServer, TimeSpan elapsed, bool isWorthSaving = true, bool hearsNode = false)
     {
         _failures++;
         // Another node may know a new credential already.
         var isRefused = error is TunnelError.Unauthorized or TunnelError.TokenExpired;
         _refusedAt = isRefused ? _refusedAt ?? elapsed : null;
-        _isUnknown = error == TunnelError.UnknownTunnel;
+        var isReport = error is TunnelError.NodeMissing or TunnelError.NodeIsolated;
+        _isUnknown = error == TunnelError.UnknownTunnel || (isReport && isAtOwnServer != true);
+        if (isAtOwnServer == true && error == TunnelError.NodeUnreachable)
+            _isolatedSince = null;
         switch (error)
         {
-            case TunnelError.UnknownTunnel: // another server may belong to another cluster
+            case var _ when _isUnknown: // another server may belong to another cluster
                 return isAtOwnServer == true ? ResumeVerdict.GiveUp : ResumeVerdict.Replace;
+            case var _ when isReport:
+                return !isWorthSaving || WeighReport(error, elapsed, hearsNode) ? ResumeVerdict.GiveUp : ResumeVerdict.Replace;
             case var _ when isRefused:
                 return elapsed - _refusedAt >= DoubtFor ? ResumeVerdict.GiveUp : ResumeVerdict.Replace;
             case var _ when isAtOwnServer is null:
@@ -83,5 +100,24 @@ internal sealed class ResumeTries(Func<double> random)
 
     /// <summary>What the last try, which has reached a node, means for the pause.</summary>
     /// <param name="isSpare">The tunnel is replaced, and has nothing to save.</param>
-    public Setback FindSetback(bool isSpare) => isSpare ? Setback.Spare : _isUnknown ? Setback.NotKnown : Setback.NotResumed;
+    public Setback FindSetback(bool isSpare) => isSpare ? Setback.Spare : _isUnknown ? Setback.NotKnown : Setback.NotTaken;
+
+    /// <summary>For how long the tries have been in a hurry: since the break, or since a report that starts the search for the tunnel's node.</summary>
+    public TimeSpan MeasureHurry(TimeSpan elapsed) => elapsed - (_missingSince ?? _isolatedSince ?? TimeSpan.Zero);
+
+    /// <summary>True if the tunnel's node counts as gone.</summary>
+    private bool WeighReport(TunnelError report, TimeSpan elapsed, bool hearsNode)
+    {
+        // Without a line in between, the agent had no chance to reach the node.
+        if (hearsNode || elapsed - _reportedAt > DoubtLoneNodeFor)
+            (_missingSince, _isolatedSince) = (null, null);
+        _reportedAt = elapsed;
+        if (hearsNode)
+            return false;
+        if (report == TunnelError.NodeMissing)
+            _missingSince ??= elapsed;
+        else
+            _isolatedSince ??= elapsed;
+        return _missingSince is { } since ? elapsed - since >= SearchFor : elapsed - _isolatedSince >= DoubtLoneNodeFor;
+    }
 }

@@ -21,11 +21,14 @@ internal sealed class Succession(Func<TunnelHello> introduce, Func<DialedTranspo
     /// <summary>The HELLO for the next try to resume. It asks for a new tunnel otherwise, as long as the slot would take one.</summary>
     public TunnelHello CreateHello()
     {
-        var hello = introduce();
-        var onlyResuming = new TunnelHello { Id = hello.Id, Name = hello.Name, Software = hello.Software };
+        var hello = introduce() with { WeighsReports = true };
+        var onlyResuming = new TunnelHello { Id = hello.Id, Name = hello.Name, Software = hello.Software, WeighsReports = true };
         lock (_lock)
             return _isClosed || !IsWanted() ? onlyResuming : hello with { AcceptsNewTunnel = true };
     }
+
+    /// <summary>True if another tunnel of the agent has an answer from <paramref name="node"/>.</summary>
+    public bool Hears(string node) => introduce().HeldNodes.Contains(node, StringComparer.Ordinal);
 
     /// <summary>Keeps the new tunnel for the slot. If the slot has gone on meanwhile, this closes it.</summary>
     public Task OfferAsync(DialedTransport dialed, TunnelHello answer)

@@ -127,7 +127,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
             }
 
             var error = (failure as TunnelException)?.Error ?? TunnelError.Internal;
-            var verdict = tries.Judge(error, isAtOwnServer, time.GetElapsedTime(began));
+            var verdict = tries.Judge(error, isAtOwnServer, time.GetElapsedTime(began), tunnel.HasSomethingToSave, succession.Hears(tunnel.Remote.Id));
             var isGone = verdict == ResumeVerdict.GiveUp && tunnel.IsResuming; // 3
             if (isGone || (_stopping.Task.IsCompleted && tunnel.IsSilent))
             {
@@ -142,7 +142,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
                 await WhileOnlySilentAsync(over);
             var isSpare = Displaced.IsCompleted && !tunnel.HasSomethingToSave;
             var setback = isAtOwnServer is null && dialer.IsFailing ? Setback.NoNode : tries.FindSetback(isSpare);
-            var pause = dialer.Plan(setback, tries.Failures, time.GetElapsedTime(began), () => tunnel.HasSomethingToSave);
+            var pause = dialer.Plan(setback, tries.Failures, tries.MeasureHurry(time.GetElapsedTime(began)), () => tunnel.HasSomethingToSave);
             Report(error, failure.Message.TrimEnd('.'), pause.Length);
             using var paused = CancellationTokenSource.CreateLinkedTokenSource(over);
             await Task.WhenAny(pause.WaitAsync(paused.Token), _stopping.Task);

@@ -60,7 +60,11 @@ internal sealed partial class TunnelSet(
     public long Resumes => Statistics.Resumes + Sessions.Sum(static s => s.Tunnel.Line.Resumes);
 
     /// <summary>Makes the connections of all tunnels.</summary>
-    public SharedDialer Dialer { get; } = new(dialer, new DialRule(options.ReconnectMinDelay, options.ReconnectMaxDelay), Random.Shared.NextDouble, time);
+    public SharedDialer Dialer { get; } =
+        new(dialer, new DialRule(options.ReconnectMinDelay, options.ReconnectMaxDelay), Random.Shared.NextDouble, time);
+
+    /// <summary>The server at which each tunnel belongs.</summary>
+    public TunnelHomes Homes { get; } = new(options.Servers.Count, options.Connections);
 
     /// <summary>Holds the tunnels until <paramref name="stop"/>, then leaves them all in order, within the grace period.</summary>
     public async Task RunAsync(CancellationToken stop)
@@ -70,7 +74,7 @@ internal sealed partial class TunnelSet(
         var slots = new Task[options.Connections];
         for (var i = 0; i < slots.Length; i++)
         {
-            var slot = new TunnelSlot(this, time, logger);
+            var slot = new TunnelSlot(this, new TunnelPlacement(Homes, Homes.HomeOf(i)), time, logger);
             slots[i] = slot.RunAsync(stop);
             // One after the other, so that each can say which nodes are held.
             await Task.WhenAny(slot.FirstTry, slots[i]);
@@ -95,14 +99,11 @@ internal sealed partial class TunnelSet(
     /// <summary>How a slot's next dial waits. Only the agent's first is brief, so that whoever has started it soon reads what is wrong.</summary>
     public DialMode TakeDialMode() => Interlocked.Exchange(ref _hasDialed, true) ? DialMode.Patient : DialMode.Brief;
 
-    /// <summary>Dials and handshakes; the session registers from then on. Throws <see cref="TunnelException"/>.</summary>
-    public async Task<TunnelSession> ConnectAsync(
-        Credential credential, DialMode mode, bool acceptsDuplicate, bool isMoving, CancellationToken cancellationToken)
+    /// <summary>Handshakes; the session registers from then on. Throws <see cref="TunnelException"/>.</summary>
+    public async Task<TunnelSession> ConnectAsync(DialedTransport dialed, TunnelHello hello, CancellationToken cancellationToken)
     {
-        var dialed = await Dialer.DialAsync(credential, mode, cancellationToken);
-        var hello = Introduce() with { AcceptsDuplicate = acceptsDuplicate, IsMoving = isMoving };
         var session = await TunnelSession.ConnectAsync(dialed, hello, _tunnelOptions, table, forwarder, time, logger, cancellationToken);
-        await StartAsync(session, acceptsDuplicate);
+        await StartAsync(session, hello.AcceptsDuplicate);
         return session;
     }
 
@@ -138,6 +139,9 @@ internal sealed partial class TunnelSet(
     /// <inheritdoc cref="HeldNodes.IsDuplicate"/>
     public bool IsDuplicate(TunnelSession session) => _nodes.IsDuplicate(session);
 
+    /// <inheritdoc cref="HeldNodes.CountAt"/>
+    public int CountAt(int server) => _nodes.CountAt(server);
+
     /// <summary>
     /// The node asked to be left. What drains or failed may come back under the same name, and is welcome then; only a node that wants
     /// the tunnel elsewhere stays held until <see cref="Finish"/>, so that it is elsewhere.
@@ -160,14 +164,14 @@ internal sealed partial class TunnelSet(
         }
     }
 
-    private TunnelHello Introduce() => new()
+    /// <summary>The HELLO for a new tunnel, as things are now.</summary>
+    public TunnelHello Introduce() => new()
     {
         Id = _agentId,
         Name = options.Name,
         Software = UserAgent.Value,
         HeldNodes = _nodes.Snapshot(),
-        // Another of the configured servers may be a node that this one does not know.
-        AcceptsLoneNode = options.Servers.Count == 1,
+        AcceptsLoneNode = Homes.AcceptsLoneNode,
         CanResume = true,
     };
 

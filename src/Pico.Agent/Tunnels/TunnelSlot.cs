@@ -6,24 +6,16 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Agent.Tunnels;
 
 /// <summary>
-/// Keeps one of the agent's tunnels connected. (1) Connect. A node that already has a tunnel from this agent refuses, unless it is alone. After a few
-/// refusals a second tunnel to it is accepted, unless that node requested the move. (2) Once the endpoints are registered, leave the replaced tunnel
-/// (make before break). (3) Hold the tunnel until it closes, the node sends GO_AWAY or the token changes. Every minute, try to move a duplicate tunnel to
-/// another node, if there is one. (4) If a node has opened a new tunnel in place of a resume, go on with that one.
+/// Keeps one of the agent's tunnels connected. (1) Connect, where <see cref="TunnelPlacement"/> says.
+/// (2) Once the endpoints are registered, leave the replaced tunnel (make before break).
+/// (3) Hold the tunnel until it closes, the node sends GO_AWAY, the token changes, or <see cref="TunnelSearch"/> finds a better place.
+/// (4) If a node has opened a new tunnel in place of a resume, go on with that one.
 /// (5) After any failure, wait by <see cref="DialRule"/>, and start again.
 /// </summary>
 internal sealed partial class TunnelSlot
 {
-    /// <summary>So many refusals as a duplicate in a row, and a second tunnel to the same node is taken.</summary>
-    private const int DuplicatesBeforeAcceptance = 3;
-
-    /// <summary>A tunnel that moves is refused by nodes that have many themselves; so often in a row, and any other node will do.</summary>
-    private const int FullBeforeAcceptance = 5;
-
     /// <summary>Step 4 has no pause. After so many tunnels in a row that did not last, the slot does without it until one lasts.</summary>
     private const int MaxBriefTunnels = 3;
-
-    private static readonly TimeSpan DistinctProbeInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>A tunnel that held for less counts as a failed try.</summary>
     private static readonly TimeSpan LastingAfter = TimeSpan.FromSeconds(10);
@@ -32,20 +24,22 @@ internal sealed partial class TunnelSlot
     private static readonly TimeSpan NoticeTime = TimeSpan.FromSeconds(1);
 
     private readonly TunnelSet _set;
+    private readonly TunnelPlacement _placement;
+    private readonly TunnelSearch _search;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly RepeatedMessage _failure;
     private readonly TaskCompletionSource _firstTry = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private int _duplicates;
-    private int _full;
     private int _briefTunnels;
     private int _setbacks; // in a row, of the kind NoTunnel
     private TunnelSession? _leaving;
     private Credential? _tried;
 
-    public TunnelSlot(TunnelSet set, TimeProvider time, ILogger logger)
+    public TunnelSlot(TunnelSet set, TunnelPlacement placement, TimeProvider time, ILogger logger)
     {
         _set = set;
+        _placement = placement;
+        _search = new TunnelSearch(set, placement, logger);
         _time = time;
         _logger = logger;
         _failure = new RepeatedMessage(time);
@@ -145,57 +139,52 @@ internal sealed partial class TunnelSlot
             _leaving = null;
         }
 
-        TunnelEnd? end;
-        while ((end = await WaitAsync(session, _set.IsDuplicate(session) ? await PlanNextSearchAsync(session, stop) : Timeout.InfiniteTimeSpan, stop)) is null)
+        if (await _search.FindAsync(session, stop) is { } better) // (3)
         {
-            if (!_set.IsDuplicate(session) || await TryConnectDistinctAsync(stop) is not { } distinct) // (3)
-                continue;
+            _placement.RecordTunnel(replaced: null);
             _leaving = session;
-            return distinct;
+            return better;
+        }
+
+        var end = await session.NeedsReplacement;
+        if (!session.Tunnel.Completion.IsCompleted)
+        {
+            _leaving = session;
+            _set.Leave(session, end);
+            LogLeaving(session.Tunnel.Remote.Id, end.Error, end.Message);
         }
 
         var lost = new TunnelLostException(end, _time.GetUtcNow() - session.Since >= LastingAfter);
         _briefTunnels = lost.WasLasting ? 0 : _briefTunnels + 1;
+        if (lost.WasLasting)
+            _search.Restart();
+        else if (_leaving is null)
+            _placement.RecordBriefTunnel(session.Way.Server);
         var successor = session.Resumer?.Succession.Take() ?? throw lost; // (4)
         _set.Leave(session, end);
         _set.RecordFailure(lost);
         if (lost.WasLasting)
             _setbacks = 0;
         await _set.StartAsync(successor, acceptsDuplicate: false);
+        _placement.RecordTunnel(replaced: null);
         return successor;
-    }
-
-    /// <summary>Waits while the session's node is alone. Gives the time from then until the next try to find another node.</summary>
-    private static async Task<TimeSpan> PlanNextSearchAsync(TunnelSession session, CancellationToken stop)
-    {
-        if (session.WhenNodeHasPeers.IsCompleted)
-            return DistinctProbeInterval;
-        await Task.WhenAny(session.WhenNodeHasPeers, session.NeedsReplacement).WaitAsync(stop);
-        // All agents of the node hear of the new one at once.
-        return DistinctProbeInterval * Random.Shared.NextDouble();
     }
 
     private async Task<TunnelSession> ConnectAsync(CancellationToken stop)
     {
+        var replaced = FindReplaced();
+        DialedTransport? dialed = null;
         try
         {
-            // One that found no other node keeps serving, but not with a token that is replaced: then the same node will do.
-            var isMoving = _leaving is { IsMoving: true, IsOutdated: false };
             _tried = await _set.Dialer.ReadCredentialAsync(stop);
-            var connected = await _set.ConnectAsync(
-                _tried, _set.TakeDialMode(),
-                acceptsDuplicate: !isMoving && _duplicates >= DuplicatesBeforeAcceptance, isMoving: isMoving && _full < FullBeforeAcceptance, stop);
-            (_duplicates, _full) = (0, 0);
+            dialed = await _set.Dialer.DialAsync(_tried, _set.TakeDialMode(), _placement.ChooseServers(replaced), stop);
+            var connected = await _set.ConnectAsync(dialed.Value, _placement.Ask(_set.Introduce(), replaced), stop);
+            _placement.RecordTunnel(replaced);
             return connected;
         }
-        catch (TunnelException e) when (e.Error == TunnelError.Duplicate)
+        catch (TunnelException e) when (dialed is not null || IsRejected(e)) // any other dial has tried all servers
         {
-            _duplicates++;
-            throw;
-        }
-        catch (TunnelException e) when (e.Error == TunnelError.Rebalance)
-        {
-            _full++;
+            _placement.RecordRefusal(e.Error, dialed?.Way.Server, replaced);
             throw;
         }
         finally
@@ -204,42 +193,13 @@ internal sealed partial class TunnelSlot
         }
     }
 
-    private async Task<TunnelSession?> TryConnectDistinctAsync(CancellationToken stop)
+    /// <summary>The tunnel that its node has asked to leave, while it serves on.</summary>
+    private ReplacedTunnel? FindReplaced()
     {
-        try
-        {
-            var credential = await _set.Dialer.ReadCredentialAsync(stop);
-            // Meanwhile nobody watches the tunnel that this slot has.
-            return await _set.ConnectAsync(credential, DialMode.Brief, acceptsDuplicate: false, isMoving: false, stop);
-        }
-        catch (TunnelException e)
-        {
-            LogNoDistinct(e.Message);
-            return null;
-        }
-    }
-
-    /// <summary>Gives how the tunnel ended or why it must be left; null when the time is up.</summary>
-    private async Task<TunnelEnd?> WaitAsync(TunnelSession session, TimeSpan time, CancellationToken stop)
-    {
-        try
-        {
-            var end = await session.NeedsReplacement.WaitAsync(time, _time, stop);
-            if (!session.Tunnel.Completion.IsCompleted)
-            {
-                if (_leaving is { } older)
-                    _set.Finish(older, "left twice");
-                _leaving = session;
-                _set.Leave(session, end);
-                LogLeaving(session.Tunnel.Remote.Id, end.Error, end.Message);
-            }
-
-            return end;
-        }
-        catch (TimeoutException)
-        {
-            return null;
-        }
+        // One that found no other node keeps serving, but not with a token that is replaced: then the same node will do.
+        var isMoving = _leaving is { IsMoving: true, IsOutdated: false };
+        var isDraining = _leaving is { IsNodeDraining: true, Tunnel.Completion.IsCompleted: false };
+        return isMoving || isDraining ? new(_leaving!.Tunnel.Remote.Id, _leaving.Way.Server, isMoving) : null;
     }
 
     private async Task LeaveAsync(TunnelSession left, TunnelSession replacement, CancellationToken stop)
@@ -267,9 +227,9 @@ internal sealed partial class TunnelSlot
         };
         if (failure is not TunnelLostException)
             _set.Statistics.CountFailed(failure is TunnelException { Error: var error } ? error : TunnelError.Internal);
-        if (failure is not TunnelException { Error: TunnelError.Duplicate or TunnelError.Rebalance })
+        if (failure is not TunnelException { Error: TunnelError.Duplicate or TunnelError.Rebalance or TunnelError.NodeUnreachable })
             _set.RecordFailure(failure);
-        if (failure is TunnelException { Error: TunnelError.Duplicate or TunnelError.Rebalance })
+        if (failure is TunnelException { Error: TunnelError.Duplicate or TunnelError.Rebalance or TunnelError.NodeUnreachable })
             LogNotThere(failure.Message);
         else if (failure is TunnelLostException && _leaving is not null)
             LogReplacing(delay.TotalSeconds);
@@ -302,9 +262,6 @@ internal sealed partial class TunnelSlot
 
     [LoggerMessage(3316, LogLevel.Debug, "Connecting to another node in {Seconds:0.0} s")]
     private partial void LogReplacing(double seconds);
-
-    [LoggerMessage(3317, LogLevel.Debug, "There is still no other node: {Reason}")]
-    private partial void LogNoDistinct(string reason);
 
     [LoggerMessage(3318, LogLevel.Error, "No tunnel: {Reason}. Next try in {Seconds:0} s.")]
     private partial void LogNoToken(string reason, double seconds);

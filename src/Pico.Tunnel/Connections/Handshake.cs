@@ -67,7 +67,7 @@ public sealed class Handshake(TunnelTransport transport, TunnelOptions options, 
     internal static async Task SendHelloAsync(TunnelTransport transport, TunnelHello hello)
     {
         using var block = BlockPool.Medium.Rent();
-        hello = hello with { ReturnsCredit = true, KnowsReclaim = true };
+        hello = hello with { ReturnsCredit = true, KnowsReclaim = true, MaxMessageSize = transport.MaxMessageSize };
         var length = HelloCodec.WriteHello(block.Bytes.AsSpan(Payload, FrameHeader.MaxControlPayload), hello);
         await SendAsync(transport, FrameType.Hello, block.Memory, length);
     }
@@ -121,9 +121,13 @@ public sealed class Handshake(TunnelTransport transport, TunnelOptions options, 
             while (true)
             {
                 if (TryReadHello(receiver.Unread, out var missing) is { } hello)
+                {
+                    transport.LimitMessages(hello.MaxMessageSize);
                     return hello;
+                }
+
                 if (!await receiver.ReceiveAsync(missing))
-                    throw new TunnelException(TunnelError.TransportLost, "the peer closed the connection during the handshake");
+                    throw new TunnelException(TunnelError.TransportLost, $"{transport.CloseReason ?? "the peer closed the connection"} during the handshake");
             }
         }
         finally

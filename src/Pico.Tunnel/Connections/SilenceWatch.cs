@@ -5,7 +5,7 @@ namespace Pico.Tunnel.Connections;
 /// <summary>
 /// Notices within seconds that the peer is frozen or cut off, long before the tunnel ends for it. Its timer runs only while the tunnel is watched:
 /// <code>
-///   1 a node                              from sending OPEN or DATA until it hears the agent
+///   1 a node, or a forwarder              from sending OPEN or DATA until it hears the peer; a forwarder also while an open waits
 ///   2 an agent                            from any use until a later probe is answered, and for one probe after <see cref="IdleProbeInterval"/>
 ///   3 a node with another kind of peer    while streams may be kept
 ///   4 an agent with an older node         while it has streams, and for one probe after <see cref="OlderIdleProbeInterval"/>
@@ -17,9 +17,6 @@ namespace Pico.Tunnel.Connections;
 /// <param name="handler">Who is told of silence.</param>
 internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? resumable, ITunnelHandler handler)
 {
-    /// <summary>A probe that is unanswered for this long makes an agent dial, and a node keep the tunnel for the longer time.</summary>
-    public static readonly TimeSpan ResumeAfter = TimeSpan.FromSeconds(2);
-
     /// <summary>An agent whose tunnel was just used probes after this much silence.</summary>
     public static readonly TimeSpan AgentProbeInterval = TimeSpan.FromSeconds(1);
 
@@ -47,8 +44,9 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
 
     private static int _watchedTunnels; // on a node; an agent has few, and an interval of its own
 
-    private readonly TimeSpan? _timeout = tunnel.DialsToResume ? ResumeAfter : tunnel.Options.SilentAfter;
+    private readonly TimeSpan? _timeout = tunnel.DialsToResume ? TunnelOptions.DialAfter : tunnel.Options.SilentAfter;
     private bool _isWatched;
+    private int _opens; // of a forwarder: those that wait for their answer
     private long _usedAt = Never; // cases 1 and 2: the first use since SettledAt; case 3: the last poll that found new data
     private long _probedAt = Never + 1;
     private long _silentSince = Never; // when the peer was last heard, once a probe has gone unanswered
@@ -72,7 +70,7 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
 
     private bool IsAgent => tunnel.DialsToResume;
 
-    private bool IsOnDemand => tunnel.ProbesOnDemand;
+    private bool IsOnDemand => tunnel.ProbesOnDemand || tunnel.Options.ProbesOnDemand;
 
     private long LastReceived => tunnel.KeepAlive.LastReceived;
 
@@ -86,7 +84,7 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
     private TimeSpan Interval => IsAgent ? AgentProbeInterval
         : TimeSpan.FromSeconds(Math.Max(ProbeInterval.TotalSeconds, Volatile.Read(ref _watchedTunnels) / MaxProbesPerSecond));
 
-    private bool NeedsWatch => IsOnDemand ? Volatile.Read(ref _usedAt) >= SettledAt // 1, 2
+    private bool NeedsWatch => IsOnDemand ? Volatile.Read(ref _usedAt) >= SettledAt || Volatile.Read(ref _opens) > 0 // 1, 2
         : IsAgent ? tunnel.StreamCount > 0 // 4
         : Time.GetElapsedTime(_usedAt) < (tunnel.StreamCount > 0 ? WatchedFor : _timeout); // 3
 
@@ -99,6 +97,13 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
             Interlocked.Exchange(ref _usedAt, Time.GetTimestamp());
         if (TryBeginWatch())
             PollAfter(Interval);
+    }
+
+    /// <summary>An open begins or ends. A node may take seconds for its answer, and only a forwarder can do something if it dies meanwhile.</summary>
+    public void CountOpen(int change)
+    {
+        if (tunnel.Options.ProbesOnDemand)
+            Interlocked.Add(ref _opens, change);
     }
 
     /// <summary>OPEN or DATA has come. The peer owes a node nothing for that, but in case 3 the stream may be kept, also by another node.</summary>

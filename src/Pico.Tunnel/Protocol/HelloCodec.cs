@@ -15,7 +15,7 @@ internal static class HelloCodec
         public const byte Id = 1, Name = 2, Software = 3, Zone = 4, HeldNode = 5, AcceptsDuplicate = 6, IsMoving = 7, KnowsPolicies = 8;
         public const byte KnowsPrivacy = 9, IsDry = 10, KnowsDry = 11, ReturnsCredit = 12, CanResume = 13, Resumption = 14;
         public const byte ProbeInterval = 15, KnowsReclaim = 16, AcceptsLoneNode = 17, IsAlone = 18, AcceptsNewTunnel = 19, NotResumed = 20;
-        public const byte TakesDestinations = 21, CanWait = 22;
+        public const byte TakesDestinations = 21, CanWait = 22, WeighsReports = 23, Replaces = 24, MaxMessageSize = 25;
     }
 
     private static class ResumptionField
@@ -51,6 +51,10 @@ internal static class HelloCodec
         fields.Flag(HelloField.AcceptsNewTunnel, hello.AcceptsNewTunnel);
         fields.Flag(HelloField.TakesDestinations, hello.TakesDestinations);
         fields.Flag(HelloField.CanWait, hello.CanWait);
+        fields.Flag(HelloField.WeighsReports, hello.WeighsReports);
+        fields.Text(HelloField.Replaces, hello.Replaces, MaxName);
+        if (hello.MaxMessageSize > 0)
+            fields.UInt32(HelloField.MaxMessageSize, (uint)hello.MaxMessageSize);
         Span<byte> inner = stackalloc byte[MaxNested];
         if (hello.Resumption is { } resumption)
             fields.Bytes(HelloField.Resumption, inner[..WriteResumption(inner, resumption)]);
@@ -95,6 +99,9 @@ internal static class HelloCodec
                 HelloField.NotResumed => hello with { NotResumed = ReadEnd(fields.Bytes(MaxNested)) },
                 HelloField.TakesDestinations => hello with { TakesDestinations = fields.Flag() },
                 HelloField.CanWait => hello with { CanWait = fields.Flag() },
+                HelloField.WeighsReports => hello with { WeighsReports = fields.Flag() },
+                HelloField.Replaces => hello with { Replaces = fields.Text(MaxName) },
+                HelloField.MaxMessageSize => hello with { MaxMessageSize = (int)Math.Min(fields.UInt32(), int.MaxValue) },
                 _ => hello,
             };
         }

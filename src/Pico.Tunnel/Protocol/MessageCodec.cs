@@ -254,7 +254,7 @@ internal static class MessageCodec
     public static (TunnelError Reason, string Message) ReadGoAway(ReadOnlySpan<byte> payload)
     {
         var (code, message) = ReadReason(payload);
-        return (code <= (ushort)TunnelError.NodeUnreachable ? (TunnelError)code : TunnelError.Internal, message);
+        return (code <= (ushort)TunnelError.NodeIsolated ? (TunnelError)code : TunnelError.Internal, message);
     }
 
     private static IPEndPoint ReadAddress(ReadOnlySpan<byte> value)

@@ -74,6 +74,15 @@ public sealed record TunnelHello
 
     /// <summary>From a node, to a forward client: it heeds <see cref="StreamOpen.Destination"/>. An older node would connect without it.</summary>
     public bool TakesDestinations { get; init; }
+
+    /// <summary>From an agent that resumes: it understands <see cref="TunnelError.NodeMissing"/> and <see cref="TunnelError.NodeIsolated"/>.</summary>
+    public bool WeighsReports { get; init; }
+
+    /// <summary>From an agent: the node whose tunnel this one replaces. A node of another cluster refuses it. Empty if any cluster will do.</summary>
+    public string Replaces { get; init; } = "";
+
+    /// <summary>The largest WebSocket message that passes a gateway on the way; 0 if no limit is known. The handshake sets this.</summary>
+    public int MaxMessageSize { get; init; }
 }
 
 /// <summary>One endpoint that an agent offers on a tunnel (REGISTER).</summary>

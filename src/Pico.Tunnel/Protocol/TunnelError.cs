@@ -48,8 +48,14 @@ public enum TunnelError : ushort
     /// <summary>The tunnel that is to be resumed does not exist any more.</summary>
     UnknownTunnel = 13,
 
-    /// <summary>This connection does not lead to the tunnel that is to be resumed. Another may.</summary>
+    /// <summary>This connection does not lead to the tunnel that is to be resumed or replaced. Another may.</summary>
     NodeUnreachable = 14,
+
+    /// <summary>Neither this node nor its peers reach the tunnel's node. That has crashed, or is cut off from them.</summary>
+    NodeMissing = 15,
+
+    /// <summary>This node reaches neither the tunnel's node nor any other, so it may be the one that is cut off.</summary>
+    NodeIsolated = 16,
 
     /// <summary>The transport broke or was closed by the peer without GO_AWAY.</summary>
     TransportLost = 1000,

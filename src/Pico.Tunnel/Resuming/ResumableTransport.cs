@@ -43,6 +43,9 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
     /// <inheritdoc/>
     public override ILine? Line => _current?.Line;
 
+    /// <inheritdoc/>
+    public override string? CloseReason => _reading?.CloseReason;
+
     /// <summary>True while there is no connection.</summary>
     public bool IsDetached => _current is null;
 

@@ -54,7 +54,7 @@ internal sealed record ResumeWait(ConnectionLoss Loss, TimeSpan Timeout, TimeSpa
 
     private TimeSpan UntilProbe => (WasInUse ? SilenceWatch.AgentProbeInterval : ProbeInterval) - Silence;
 
-    private bool HasMissedOwnProbe => -UntilProbe >= SilenceWatch.ResumeAfter;
+    private bool HasMissedOwnProbe => -UntilProbe >= TunnelOptions.DialAfter;
 
     /// <summary>The length of the wait, as far as is known. <paramref name="extendedTo"/> comes from <see cref="LossHistory.FindExtension"/>.</summary>
     public TimeSpan Length(TimeSpan? extendedTo)

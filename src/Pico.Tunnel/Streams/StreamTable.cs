@@ -250,7 +250,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
             message = header.Type == FrameType.Refuse ? $"the peer refused the stream ({error})" : $"the peer reset the stream ({error})";
         stream.Received.Flush(); // what came before was sent before: an answer may be whole
         lock (Sender.Gate)
-            BreakStream(stream, error, message);
+            BreakStream(stream, error, stream.PeerReason = message);
         FailStream(stream, error, message, isPeers: true);
     }
 
@@ -275,7 +275,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
             _streamsBroken = true;
             var streams = _streams.Values.ToList();
             foreach (var stream in streams)
-                BreakStream(stream, error, $"the tunnel ended: {end.Message}");
+                BreakStream(stream, error, stream.PeerReason = $"the tunnel ended: {end.Message}");
             return streams;
         }
     }

@@ -1,4 +1,7 @@
+using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
+using System.Text;
+using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tunnel.Transports;
@@ -11,6 +14,7 @@ namespace Pico.Tunnel.Transports;
 /// </code>
 /// The framework's WebSocket copies what it sends into a second buffer, reads each header by a call of its own, and in a client loads OpenSSL for its masks.
 /// (4) A ping is answered; while an answer waits for its turn, further ones are not, so pings cannot pile up. The tunnel has its own.
+/// (5) A gateway that finds a message too big closes the connection. The next connections then send each batch in pieces.
 /// </summary>
 /// <param name="stream">What the upgrade left.</param>
 /// <param name="isClient">Clients mask what they send, and servers insist on it.</param>
@@ -19,6 +23,10 @@ namespace Pico.Tunnel.Transports;
 public sealed class WebSocketTransport(Stream stream, bool isClient, string remoteAddress, Action? abort = null) : TunnelTransport
 {
     private const ushort NormalClosure = 1000;
+    private const ushort MessageTooBig = 1009;
+
+    /// <summary>The first piece stays below the 32 KiB of the stricter gateways. Each further close takes a quarter, down to the least.</summary>
+    private const int LargestPiece = (32 * 1024) - Headroom, LeastPiece = LargestPiece / 16;
 
     private readonly SemaphoreSlim _sending = new(1);
     private readonly TaskCompletionSource _peerEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -26,6 +34,8 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
     private MaskSource _masks; // the sender's, i.e. of who holds _sending
     private int _answering;    // 1 while a pong is on its way
     private int _aborted;      // 1 when there is nothing to abort any more
+    private volatile int _maxMessageSize;
+    private volatile string? _closeReason;
 
     // The receiver's.
     private WebSocketFrame _frame;
@@ -38,6 +48,25 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
 
     /// <summary>Completes when it was disposed of. A tunnel that resumes lets go of a connection before its own end.</summary>
     public Task WhenDisposed => _disposed.Task;
+
+    /// <inheritdoc/>
+    public override string? CloseReason => _closeReason;
+
+    /// <inheritdoc/>
+    public override int MaxMessageSize => _maxMessageSize;
+
+    /// <summary>Gets each new <see cref="MaxMessageSize"/>, for the next connections to the same peer.</summary>
+    public Action<int>? Limited { get; set; }
+
+    /// <inheritdoc/>
+    public override void LimitMessages(int size)
+    {
+        var piece = Math.Clamp(size, LeastPiece, LargestPiece);
+        if (size == 0 || (_maxMessageSize != 0 && _maxMessageSize <= piece))
+            return;
+        _maxMessageSize = piece;
+        Limited?.Invoke(piece);
+    }
 
     /// <inheritdoc/>
     public override ValueTask<int> ReceiveAsync(Memory<byte> buffer) => _closed ? ValueTask.FromResult(0) : stream.ReadAsync(buffer);
@@ -86,7 +115,8 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
     }
 
     /// <inheritdoc/>
-    public override ValueTask SendAsync(Memory<byte> batch) => SendAsync(WebSocketOpcode.Binary, batch);
+    public override ValueTask SendAsync(Memory<byte> batch) =>
+        _maxMessageSize is > 0 and var size && batch.Length - Headroom > size ? SendPiecesAsync(batch[Headroom..], size) : SendAsync(WebSocketOpcode.Binary, batch);
 
     /// <inheritdoc/>
     public override async ValueTask CloseAsync(TimeSpan deadline)
@@ -95,7 +125,7 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
         try
         {
             var frame = new byte[Headroom + sizeof(ushort)];
-            System.Buffers.Binary.BinaryPrimitives.WriteUInt16BigEndian(frame.AsSpan(Headroom), NormalClosure);
+            BinaryPrimitives.WriteUInt16BigEndian(frame.AsSpan(Headroom), NormalClosure);
             await Task.WhenAll(SendAsync(WebSocketOpcode.Close, frame).AsTask(), _peerEnded.Task).WaitAsync(deadline, TimeProvider.System);
         }
         catch (Exception e) when (e is IOException or TimeoutException or OperationCanceledException or ObjectDisposedException or InvalidOperationException)
@@ -145,6 +175,19 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
         }
     }
 
+    // Copies, because the header of a piece would overwrite bytes that a resume may need again.
+    private async ValueTask SendPiecesAsync(ReadOnlyMemory<byte> payload, int size) // 5
+    {
+        using var block = BlockPool.Medium.Rent();
+        while (!payload.IsEmpty)
+        {
+            var length = Math.Min(size, payload.Length);
+            payload[..length].CopyTo(block.Memory[Headroom..]);
+            payload = payload[length..];
+            await SendAsync(WebSocketOpcode.Binary, block.Memory[..(Headroom + length)]);
+        }
+    }
+
     private Memory<byte> Wrap(WebSocketOpcode opcode, Memory<byte> batch) // 1
     {
         var payload = batch.Span[Headroom..];
@@ -186,10 +229,27 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
         if (frame.IsMasked)
             WebSocketFrame.ApplyMask(payload, frame.Mask);
         if (frame.Opcode == WebSocketOpcode.Close)
-            EndReceiving();
+            TakeClose(payload);
         else if (frame.Opcode == WebSocketOpcode.Ping && Interlocked.Exchange(ref _answering, 1) == 0)
             _ = AnswerAsync(payload.ToArray());
         return true;
+    }
+
+    private void TakeClose(ReadOnlySpan<byte> payload)
+    {
+        var code = payload.Length >= sizeof(ushort) ? BinaryPrimitives.ReadUInt16BigEndian(payload) : NormalClosure;
+        var text = payload.Length > sizeof(ushort) ? Encoding.UTF8.GetString(payload[sizeof(ushort)..]) : "";
+        var reason = text.Length == 0 ? "" : $" \"{string.Concat(text.Select(static c => char.IsControl(c) ? ' ' : c))}\"";
+        if (code == MessageTooBig) // 5
+        {
+            LimitMessages(_maxMessageSize == 0 ? LargestPiece : _maxMessageSize / 4);
+            reason += $", so the next messages have at most {_maxMessageSize} bytes";
+        }
+
+        // Pico itself closes with the normal code and no text.
+        if (code != NormalClosure || text.Length > 0)
+            _closeReason = $"a gateway on the way closed the WebSocket with the code {code}{reason}";
+        EndReceiving();
     }
 
     private async Task AnswerAsync(byte[] ping) // 4

@@ -9,6 +9,15 @@ namespace Pico.Server.Cluster.Links;
 internal sealed class OtherNodes(ICluster cluster) : IOtherNodes
 {
     /// <inheritdoc/>
+    public bool IsInCluster => cluster.Gossip is not null;
+
+    /// <inheritdoc/>
+    public bool SeesAny => cluster.Others.Any(static node => node.Peer is not null);
+
+    /// <inheritdoc/>
+    public bool Knows(string nodeId) => cluster.Others.Any(node => node.Member.Life.NodeId == nodeId);
+
+    /// <inheritdoc/>
     public async ValueTask<TunnelStream?> OpenResumeAsync(string nodeId, IPEndPoint? agent, CancellationToken cancellationToken)
     {
         var peer = cluster.Others.Select(static node => node.Peer).Where(peer => peer?.Life.NodeId == nodeId).MaxBy(static peer => peer!.Life.Start);

@@ -114,11 +114,8 @@ internal sealed partial class StreamRelay(
         if (endpoint.Policy.Access.Restricts && !asked.Tunnel.Remote.KnowsPolicies)
             return ValueTask.FromResult(ConnectResult.Failed(ProxyError.NoAvailableUpstreams, $"'{open.EndpointId}' has an access rule that the version of the client's node does not know."));
 
-        // Not disposed of: the callback may come at any time, and there is no timer in it.
-        var lostInterest = new CancellationTokenSource();
-        asked.OnBroken(static s => ((CancellationTokenSource)s!).Cancel(), lostInterest);
         var client = new StreamClient(open.ClientAddress, open.Destination, open.Subject, open.CarriesRequests);
-        return connector.ConnectHereAsync(endpoint, client, lostInterest.Token, open.AgentKey, open.OnlyOfCustomer); // 2
+        return connector.ConnectHereAsync(endpoint, client, asked.CancelWhenBroken(), open.AgentKey, open.OnlyOfCustomer); // 2
     }
 
     private async Task JoinAsync(TunnelStream asked, StreamOpen open, ConnectResult connected, Activity? span)

@@ -12,6 +12,7 @@ using Pico.Server.Tcp.Door;
 using Pico.Server.Upstreams.Tunnels;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Tcp.Forward;
 
@@ -28,6 +29,7 @@ internal sealed partial class ForwardAcceptor(
 {
     private readonly ILogger _logger = loggers.CreateLogger<ForwardAcceptor>();
     private readonly ConcurrentDictionary<TunnelConnection, byte> _tunnels = new();
+    private readonly MessageLimits _limits = new();
 
     /// <summary>Serves one client.</summary>
     public async Task AcceptAsync(HttpContext context)
@@ -52,7 +54,7 @@ internal sealed partial class ForwardAcceptor(
         try
         {
             await using var tunnel = await TunnelConnection.AcceptAsync( // 3
-                transport, hello, Admit, handler, TunnelOptions.Default, time, _logger, context.RequestAborted);
+                transport, hello, client => Admit(client, transport), handler, TunnelOptions.Default, time, _logger, context.RequestAborted);
             LogConnected(tunnel.RemoteAddress, tunnel.Remote.Software);
             _tunnels.TryAdd(tunnel, 0);
             try
@@ -105,8 +107,11 @@ internal sealed partial class ForwardAcceptor(
 
     private void GoAway(TunnelConnection tunnel) => tunnel.GoAway(TunnelError.Draining, Draining);
 
-    private TunnelEnd? Admit(TunnelHello client) =>
-        lifecycle.IsDraining ? new TunnelEnd(TunnelError.Draining, Draining) : null;
+    private TunnelEnd? Admit(TunnelHello client, WebSocketTransport transport)
+    {
+        _limits.Follow(transport, client.Id);
+        return lifecycle.IsDraining ? new TunnelEnd(TunnelError.Draining, Draining) : null;
+    }
 
     [LoggerMessage(2431, LogLevel.Debug, "A forward client ({Software}) connected from {Address}.")]
     private partial void LogConnected(string address, string software);

@@ -16,8 +16,7 @@ internal sealed partial class ForwardTunnelHandler(
     TcpRelay relay, HttpEntrance http, TcpCaller caller, ILogger<ForwardTunnelHandler> logger, CancellationToken over) : ITunnelHandler
 {
     /// <inheritdoc/>
-    public void OnOpen(TunnelStream stream, StreamOpen open) =>
-        ThreadPool.UnsafeQueueUserWorkItem(static s => _ = s.Handler.ServeAsync(s.Stream, s.Open), (Handler: this, Stream: stream, Open: open), preferLocal: false);
+    public void OnOpen(TunnelStream stream, StreamOpen open) => stream.Tunnel.RunWhenCaughtUp(() => _ = ServeAsync(stream, open));
 
     /// <inheritdoc/>
     public void OnRegister(TunnelConnection tunnel, Registration registration) =>
@@ -41,6 +40,8 @@ internal sealed partial class ForwardTunnelHandler(
         {
             try
             {
+                if (stream.Error != StreamError.None)
+                    return; // its reset has come with it
                 if (open.Protocol != EndpointProtocol.Tcp)
                 {
                     stream.Refuse(StreamError.ProtocolError, "Only streams of protocol TCP can be opened here.");
@@ -55,7 +56,9 @@ internal sealed partial class ForwardTunnelHandler(
                     return;
                 }
 
-                var relayed = await relay.ConnectAsync(open.EndpointId, asking, over, over);
+                // An open that its client has given up must not keep its place, or reach the service later.
+                var wanted = stream.CancelWhenBroken();
+                var relayed = await relay.ConnectAsync(open.EndpointId, asking, wanted, wanted);
                 if (relayed.Error != ProxyError.None)
                 {
                     var ofDestination = relayed.Connected.DestinationError;

@@ -6,6 +6,7 @@ using Pico.Server.Upstreams.Tunnels.Http;
 using Pico.Tunnel;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Connections;
+using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Resuming;
 using Pico.Tunnel.Transports;
 
@@ -17,10 +18,12 @@ namespace Pico.Server.Upstreams.Tunnels;
 /// A tunnel can outlive its connection, so the connection is held only until its tunnel lets go of it.
 /// </summary>
 internal sealed partial class AgentSockets(
-    TunnelAcceptor acceptor, ResumeRouter resumes, ResumeTable table, UpstreamOptions upstream, TimeProvider time, ILogger<TunnelAcceptor> logger)
+    TunnelAcceptor acceptor, ResumeRouter resumes, IOtherNodes others, ResumeTable table, UpstreamOptions upstream, TimeProvider time,
+    ILogger<TunnelAcceptor> logger)
 {
     private const long MiB = 1024 * 1024;
 
+    private readonly MessageLimits _limits = new();
     private readonly TunnelOptions _options = TunnelOptions.Default with
     {
         MaxRegistrations = int.MaxValue, // that is the handler's to say
@@ -47,6 +50,10 @@ internal sealed partial class AgentSockets(
         {
             var handshake = new Handshake(transport, _options, time);
             var agent = await handshake.ReceiveAsync(CancellationToken.None);
+            _limits.Follow(transport, agent.Id);
+            // The agent would leave that node's cluster without a tunnel.
+            if (agent.Replaces.Length > 0 && agent.Replaces != acceptor.NodeId && !others.Knows(agent.Replaces))
+                await handshake.RefuseAsync(TunnelError.NodeUnreachable, $"The node {agent.Replaces} belongs to another cluster.", CancellationToken.None);
             if (agent.Resumption is null)
                 await acceptor.AdmitAsync(transport, _options, agent, offer.Token); // 1
             else if (await resumes.ResumeAsync(handshake, agent, offer.RemoteAddress, pending) is { } notResumed) // 2

@@ -6,6 +6,15 @@ namespace Pico.Server.Upstreams.Tunnels;
 /// <summary>The way to the tunnels of other nodes.</summary>
 internal interface IOtherNodes
 {
+    /// <summary>True if this node is part of a cluster, or tries to be. Then it can be cut off.</summary>
+    bool IsInCluster { get; }
+
+    /// <summary>True if another node is up.</summary>
+    bool SeesAny { get; }
+
+    /// <summary>True if <paramref name="nodeId"/> is another node of this cluster, or was until it failed.</summary>
+    bool Knows(string nodeId);
+
     /// <summary>
     /// Opens a stream for an agent that resumes a tunnel of <paramref name="nodeId"/>. Null if no such node is up. Throws <see cref="StreamException"/>.
     /// </summary>

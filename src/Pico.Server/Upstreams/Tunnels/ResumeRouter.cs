@@ -70,18 +70,18 @@ internal sealed partial class ResumeRouter
 
     private async Task<(TunnelStream? Stream, TunnelEnd? Refusal)> FindAsync(TunnelHello agent, IPEndPoint? address)
     {
-        var nodeId = agent.Resumption!.Node;
         using var timeout = new CancellationTokenSource(LinkTimeout, _time);
         var mayWait = agent is { AcceptsNewTunnel: true, CanWait: true } && !_lifecycle.TakesClients.IsCompleted;
-        var found = await OpenAsync(nodeId, address, timeout.Token);
+        var found = await OpenAsync(agent, address, timeout.Token);
         if (found.Stream is not null || !mayWait)
             return found;
         await _lifecycle.TakesClients.WaitAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // 3
-        return timeout.IsCancellationRequested ? found : await OpenAsync(nodeId, address, timeout.Token);
+        return timeout.IsCancellationRequested ? found : await OpenAsync(agent, address, timeout.Token);
     }
 
-    private async Task<(TunnelStream? Stream, TunnelEnd? Refusal)> OpenAsync(string nodeId, IPEndPoint? agent, CancellationToken timeout)
+    private async Task<(TunnelStream? Stream, TunnelEnd? Refusal)> OpenAsync(TunnelHello agent, IPEndPoint? address, CancellationToken timeout)
     {
+        var nodeId = agent.Resumption!.Node;
         if (nodeId == _node.Id)
             return (null, ResumeTable.Unknown);
         if (_draining.IsCancellationRequested)
@@ -90,9 +90,9 @@ internal sealed partial class ResumeRouter
         {
             // Read first: a node that becomes ready during the search has not searched all of its cluster.
             var isReady = _lifecycle.IsReady;
-            if (await _others.OpenResumeAsync(nodeId, agent, timeout) is { } stream)
+            if (await _others.OpenResumeAsync(nodeId, address, timeout) is { } stream)
                 return (stream, null);
-            return isReady ? (null, new TunnelEnd(TunnelError.UnknownTunnel, $"The node {nodeId} is gone.")) : Unreachable("it is not ready");
+            return isReady ? (null, new TunnelEnd(ReportMissing(agent), $"The node {nodeId} is gone.")) : Unreachable("it is not ready");
         }
         catch (Exception exception) when (exception is StreamException or OperationCanceledException)
         {
@@ -102,6 +102,12 @@ internal sealed partial class ResumeRouter
         (TunnelStream?, TunnelEnd) Unreachable(string why) =>
             (null, new TunnelEnd(TunnelError.NodeUnreachable, $"The node {_node.Id} does not lead to the node {nodeId}: {why}."));
     }
+
+    /// <summary>A crash and a partition look the same from here, so the agent weighs the report. An older one would only go on trying for minutes.</summary>
+    private TunnelError ReportMissing(TunnelHello agent) =>
+        !agent.WeighsReports || !_others.IsInCluster ? TunnelError.UnknownTunnel
+        : _others.SeesAny ? TunnelError.NodeMissing
+        : TunnelError.NodeIsolated;
 
     [LoggerMessage(2385, LogLevel.Warning,
         "Many agents lost their connections at once, so their tunnels wait for upstream.resume-timeout. Check the load balancer and the network.")]

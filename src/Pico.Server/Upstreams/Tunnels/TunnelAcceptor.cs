@@ -27,6 +27,9 @@ internal sealed partial class TunnelAcceptor(
     private readonly ILogger _logger = loggers.CreateLogger<TunnelAcceptor>();
     private int _withBuffer;
 
+    /// <summary>This node's ID.</summary>
+    public string NodeId => admission.Node.Id;
+
     /// <summary>Answers the request that a tunnel begins with.</summary>
     public async Task AcceptAsync(HttpContext context)
     {

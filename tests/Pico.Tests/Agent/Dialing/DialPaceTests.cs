@@ -130,7 +130,7 @@ public sealed class DialPaceTests
     {
         var network = new Network(_clock) { Error = error };
         var dialer = new SharedDialer(network, Rule, () => 1, _clock);
-        await Assert.ThrowsAsync<TunnelException>(() => dialer.DialAsync(new Credential(""), DialMode.Patient, Cancel));
+        await Assert.ThrowsAsync<TunnelException>(() => dialer.DialAsync(new Credential(""), DialMode.Patient, among: null, Cancel));
         return (network, dialer);
     }
 
@@ -143,11 +143,12 @@ public sealed class DialPaceTests
 
         public Task<Credential> ReadCredentialAsync(CancellationToken cancellationToken) => Task.FromResult(new Credential(""));
 
-        public Task<DialedTransport> DialAsync(Credential credential, DialMode mode, CancellationToken cancellationToken) => Error is { } error
+        public Task<DialedTransport> DialAsync(Credential credential, DialMode mode, int[]? among, CancellationToken cancellationToken) =>
+            Error is { } error
             ? Task.FromException<DialedTransport>(new TunnelException(error, "refused."))
             : Task.FromResult(new DialedTransport(new Wire().Client, credential));
 
         public Task<DialedTransport> RedialAsync(DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken) =>
-            DialAsync(new Credential(""), mode, cancellationToken);
+            DialAsync(new Credential(""), mode, among: null, cancellationToken);
     }
 }

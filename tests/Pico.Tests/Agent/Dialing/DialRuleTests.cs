@@ -12,8 +12,8 @@ public sealed class DialRuleTests
 
     [Theory]
     [InlineData(nameof(Setback.NoTunnel), 0, "0.25 0.5 1 2 4 8 15 15 15")]
-    [InlineData(nameof(Setback.NotResumed), 0, "0.1 0.2 0.4 0.5 0.5 0.5 0.5 0.5 0.5")]
-    [InlineData(nameof(Setback.NotResumed), 10, "0.1 0.2 0.4 0.8 1.6 2 2 2 2")]
+    [InlineData(nameof(Setback.NotTaken), 0, "0.1 0.2 0.4 0.5 0.5 0.5 0.5 0.5 0.5")]
+    [InlineData(nameof(Setback.NotTaken), 10, "0.1 0.2 0.4 0.8 1.6 2 2 2 2")]
     [InlineData(nameof(Setback.NotKnown), 0, "0.1 0.2 0.4 0.8 1.6 3.2 6.4 12.8 15")]
     [InlineData(nameof(Setback.Spare), 0, "15 15 15 15 15 15 15 15 15")]
     public void Bound_DoublesUpToItsCap(string setback, int elapsed, string expected)

@@ -119,7 +119,7 @@ public sealed class TokenTrialTests : IAsyncDisposable
     private async Task<Credential> BeginAsync(string token)
     {
         var credential = await ChangeAsync(token);
-        await (await _dialer.DialAsync(credential, DialMode.Brief, Soon)).Transport.DisposeAsync();
+        await (await _dialer.DialAsync(credential, DialMode.Brief, among: null, Soon)).Transport.DisposeAsync();
         return credential;
     }
 

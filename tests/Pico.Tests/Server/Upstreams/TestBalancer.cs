@@ -9,7 +9,9 @@ internal sealed class TestBalancer : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly ConcurrentDictionary<Socket, bool> _isSilent = new();
+    private readonly ConcurrentDictionary<Socket, Task> _waitsFor = new();
     private volatile IPEndPoint? _target;
+    private volatile TaskCompletionSource? _held;
     private int _passed;
 
     public TestBalancer(IPEndPoint target)
@@ -40,6 +42,17 @@ internal sealed class TestBalancer : IDisposable
         foreach (var socket in _isSilent.Keys)
             _isSilent[socket] = true;
     }
+
+    /// <summary>The present connections pass nothing until <see cref="Release"/>, and lose nothing.</summary>
+    public void Hold()
+    {
+        _held = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        foreach (var socket in _isSilent.Keys)
+            _waitsFor[socket] = _held.Task;
+    }
+
+    /// <summary>Ends <see cref="Hold"/>.</summary>
+    public void Release() => _held?.TrySetResult();
 
     public void Dispose()
     {
@@ -82,6 +95,7 @@ internal sealed class TestBalancer : IDisposable
         var buffer = new byte[16 * 1024];
         while (await from.ReceiveAsync(buffer.AsMemory()) is > 0 and var count)
         {
+            await _waitsFor.GetValueOrDefault(from, Task.CompletedTask);
             if (!_isSilent[from])
                 await to.SendAsync(buffer.AsMemory(0, count));
         }

@@ -1,0 +1,97 @@
+using Microsoft.Extensions.Logging;
+using Pico.Options;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Agent.ClientPorts;
+
+/// <summary>
+/// Tells a forwarder's user what was cut. One outage cuts many connections at once, so those with the same server and reason share a line.
+/// The first lines come after a second. While cuts go on, the next come every ten seconds. Any thread.
+/// </summary>
+internal sealed partial class CutReport : IDisposable
+{
+    /// <summary>Further servers and reasons count for the last line.</summary>
+    private const int MaxLines = 4;
+
+    private const int MaxTargets = 3;
+
+    private static readonly TimeSpan Gathering = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _lock = new();
+    private readonly List<Line> _lines = [];
+    private readonly ILogger _logger;
+    private readonly ITimer _timer;
+    private bool _isArmed;
+
+    public CutReport(TimeProvider time, ILogger logger)
+    {
+        _logger = logger;
+        _timer = time.CreateTimer(_ => Write(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Counts a connection that the far side has cut.</summary>
+    /// <param name="target">Where it led.</param>
+    /// <param name="server">The server that it went through.</param>
+    /// <param name="error">How its stream broke.</param>
+    /// <param name="message">The words that came with that.</param>
+    public void Record(string target, string server, StreamError error, string message)
+    {
+        var reason = Explain(error, message);
+        lock (_lock)
+        {
+            var line = _lines.Find(line => line.Server == server && line.Reason == reason);
+            if (line is null && _lines.Count >= MaxLines)
+                (server, reason, line) = ("others", "several reasons", _lines.ElementAtOrDefault(MaxLines));
+            if (line is null)
+                _lines.Add(line = new Line(server, reason));
+            line.Count++;
+            line.Targets.Add(target);
+            if (!_isArmed)
+                _isArmed = _timer.Change(Gathering, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    /// <summary>Writes what is gathered.</summary>
+    public void Dispose()
+    {
+        Write();
+        _timer.Dispose();
+    }
+
+    private static string Explain(StreamError error, string message) => error switch
+    {
+        StreamError.Draining => "the server stops",
+        StreamError.ServiceReset => "the service has reset, or the way to it broke behind the server. The server's log says which",
+        StreamError.IdleTimeout => "the endpoint's idle time-out has passed",
+        StreamError.Cancelled => "the server has ended the access. Its log says why",
+        _ => message,
+    };
+
+    private void Write()
+    {
+        Line[] lines;
+        lock (_lock)
+        {
+            lines = [.. _lines];
+            _lines.Clear();
+            _isArmed = lines.Length > 0 && _timer.Change(10 * Gathering, Timeout.InfiniteTimeSpan);
+        }
+
+        foreach (var line in lines)
+        {
+            var targets = string.Join(", ", line.Targets.Take(MaxTargets)) + (line.Targets.Count > MaxTargets ? " and others" : "");
+            var (server, reason) = (PrintableText.Of(line.Server), PrintableText.Of(line.Reason));
+            LogCut(line.Count, line.Count == 1 ? "connection" : "connections", targets, server, reason);
+        }
+    }
+
+    [LoggerMessage(3622, LogLevel.Warning, "Lost {Count} open {Noun} to {Endpoints} through {Server}: {Reason}")]
+    private partial void LogCut(int count, string noun, string endpoints, string server, string reason);
+
+    private sealed record Line(string Server, string Reason)
+    {
+        public int Count { get; set; }
+
+        public SortedSet<string> Targets { get; } = new(StringComparer.Ordinal);
+    }
+}

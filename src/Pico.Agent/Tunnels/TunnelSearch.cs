@@ -1,0 +1,108 @@
+using Microsoft.Extensions.Logging;
+using Pico.Agent.Dialing;
+using Pico.Tunnel;
+
+namespace Pico.Agent.Tunnels;
+
+/// <summary>
+/// Looks for a better place for a slot's tunnel: (1) its home, if it is away, or else (2) a node of its own, if it shares one.
+/// The first looks come soon and dial several times, since a balancer may lead to the same node again. Later ones dial once a minute.
+/// </summary>
+/// <param name="set">The agent's tunnels.</param>
+/// <param name="placement">The slot's home.</param>
+/// <param name="logger">Where it logs.</param>
+internal sealed partial class TunnelSearch(TunnelSet set, TunnelPlacement placement, ILogger logger)
+{
+    private const int EagerLooks = 4;
+    private const int DialsOfAnEagerLook = 3;
+
+    private int _looks;
+    private bool _hasMissedHome;
+
+    /// <summary>The next look is the first again. A tunnel that did not last is no reason for that, or a bad home would get one every few seconds.</summary>
+    public void Restart() => _looks = 0;
+
+    /// <summary>Gives a tunnel that is better placed than <paramref name="session"/>. Null as soon as that needs a replacement anyway.</summary>
+    public async Task<TunnelSession?> FindAsync(TunnelSession session, CancellationToken stop)
+    {
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        var looking = LookWhileMisplacedAsync(session, over.Token);
+        await Task.WhenAny(looking, session.NeedsReplacement);
+        await over.CancelAsync();
+        try
+        {
+            return await looking;
+        }
+        catch (OperationCanceledException) when (!stop.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+
+    private async Task<TunnelSession?> LookWhileMisplacedAsync(TunnelSession session, CancellationToken over)
+    {
+        var (server, home) = (session.Way.Server, placement.Home);
+        var isAway = placement.IsAway(server);
+        while (isAway || set.IsDuplicate(session))
+        {
+            var failures = set.Homes.FailuresAt(home);
+            var waitsForPeers = !isAway && !session.WhenNodeHasPeers.IsCompleted;
+            if (waitsForPeers)
+                await session.WhenNodeHasPeers.WaitAsync(over);
+            await set.Dialer.Plan(waitsForPeers ? Setback.NodeJoined : Setback.Misplaced, ++_looks).WaitAsync(over);
+
+            // Another slot's tunnel may serve the home in place of this one.
+            var isMissed = isAway && set.CountAt(home) < set.Homes.ShareOf(home);
+            if (isMissed && failures == set.Homes.FailuresAt(home) && await LookAsync([home], isForHome: true, over) is { } atHome) // 1
+                return atHome;
+            var mayFindAnother = set.IsDuplicate(session) && session.WhenNodeHasPeers.IsCompleted;
+            if (mayFindAnother && await LookAsync(placement.ChooseServersForDuplicate(server), isForHome: false, over) is { } distinct) // 2
+                return distinct;
+        }
+
+        _hasMissedHome = false;
+        await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, over);
+        return null;
+    }
+
+    private async Task<TunnelSession?> LookAsync(int[] servers, bool isForHome, CancellationToken over)
+    {
+        for (var dial = 0; dial < (_looks <= EagerLooks ? DialsOfAnEagerLook : 1); dial++)
+        {
+            DialedTransport? dialed = null;
+            try
+            {
+                var first = (_looks - 1 + dial) % servers.Length;
+                dialed = await set.Dialer.SearchAsync([.. servers[first..], .. servers[..first]], over);
+                return await set.ConnectAsync(dialed.Value, set.Introduce(), over);
+            }
+            catch (TunnelException e)
+            {
+                if (dialed is null && isForHome)
+                    RecordMissedHome(e.Message.TrimEnd('.'));
+                else
+                    LogNotFound(e.Message);
+                if (dialed is null)
+                    break; // no node has answered, so the next dial would fare no better
+            }
+        }
+
+        return null;
+    }
+
+    private void RecordMissedHome(string reason)
+    {
+        set.Homes.RecordFailure(placement.Home);
+        if (_hasMissedHome)
+            LogNotFound(reason);
+        else
+            LogAway(reason);
+        _hasMissedHome = true;
+    }
+
+    [LoggerMessage(3317, LogLevel.Debug, "There is still no other node: {Reason}")]
+    private partial void LogNotFound(string reason);
+
+    [LoggerMessage(3319, LogLevel.Warning, "A tunnel stays at another server until its own is back: {Reason}.")]
+    private partial void LogAway(string reason);
+}

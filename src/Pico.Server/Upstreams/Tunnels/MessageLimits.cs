@@ -1,0 +1,25 @@
+using System.Runtime.CompilerServices;
+using Pico.Server.Upstreams.Restarts;
+using Pico.Tunnel.Transports;
+
+namespace Pico.Server.Upstreams.Tunnels;
+
+/// <summary>
+/// The limits that gateways set for the WebSocket messages of recent peers. A gateway may tell only the sender of a message that it was too big.
+/// The peer's next connection then learns of the limit from this node's HELLO. Any thread.
+/// </summary>
+internal sealed class MessageLimits
+{
+    private const int MaxPeers = 10_000;
+
+    private readonly RecentMap<StrongBox<int>> _sizes = new(MaxPeers);
+
+    /// <summary>Gives <paramref name="transport"/> the limit that is known for its peer, and records a lower one. Call it before HELLO is answered.</summary>
+    /// <param name="transport">The peer's connection.</param>
+    /// <param name="peerId">The identity in its HELLO.</param>
+    public void Follow(WebSocketTransport transport, string peerId)
+    {
+        transport.LimitMessages(_sizes.Find(peerId)?.Value ?? 0);
+        transport.Limited = size => _sizes.Set(peerId, new(size));
+    }
+}

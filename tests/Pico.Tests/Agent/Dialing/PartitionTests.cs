@@ -1,0 +1,65 @@
+using Pico.Agent.Tunnels;
+using Pico.Tests.Server;
+using Pico.Tests.Server.Cluster;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Tests.Agent.Dialing;
+
+/// <summary>A node that misses another may be cut off from it, and does not speak for it.</summary>
+public sealed class PartitionTests
+{
+    private const TunnelError Missing = TunnelError.NodeMissing, Isolated = TunnelError.NodeIsolated;
+
+    [Theory]
+    [InlineData(8, Missing)]
+    [InlineData(8, Missing, TunnelError.TransportLost)] // the balancer still leads to the dead node
+    [InlineData(8, Missing, Isolated)]
+    [InlineData(15, Isolated)]
+    [InlineData(16, Isolated, TunnelError.TransportLost)]
+    [InlineData(null, Isolated, TunnelError.NodeUnreachable)] // another node still sees it
+    [InlineData(0, TunnelError.UnknownTunnel)] // its successor
+    public void Tunnel_WhoseTriesGetTheseAnswersInTurn_IsGivenUpAfterSoManySeconds(int? expected, params TunnelError[] answers) =>
+        Assert.Equal(expected, FindEnd((tries, second) => tries.Judge(answers[second % answers.Length], isAtOwnServer: true, TimeSpan.FromSeconds(second))));
+
+    [Theory]
+    [InlineData(Missing, 68)]
+    [InlineData(Isolated, 75)]
+    public void Tunnel_IsKept_WhileAnotherHearsItsNode(TunnelError report, int expected) =>
+        Assert.Equal(expected, FindEnd((tries, second) => tries.Judge(report, isAtOwnServer: true, TimeSpan.FromSeconds(second), hearsNode: second < 60)));
+
+    [Fact]
+    public void Reports_WithALongOutageBetweenThem_DoNotAddUp()
+    {
+        var tries = new ResumeTries(() => 0.5);
+
+        tries.Judge(Missing, isAtOwnServer: true, TimeSpan.FromSeconds(1));
+
+        Assert.Equal(ResumeVerdict.Replace, tries.Judge(Missing, isAtOwnServer: true, TimeSpan.FromSeconds(60)));
+        Assert.Equal(TimeSpan.Zero, tries.MeasureHurry(TimeSpan.FromSeconds(60)));
+    }
+
+    [Fact]
+    public void Tunnel_WithNothingToSave_CostsNoFurtherHandshake() =>
+        Assert.Equal(ResumeVerdict.GiveUp, new ResumeTries(() => 0.5).Judge(Isolated, isAtOwnServer: true, TimeSpan.Zero, isWorthSaving: false));
+
+    [Theory(Timeout = 180_000)]
+    [InlineData(2, true, Missing)]
+    [InlineData(1, true, Isolated)]
+    [InlineData(2, false, TunnelError.UnknownTunnel)]
+    public async Task Node_ThatMissesTheTunnelsNode_SaysWhetherItSeesOthers_ButNotToAnOlderAgent(int nodes, bool weighsReports, TunnelError expected)
+    {
+        await using var cluster = await TestCluster.StartAsync(nodes);
+        var hello = new TunnelHello { Id = "agent", WeighsReports = weighsReports, Resumption = new() { Tunnel = 1, Node = "node-9" } };
+
+        var refusal = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(cluster[0].Server.UpstreamAddress, hello));
+
+        Assert.Equal(expected, refusal.Error);
+    }
+
+    private static int? FindEnd(Func<ResumeTries, int, ResumeVerdict> judge)
+    {
+        var tries = new ResumeTries(() => 0.5);
+        return Enumerable.Range(0, 120).Select(second => (int?)second).FirstOrDefault(second => judge(tries, second!.Value) == ResumeVerdict.GiveUp);
+    }
+}

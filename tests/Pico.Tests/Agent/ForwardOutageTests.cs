@@ -1,0 +1,200 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using Pico.Agent.ClientPorts;
+using Pico.Options.Addresses;
+using Pico.Tests.Server;
+using Pico.Tests.Server.Upstreams;
+using Pico.Tunnel.Protocol;
+
+using static Pico.Tests.Server.Hosting.Ports.PortClients;
+
+namespace Pico.Tests.Agent;
+
+/// <summary>A forwarder behind a balancer, whose server falls silent, is slow or fails.</summary>
+public sealed class ForwardOutageTests : IAsyncDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    private readonly CancellationTokenSource _stop = new();
+    private readonly RecordingLogger _log = new();
+    private readonly TestFolder _folder = new();
+    private readonly TestNode _node = new("node-1");
+    private readonly TestNode _other = new("node-2");
+    private readonly TestBalancer _balancer;
+    private readonly PortForwarder _forwarder;
+    private readonly Task _run;
+
+    public ForwardOutageTests()
+    {
+        _balancer = new TestBalancer(new IPEndPoint(IPAddress.Loopback, _node.Port));
+        var options = new PortForwarderOptions
+        {
+            EndpointId = "db",
+            Server = _balancer.Url,
+            TokenFile = _folder.Write("token", "first"),
+            ProbeAddress = "127.0.0.1:0",
+            ServerConnectTimeout = Patience,
+            GracePeriod = TimeSpan.Zero,
+        };
+        _forwarder = new PortForwarder(options, _log, TimeProvider.System);
+        _run = _forwarder.RunAsync(_stop.Token);
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Open_AtAServerThatFallsSilent_IsRepeatedAtAnother(bool hasArrived)
+    {
+        await using var session = await ConnectAsync(_forwarder.LocalAddress.Port);
+        var (_, handler) = await _node.NextTunnelAsync(Stop);
+        await handler.Opened.Reader.ReadAsync(Stop);
+        handler.AutoAccept = false;
+        _balancer.Target = new IPEndPoint(IPAddress.Loopback, _other.Port);
+        if (!hasArrived)
+            _balancer.Silence();
+
+        await using var client = await ConnectAsync(_forwarder.LocalAddress.Port);
+        if (hasArrived)
+        {
+            await handler.Opened.Reader.ReadAsync(Stop);
+            _balancer.Silence();
+        }
+
+        var (stream, _) = await (await _other.NextTunnelAsync(Stop)).Handler.Opened.Reader.ReadAsync(Stop);
+        await stream.WriteAsync("served"u8.ToArray(), Stop);
+        await client.ExpectAsync("served");
+        Assert.Contains(_log.Messages, line => line.Message.StartsWith("The server node-1 at ", StringComparison.Ordinal));
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Server_ThatIsOnlySlow_KeepsItsTunnel_AndItsConnections()
+    {
+        await using var session = await ConnectAsync(_forwarder.LocalAddress.Port);
+        var (tunnel, handler) = await _node.NextTunnelAsync(Stop);
+        var (first, _) = await handler.Opened.Reader.ReadAsync(Stop);
+        await first.WriteAsync("early"u8.ToArray(), Stop);
+        await session.ExpectAsync("early");
+        using var hanging = new TestService();
+        _balancer.Target = new IPEndPoint(IPAddress.Loopback, hanging.Port);
+
+        _balancer.Hold();
+        await using var client = await ConnectAsync(_forwarder.LocalAddress.Port);
+        using var beside = await hanging.Connections.Reader.ReadAsync(Stop);
+        _balancer.Release();
+
+        var (second, _) = await handler.Opened.Reader.ReadAsync(Stop);
+        await first.WriteAsync("first"u8.ToArray(), Stop);
+        await second.WriteAsync("second"u8.ToArray(), Stop);
+        await session.ExpectAsync("first");
+        await client.ExpectAsync("second");
+        Assert.Equal(2, tunnel.StreamCount);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Renewal_ThatMeetsOne503_IsRepeatedForALaterConnection()
+    {
+        await using var session = await ConnectAsync(_forwarder.LocalAddress.Port);
+        var (_, handler) = await _node.NextTunnelAsync(Stop);
+        await handler.Opened.Reader.ReadAsync(Stop);
+        _node.Answer = "503 Service Unavailable";
+        _folder.Write("token", "second");
+        await using var unlucky = await ConnectAsync(_forwarder.LocalAddress.Port);
+        await handler.Opened.Reader.ReadAsync(Stop);
+
+        _node.Answer = "101 Switching Protocols";
+        await Eventually.TrueAsync(async () =>
+        {
+            await using var later = await ConnectAsync(_forwarder.LocalAddress.Port);
+            return _node.Tunnels.Reader.Count > 0;
+        });
+
+        var requests = await _node.Requests.Reader.ReadAllAsync(Stop).Take(3).ToArrayAsync(Stop);
+        Assert.Contains("Bearer second\r\n", requests[2], StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Connections_ThatTheirTunnelCuts_AreLoggedWithServerAndReason()
+    {
+        await using var session = await ConnectAsync(_forwarder.LocalAddress.Port);
+        var (tunnel, handler) = await _node.NextTunnelAsync(Stop);
+        await (await handler.Opened.Reader.ReadAsync(Stop)).Stream.WriteAsync("open"u8.ToArray(), Stop);
+        await session.ExpectAsync("open");
+
+        await tunnel.CloseAsync(TunnelError.Internal, "broken on purpose");
+
+        await _log.WaitForAsync("Lost 1 open connection to db through node-1: the tunnel ended: broken on purpose", Patience);
+    }
+
+    [Fact]
+    public void Cuts_OfOneOutage_ShareALine_AndLaterOnesComeEveryTenSeconds()
+    {
+        var clock = new TestClock();
+        using var report = new CutReport(clock, _log);
+
+        for (var tenth = 0; tenth < 110; tenth++)
+        {
+            report.Record(tenth % 2 == 0 ? "db" : "cache", "node-1", StreamError.Draining, "");
+            clock.Advance(TimeSpan.FromSeconds(0.1));
+        }
+
+        Assert.Equal(
+            ["Lost 10 open connections to cache, db through node-1: the server stops", "Lost 100 open connections to cache, db through node-1: the server stops"],
+            _log.Messages.Where(line => line.Level == LogLevel.Warning).Select(line => line.Message));
+    }
+
+    [Fact]
+    public void Failures_ThatAlternateOrFlap_AreSaidAFewTimesAMinute()
+    {
+        var (alternating, flapping) = (new Pico.Agent.RepeatedMessage(new TestClock()), new Pico.Agent.RepeatedMessage(new TestClock()));
+
+        Assert.Equal(2, Enumerable.Range(0, 100).Count(i => alternating.ShouldSay(i % 2 == 0 ? "offline" : "timed out")));
+        Assert.Equal(6, Enumerable.Range(0, 100).Count(_ => flapping.ShouldSay("offline") & flapping.Clear()));
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Port_ThatAnotherProgramHasOnOneLoopback_IsWarnedOf()
+    {
+        using var ours = Reserve(out var port);
+        using var theirs = new TcpListener(IPAddress.IPv6Loopback, port);
+        theirs.Start();
+
+        await using var forwarder = new PortForwarder(new() { Listen = new LocalhostEndPoint(port), EndpointId = "db" }, _log, TimeProvider.System);
+
+        await _log.WaitForAsync($"Another program has port {port} on ::1", Patience);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Open_ThatTheForwarderGivesUp_IsResetAtTheAgent_AndTakesAsLongAsTheServerAllows()
+    {
+        var clock = new TestClock(TimeProvider.System.GetUtcNow());
+        await using var server = await TestServer.StartAsync(options => options.Proxy.ConnectTimeout = TimeSpan.FromMinutes(1), time: clock);
+        await using var agent = await server.ServeTcpAsync("db");
+        (agent.Handler.AutoAccept, agent.Handler.Serve) = (false, null);
+        await using var forward = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
+        using var giveUp = new CancellationTokenSource();
+        var opening = forward.Tunnel.OpenAsync(new StreamOpen { EndpointId = "db", Protocol = EndpointProtocol.Tcp }, giveUp.Token).AsTask();
+        var (stream, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+
+        clock.Advance(TimeSpan.FromSeconds(18));
+        await agent.RegisterAsync("other"); // a round trip behind any reset
+        Assert.Equal(StreamError.None, stream.Error);
+        await giveUp.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => opening);
+        await Eventually.TrueAsync(() => stream.Error == StreamError.Cancelled);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        _balancer.Dispose();
+        await _node.DisposeAsync();
+        await _other.DisposeAsync();
+        await _run;
+        await _forwarder.DisposeAsync();
+        _folder.Dispose();
+        _log.Dispose();
+        _stop.Dispose();
+    }
+}
