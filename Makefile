@@ -16,6 +16,8 @@ DOTNET_BUILD := DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 dotnet build -
 TOOLS := tools-quick tools-slow tools-cluster tools-bench tools-lint tools-release
 export DOTNET_NOLOGO := 1
 export DOTNET_CLI_TELEMETRY_OPTOUT := 1
+# Pico needs no workload. At its first use by another user than root, the SDK would warn that it cannot verify them.
+export DOTNET_SKIP_WORKLOAD_INTEGRITY_CHECK := 1
 
 .PHONY: run build build-basic build-quick lock $(TOOLS) test test-full test-slow test-unit test-cluster benchmarks bench bench-distance bench-scale soak simulate
 .PHONY: format lint publish publish-agent publish-server images test-images released-images release docs site pictures manifests

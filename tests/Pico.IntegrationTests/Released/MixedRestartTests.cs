@@ -3,7 +3,7 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Released;
 
-/// <summary>From 0.4.0 on, a server opens a new tunnel in place of a resume. With an earlier release, the agent hears "unknown tunnel" and dials again.</summary>
+/// <summary>From 0.4.0 on, a server opens a new tunnel in place of a resume. With an earlier release, the agent is refused and dials again.</summary>
 [Slow(OnlyWaits = true)]
 public sealed class MixedRestartTests
 {
