@@ -137,12 +137,13 @@ public sealed partial class TunnelConnection
         switch (header.Type)
         {
             case FrameType.Open: OnOpen(header.Id, payload); break;
-            case FrameType.Accept: Streams.OnAccept(header.Id, MessageCodec.ReadUInt32(payload, header.Type)); break;
+            case FrameType.Accept: Streams.OnAccept(header.Id, payload); break;
             case FrameType.Refuse or FrameType.Reset: Streams.OnBroken(header, payload); break;
             case FrameType.Window: Credit.OnWindow(header.Id, MessageCodec.ReadUInt32(payload, header.Type)); break;
             case FrameType.Return: Credit.OnReturn(header.Id, MessageCodec.ReadUInt32(payload, header.Type)); break;
             case FrameType.Reclaim: Credit.OnReclaim(); break;
             case FrameType.Delivered: Streams.Find(header.Id)?.OnDelivered(MessageCodec.ReadInt64(payload, header.Type)); break;
+            case FrameType.Progress: Streams.Find(header.Id)?.Leg?.Receive(SessionCodec.ReadProgress(header.Flags, payload)); break;
             case FrameType.Ping: OnPing(payload); break;
             case FrameType.Pong: OnPong(payload); break;
             case FrameType.Line: _lineReporter.OnLine(payload); break;

@@ -70,6 +70,12 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     /// <summary>Completes when the tunnel has closed and all its streams have been notified. Never faults.</summary>
     public Task<TunnelEnd> Completion => _completion.Task;
 
+    /// <summary>Why the tunnel ends; null while it does not. It is known before the streams break.</summary>
+    public TunnelEnd? End { get; private set; }
+
+    /// <summary>For how long the peer has not been heard.</summary>
+    public TimeSpan Silence => _time.GetElapsedTime(_keepAlive.LastReceived);
+
     /// <summary>The shortest recent round trip; zero until one was measured.</summary>
     public TimeSpan RoundTripTime => TimeSpan.FromSeconds((double)_keepAlive.RoundTrip / _time.TimestampFrequency);
 
@@ -267,7 +273,9 @@ public sealed partial class TunnelConnection : IAsyncDisposable
             Burst.End();
         }
 
-        if (DialsToResume && _silence.ProbeIfIdle() is var untilProbe && untilProbe < wait)
+        // A forwarder's sessions have to move before their agents stop waiting, also while they are idle.
+        var probesWhenIdle = DialsToResume || (_options.ProbesOnDemand && StreamCount > 0);
+        if (probesWhenIdle && _silence.ProbeIfIdle() is var untilProbe && untilProbe < wait)
             wait = untilProbe;
         // A peer that is heard but acknowledges nothing would keep memory that all of a node's tunnels share.
         var stall = _isClient ? null : _resumable?.PollStall();
@@ -301,6 +309,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     {
         if (Interlocked.Exchange(ref _ending, 1) != 0)
             return;
+        End = end;
         StopResuming();
         _ = EndAsync(end, sayWhy);
     }

@@ -4,6 +4,7 @@ using System.Threading.Tasks.Sources;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
 using Pico.Tunnel.Streams;
 
 namespace Pico.Tunnel;
@@ -16,7 +17,7 @@ namespace Pico.Tunnel;
 /// The state has one owner: every field that is marked so changes only with the tunnel's gate held (<see cref="TunnelSender.Gate"/>).
 /// What was received lies in <see cref="StreamInput"/>, which has a lock of its own; the two are never held together.
 /// </remarks>
-public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
+public sealed class TunnelStream : IByteStream, IValueTaskSource
 {
     /// <summary>The cheapest size in which to pass bytes on. It fits into one batch together with its headers.</summary>
     public const int FullPiece = 120 * 1024;
@@ -116,7 +117,12 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     /// </summary>
     public long CreditHeldWhenIdle => Tunnel.Remote.ReturnsCredit ? 0 : Math.Max(Volatile.Read(ref SendWindow), ReceiveWindowSize);
 
+    /// <summary>Its part in a session; null unless its ACCEPT had a ticket.</summary>
+    public SessionLeg? Leg { get; internal set; }
+
     internal StreamInput Received => _input;
+
+    internal bool HasReceived => Volatile.Read(ref _received) > 0;
 
     // Guarded by the gate; InputClosed is read without it.
     internal bool InputClosed;
@@ -134,13 +140,15 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     /// <summary>The answer that <see cref="TunnelConnection.OpenAsync"/> waits for.</summary>
     internal TaskCompletionSource? Opened { get; init; }
 
+    internal bool AsksForSession { get; init; }
+
     internal int ReceiveWindowSize => _receiveWindow.Size;
 
     /// <summary>True if its data goes into small blocks only. The least window could else lie across two blocks that are each twice its size.</summary>
     internal bool UsesSmallBlocks => _windows.HasMemoryLimit && ReceiveWindowSize < 2 * BlockPool.Medium.MaxBufferSize;
 
-    /// <summary>Accepts a stream that the peer opened.</summary>
-    public void Accept() => Tunnel.Streams.Accept(this);
+    /// <summary>Accepts a stream that the peer opened. With a <paramref name="ticket"/>, it is a <see cref="Leg"/> of that session.</summary>
+    public void Accept(SessionTicket? ticket = null) => Tunnel.Streams.Accept(this, ticket);
 
     /// <summary>Refuses a stream that the peer opened; it is over. <paramref name="message"/> is for people, at most 1,000 bytes of UTF-8.</summary>
     public void Refuse(StreamError error, string message) => Tunnel.Streams.Refuse(this, error, message);
@@ -256,6 +264,12 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
         _input.Complete();
     }
 
+    ValueTask<ReadResult> IByteStream.ReadAsync(CancellationToken cancellationToken) => _input.ReadAsync(cancellationToken);
+
+    void IByteStream.Advance(in ReadOnlySequence<byte> taken) => _input.AdvanceTo(taken.End);
+
+    ValueTask IByteStream.WriteAsync(ReadOnlyMemory<byte> data) => WriteAsync(data);
+
     void IValueTaskSource.GetResult(short token) => _write.GetResult(token);
 
     ValueTaskSourceStatus IValueTaskSource.GetStatus(short token) => _write.GetStatus(token);
@@ -332,7 +346,7 @@ public sealed class TunnelStream : IAsyncDisposable, IValueTaskSource
     /// <summary>With the gate held: the credit to send to the peer, 0 for none.</summary>
     internal int UpdateReceiveWindow(WindowUse use, ReceiveBudget budget)
     {
-        var credit = _receiveWindow.Update(use, _windows, budget);
+        var credit = _receiveWindow.Update(use, _windows, budget, Leg?.MaxWindow ?? int.MaxValue);
         Volatile.Write(ref _granted, _granted + credit);
         return credit;
     }

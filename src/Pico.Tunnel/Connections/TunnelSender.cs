@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
 
 namespace Pico.Tunnel.Connections;
 
@@ -31,6 +32,7 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
     private readonly AsyncSignal _signal = new();
     private readonly WriteSpacing _spacing = new(time.TimestampFrequency);
     private readonly Queue<byte[]> _overflow = new();
+    private Queue<SessionLeg>? _unsentProgress;
     private Block? _batch;
     private int _length = BatchStart;
     private int _overflowLength;
@@ -168,6 +170,28 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
         AppendControl(FrameType.Pong, 0, payload);
     }
 
+    /// <summary>With the gate held. While there is no room, each leg keeps one merged PROGRESS, so that a peer's cannot flood a link that relays them.</summary>
+    public void AppendProgress(SessionLeg leg, SessionProgress progress)
+    {
+        var isQueued = leg.Unsent is not null;
+        leg.Unsent = progress.Merge(leg.Unsent ?? default);
+        if (!isQueued && HasControlRoom)
+            FlushProgress(leg);
+        else if (!isQueued)
+            (_unsentProgress ??= new()).Enqueue(leg);
+    }
+
+    /// <summary>With the gate held: appends the PROGRESS that waits for room, if there is one. A stream's last frame must not overtake it.</summary>
+    public void FlushProgress(SessionLeg? leg)
+    {
+        if (leg?.Unsent is not { } progress)
+            return;
+        leg.Unsent = null;
+        Span<byte> payload = stackalloc byte[SessionCodec.ProgressLength];
+        SessionCodec.WriteProgress(payload, progress);
+        AppendControl(FrameType.Progress, leg.Stream.Id, payload, progress.AsksToMove ? SessionCodec.MoveFlag : default);
+    }
+
     /// <summary>With the gate held: sends a sign of life, unless something else is about to go out.</summary>
     public void AppendUnaskedPong()
     {
@@ -196,7 +220,9 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
 
     private Block Batch => _batch ??= BlockPool.Large.Rent();
 
-    private bool HasWork => _length > BatchStart || HasWaitingStreams || _overflow.Count > 0;
+    private bool HasWork => _length > BatchStart || HasWaitingStreams || _overflow.Count > 0 || _unsentProgress is { Count: > 0 };
+
+    private bool HasControlRoom => _overflow.Count == 0 && BatchEnd - _length >= ControlReserve / 2;
 
     /// <summary>With the gate held: decides the loop's next step, and takes the batch if that is to send one.</summary>
     private Step ChooseStep(ref StreamQueue served, out Block? batch, out int length)
@@ -286,6 +312,8 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
 
         if (_hasPong)
             AppendPong(_pong);
+        while (HasControlRoom && _unsentProgress?.TryDequeue(out var leg) == true)
+            FlushProgress(leg);
         if (HasWaitingStreams)
             TakeTurns(ref served);
     }

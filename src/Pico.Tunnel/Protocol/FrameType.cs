@@ -25,4 +25,5 @@ internal enum FrameType : byte
     Reset = 0x25,
     Delivered = 0x26,
     Return = 0x27,
+    Progress = 0x28,
 }

@@ -16,6 +16,7 @@ internal static class HelloCodec
         public const byte KnowsPrivacy = 9, IsDry = 10, KnowsDry = 11, ReturnsCredit = 12, CanResume = 13, Resumption = 14;
         public const byte ProbeInterval = 15, KnowsReclaim = 16, AcceptsLoneNode = 17, IsAlone = 18, AcceptsNewTunnel = 19, NotResumed = 20;
         public const byte TakesDestinations = 21, CanWait = 22, WeighsReports = 23, Replaces = 24, MaxMessageSize = 25;
+        public const byte KnowsSessions = 26;
     }
 
     private static class ResumptionField
@@ -55,6 +56,7 @@ internal static class HelloCodec
         fields.Text(HelloField.Replaces, hello.Replaces, MaxName);
         if (hello.MaxMessageSize > 0)
             fields.UInt32(HelloField.MaxMessageSize, (uint)hello.MaxMessageSize);
+        fields.Flag(HelloField.KnowsSessions, hello.KnowsSessions);
         Span<byte> inner = stackalloc byte[MaxNested];
         if (hello.Resumption is { } resumption)
             fields.Bytes(HelloField.Resumption, inner[..WriteResumption(inner, resumption)]);
@@ -102,6 +104,7 @@ internal static class HelloCodec
                 HelloField.WeighsReports => hello with { WeighsReports = fields.Flag() },
                 HelloField.Replaces => hello with { Replaces = fields.Text(MaxName) },
                 HelloField.MaxMessageSize => hello with { MaxMessageSize = (int)Math.Min(fields.UInt32(), int.MaxValue) },
+                HelloField.KnowsSessions => hello with { KnowsSessions = fields.Flag() },
                 _ => hello,
             };
         }

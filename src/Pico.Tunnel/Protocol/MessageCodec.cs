@@ -19,7 +19,7 @@ internal static class MessageCodec
     public const int MaxMessage = 1000;
 
     /// <summary>The greatest length of OPEN's payload as this implementation writes it.</summary>
-    public const int MaxOpen = 256 + MaxDestination + MaxName;
+    public const int MaxOpen = 256 + MaxDestination + MaxName + SessionCodec.MaxTicket;
 
     /// <summary>The greatest length of a name, in bytes.</summary>
     public const int MaxName = 255;
@@ -39,7 +39,7 @@ internal static class MessageCodec
     private static class OpenField
     {
         public const byte Window = 1, Protocol = 2, RegistrationId = 3, EndpointId = 4, ClientAddress = 5, Trace = 6, AgentKey = 7;
-        public const byte Destination = 8, Subject = 9, OnlyOfCustomer = 10, CarriesRequests = 11;
+        public const byte Destination = 8, Subject = 9, OnlyOfCustomer = 10, CarriesRequests = 11, Session = 12;
     }
 
     private static class LineField
@@ -132,6 +132,12 @@ internal static class MessageCodec
         fields.Text(OpenField.Subject, open.Subject ?? "", MaxName);
         fields.Flag(OpenField.OnlyOfCustomer, open.OnlyOfCustomer);
         fields.Flag(OpenField.CarriesRequests, open.CarriesRequests);
+        if (open.Session is { } session)
+        {
+            Span<byte> ticket = stackalloc byte[SessionCodec.MaxTicket];
+            fields.Bytes(OpenField.Session, ticket[..SessionCodec.WriteTicket(ticket, session)]);
+        }
+
         return fields.Length;
     }
 
@@ -146,6 +152,7 @@ internal static class MessageCodec
         ulong agentKey = 0;
         string? destination = null, subject = null;
         bool onlyOfCustomer = false, carriesRequests = false;
+        SessionTicket? session = null;
         var fields = new FieldReader(payload);
         while (fields.Next())
         {
@@ -162,6 +169,7 @@ internal static class MessageCodec
                 case OpenField.Subject: subject = fields.Text(MaxName); break;
                 case OpenField.OnlyOfCustomer: onlyOfCustomer = fields.Flag(); break;
                 case OpenField.CarriesRequests: carriesRequests = fields.Flag(); break;
+                case OpenField.Session: session = SessionCodec.ReadTicket(fields.Bytes(FrameHeader.MaxControlPayload)); break;
             }
         }
 
@@ -177,6 +185,7 @@ internal static class MessageCodec
             Subject = subject,
             OnlyOfCustomer = onlyOfCustomer,
             CarriesRequests = carriesRequests,
+            Session = session,
         };
     }
 

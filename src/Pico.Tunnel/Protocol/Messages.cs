@@ -83,6 +83,9 @@ public sealed record TunnelHello
 
     /// <summary>The largest WebSocket message that passes a gateway on the way; 0 if no limit is known. The handshake sets this.</summary>
     public int MaxMessageSize { get; init; }
+
+    /// <summary>From a node or an agent: it heeds <see cref="StreamOpen.Session"/>. Any other peer would answer a resume with a new connection.</summary>
+    public bool KnowsSessions { get; init; }
 }
 
 /// <summary>One endpoint that an agent offers on a tunnel (REGISTER).</summary>
@@ -145,6 +148,9 @@ public sealed record StreamOpen
 
     /// <summary>The node sends HTTP/1.1 requests on this TCP stream, so the agent reports what was delivered, as for an HTTP endpoint.</summary>
     public bool CarriesRequests { get; init; }
+
+    /// <summary>The session that the stream is to be a leg of; null for an ordinary stream.</summary>
+    public SessionTicket? Session { get; init; }
 
     /// <summary>The stream carries a whole tunnel. The opener's window starts at the least size, so that a thin line's queue forms at the sender.</summary>
     public bool CarriesTunnel { get; init; }

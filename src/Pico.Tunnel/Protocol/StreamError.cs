@@ -60,6 +60,24 @@ public enum StreamError : ushort
     /// <summary>Between nodes: the tunnel's node has ended the stream, because its customer is suspended.</summary>
     CustomerSuspended = 17,
 
+    /// <summary>On a session's leg: a node or a link on its way is lost. The session waits for another leg.</summary>
+    PathLost = 18,
+
+    /// <summary>As <see cref="PathLost"/>, after a keep-alive's whole silence, which counts for the wait.</summary>
+    PathSilent = 19,
+
+    /// <summary>On a session's leg: the other end has closed its tunnel, or its node has waited for it in vain. The session waits only briefly.</summary>
+    EndLost = 20,
+
+    /// <summary>On a session's leg: the session goes on over another.</summary>
+    Moved = 21,
+
+    /// <summary>The agent has no such session for this client, or it cannot go on.</summary>
+    UnknownSession = 22,
+
+    /// <summary>The session cannot move yet, because one end has dropped bytes that the other has not taken.</summary>
+    SessionBehind = 23,
+
     /// <summary>Never on the wire: the tunnel itself ended under the stream.</summary>
     TunnelLost = ushort.MaxValue,
 }

@@ -19,6 +19,12 @@ public sealed class ReplayBudget(long total)
     /// <summary>The bytes that tunnels hold.</summary>
     public long Held => Volatile.Read(ref _held);
 
+    /// <summary>The whole budget.</summary>
+    internal long Total => total;
+
+    /// <summary>Called when a tunnel holds more, with that tunnel's lock held. Sessions use what is left, and have to make room.</summary>
+    internal Action? Grown { get; set; }
+
     /// <summary>What one tunnel may hold at this moment.</summary>
     internal long Share
     {
@@ -30,5 +36,10 @@ public sealed class ReplayBudget(long total)
     }
 
     /// <summary>A tunnel holds <paramref name="bytes"/> more, or fewer if that is negative.</summary>
-    internal void Add(int bytes) => Interlocked.Add(ref _held, bytes);
+    internal void Add(int bytes)
+    {
+        Interlocked.Add(ref _held, bytes);
+        if (bytes > 0)
+            Grown?.Invoke();
+    }
 }

@@ -31,8 +31,8 @@ internal struct ReceiveWindow(int size)
     /// </summary>
     public bool Take(int bytes, int enough = int.MaxValue) => Interlocked.Add(ref _taken, bytes) >= Math.Min(Size / 4, enough);
 
-    /// <summary>Gives the credit for the peer (0: none). Called with the tunnel's gate held.</summary>
-    public int Update(WindowUse use, TunnelOptions options, ReceiveBudget budget)
+    /// <summary>Gives the credit for the peer (0: none). The window grows to <paramref name="limit"/> at most. Called with the tunnel's gate held.</summary>
+    public int Update(WindowUse use, TunnelOptions options, ReceiveBudget budget, int limit = int.MaxValue)
     {
         var credit = Interlocked.Exchange(ref _taken, 0);
         var elapsed = use.Now - _lastUpdate;
@@ -54,10 +54,10 @@ internal struct ReceiveWindow(int size)
         var isHeldBack = Size < options.ModestWindow
             ? elapsed <= use.RoundTrip / 2
             : elapsed <= Math.Max(use.PathRoundTrip, options.MinRoundTrip) / 2 && use.Unread <= Size / 4;
-        if (!isHeldBack || Size >= options.MaxWindow)
+        if (!isHeldBack || Size >= Math.Min(options.MaxWindow, limit))
             return credit;
         var wanted = Size < options.ModestWindow ? Math.Min(3 * Size, options.ModestWindow - Size) : Math.Min(Size, options.MaxWindow - Size);
-        return credit + Grow(wanted, options, budget);
+        return credit + Grow(Math.Min(wanted, limit - Size), options, budget);
     }
 
     /// <summary>

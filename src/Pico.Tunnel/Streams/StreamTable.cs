@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
 
 namespace Pico.Tunnel.Streams;
 
@@ -78,6 +79,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
             var stream = new TunnelStream(tunnel, _nextId, StreamPhase.Opening, windows, Budget)
             {
                 Opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously),
+                AsksForSession = open.Session is not null,
             };
             _nextId += 2;
             if (_nextId >= LastIds)
@@ -91,8 +93,11 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     }
 
     /// <summary>See <see cref="TunnelStream.Accept"/>.</summary>
-    public void Accept(TunnelStream stream)
+    public void Accept(TunnelStream stream, SessionTicket? ticket)
     {
+        Span<byte> payload = stackalloc byte[sizeof(uint) + (ticket is null ? 0 : SessionCodec.MaxTicket)];
+        var length = sizeof(uint) + (ticket is null ? 0 : SessionCodec.WriteTicket(payload[sizeof(uint)..], ticket));
+        stream.Leg = ticket is null ? null : new SessionLeg(stream, ticket);
         lock (Sender.Gate)
         {
             // The stream was reset in the meantime. Its reads and writes report that.
@@ -104,7 +109,8 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
 
             RequireOffered(stream);
             stream.Phase = StreamPhase.Open;
-            Sender.AppendNumber(FrameType.Accept, stream.Id, stream.ReceiveWindowSize);
+            BinaryPrimitives.WriteInt32BigEndian(payload, stream.ReceiveWindowSize);
+            Sender.AppendControl(FrameType.Accept, stream.Id, payload[..length]);
         }
     }
 
@@ -138,6 +144,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
             if (stream.Phase != StreamPhase.Open || !stream.Pending.IsEmpty)
                 throw new InvalidOperationException("The stream was not accepted yet, or a write is pending.");
             stream.OutputClosed = true;
+            Sender.FlushProgress(stream.Leg);
             Sender.AppendControl(FrameType.Data, stream.Id, [], FrameHeader.Fin);
             _lastFinEnd = Sender.Position;
             if (stream.InputClosed)
@@ -172,6 +179,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
                 return;
             }
 
+            Sender.FlushProgress(stream.Leg);
             AppendReason(stream.Phase == StreamPhase.Offered ? FrameType.Refuse : FrameType.Reset, stream.Id, error, "");
             if (byOwner && stream.Phase == StreamPhase.Offered)
                 stream.Phase = StreamPhase.Open;
@@ -215,8 +223,9 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     }
 
     /// <summary>An ACCEPT frame has come.</summary>
-    public void OnAccept(uint id, uint window)
+    public void OnAccept(uint id, ReadOnlySpan<byte> payload)
     {
+        var window = MessageCodec.ReadUInt32(payload, FrameType.Accept);
         if (Find(id) is not { } stream)
             return;
         if (stream.Opened is null || stream.Phase != StreamPhase.Opening)
@@ -227,6 +236,8 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
             return;
         }
 
+        if (stream.AsksForSession && payload.Length > sizeof(uint))
+            stream.Leg = new SessionLeg(stream, SessionCodec.ReadTicket(payload[sizeof(uint)..]));
         lock (Sender.Gate)
         {
             stream.Phase = StreamPhase.Open;
@@ -245,7 +256,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
         var (code, message) = MessageCodec.ReadReason(payload);
         if (header.Type == FrameType.Refuse && stream.Phase != StreamPhase.Opening)
             throw new ProtocolViolationException($"REFUSE for stream {header.Id}, which was not being opened");
-        var error = code == 0 ? StreamError.ProtocolError : code <= (ushort)StreamError.CustomerSuspended ? (StreamError)code : StreamError.Internal;
+        var error = code == 0 ? StreamError.ProtocolError : code <= (ushort)StreamError.SessionBehind ? (StreamError)code : StreamError.Internal;
         if (message.Length == 0)
             message = header.Type == FrameType.Refuse ? $"the peer refused the stream ({error})" : $"the peer reset the stream ({error})";
         stream.Received.Flush(); // what came before was sent before: an answer may be whole

@@ -48,7 +48,8 @@ public sealed class ForwardOutageTests : IAsyncDisposable
     {
         await using var session = await ConnectAsync(_forwarder.LocalAddress.Port);
         var (_, handler) = await _node.NextTunnelAsync(Stop);
-        await handler.Opened.Reader.ReadAsync(Stop);
+        await (await handler.Opened.Reader.ReadAsync(Stop)).Stream.WriteAsync("open"u8.ToArray(), Stop);
+        await session.ExpectAsync("open");
         handler.AutoAccept = false;
         _balancer.Target = new IPEndPoint(IPAddress.Loopback, _other.Port);
         if (!hasArrived)

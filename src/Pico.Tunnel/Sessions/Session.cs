@@ -1,0 +1,272 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Streams;
+
+namespace Pico.Tunnel.Sessions;
+
+/// <summary>
+/// One end of a TCP connection that outlives the servers it passes (docs/protocol.md, section 8). The forwarder and the agent each have one.
+/// <code>
+///   forwarder ══ leg ══ node ══ leg ══ agent       a leg is an ordinary stream; the nodes keep nothing
+///
+///   1 a write goes into the log and to the leg, and stays in the log until the peer has taken it
+///   2 the leg is lost: reads and writes wait, for as long as <see cref="SessionWait"/> says
+///   3 the forwarder opens another, and both ends say what they have taken (<see cref="SessionLegs"/>)
+///   4 each end sends the rest from its log, and skips what it has had already
+/// </code>
+/// An orderly end travels in PROGRESS. The leg gets its FIN only when both ends have taken everything, since nodes forget a stream after two.
+/// </summary>
+public sealed class Session : IByteStream
+{
+    private readonly Lock _lock = new(); // guards all parts; never held while a stream is read, written or reset
+    private readonly SessionState _state = new();
+    private readonly SessionKeeper _keeper;
+    private readonly SessionSender _sender;
+    private bool _isTickDue;
+
+    // The reader's.
+    private TunnelStream? _lent; // the leg of the last read
+    private TunnelStream? _exhausted; // a leg that has thrown
+    private bool _isEndLent;
+
+    /// <summary>Begins a session on <paramref name="leg"/>, whose ACCEPT had a ticket. It owns the stream from now on.</summary>
+    /// <param name="leg">The first leg.</param>
+    /// <param name="keeper">What the sessions of this end share.</param>
+    /// <param name="peerRoom">The <see cref="SessionTicket.Room"/> of the other end.</param>
+    /// <param name="isAgent">This end has accepted the stream.</param>
+    public Session(TunnelStream leg, SessionKeeper keeper, int peerRoom, bool isAgent)
+    {
+        ArgumentNullException.ThrowIfNull(leg);
+        ArgumentNullException.ThrowIfNull(keeper);
+        (_keeper, _sender) = (keeper, new SessionSender(_state, keeper));
+        Legs = new SessionLegs(leg, _lock, _state, _sender, keeper.Time) { PeerRoom = peerRoom, IsAgent = isAgent };
+        keeper.Add(this);
+        lock (_lock)
+        {
+            _state.OwesConfirmation = !isAgent;
+            TellLater();
+        }
+
+        Legs.Follow(leg);
+    }
+
+    /// <summary>Its leg, and the way to the next.</summary>
+    public SessionLegs Legs { get; }
+
+    /// <inheritdoc/>
+    public StreamError Error => Legs.Error;
+
+    /// <inheritdoc/>
+    public string? PeerReason => Legs.PeerReason;
+
+    /// <inheritdoc/>
+    public StreamTraffic? Traffic { get; set; }
+
+    /// <summary>True if both directions have ended in order at this end. The last acknowledgement may still be lost.</summary>
+    public bool HasEndedInOrder
+    {
+        get
+        {
+            lock (_lock)
+                return _state is { HasEnded: true, HasTakenEnd: true };
+        }
+    }
+
+    internal int DroppableBytes => _sender.DroppableBytes;
+
+    /// <inheritdoc/>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        while (true)
+        {
+            TunnelStream leg;
+            Task? changed = null;
+            lock (_lock)
+            {
+                if (_state.LeftToTake == 0)
+                    return Lend(leg: null, ReadOnlySequence<byte>.Empty);
+                leg = Legs.Current;
+                if (leg == _exhausted)
+                {
+                    Legs.ThrowIfBroken();
+                    changed = Legs.Changed;
+                }
+            }
+
+            if (changed is not null)
+            {
+                await changed.WaitAsync(cancellationToken); // 2
+                continue;
+            }
+
+            ReadResult result;
+            try
+            {
+                result = await leg.Input.ReadAsync(cancellationToken);
+            }
+            catch (Exception e) when (e is StreamException or InvalidOperationException) // the latter if another leg has closed it
+            {
+                _exhausted = leg;
+                Legs.OnLegBroken(leg);
+                continue;
+            }
+
+            if (TryTake(leg, result, out var taken))
+                return taken;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Advance(in ReadOnlySequence<byte> taken)
+    {
+        var count = taken.Length;
+        TunnelStream? leg;
+        bool isReplaced;
+        lock (_lock)
+        {
+            (leg, _lent) = (_lent, null);
+            isReplaced = leg is not null && !Legs.EndRead(leg, count);
+            if (_state.Take(count, isEnd: _isEndLent && count == _state.LeftToTake))
+                Legs.Tell();
+            else
+                TellLater();
+            if (_state.IsComplete)
+                Legs.RaiseChanged();
+        }
+
+        Traffic?.AddReceived((int)count);
+        if (isReplaced)
+            leg!.CloseAfterReading();
+        else
+            leg?.Input.AdvanceTo(taken.End);
+    }
+
+    /// <inheritdoc/>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    public async ValueTask WriteAsync(ReadOnlyMemory<byte> data)
+    {
+        TunnelStream? leg;
+        while ((leg = TryLog(data.Span, out var changed)) is null) // 1
+            await changed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // 2
+        Traffic?.AddSent(data.Length);
+        _keeper.Trim();
+        try
+        {
+            await leg.WriteAsync(data);
+        }
+        catch (StreamException)
+        {
+            // Unless that is final, the next leg gets these bytes from the log.
+            Legs.OnLegBroken(leg);
+            lock (_lock)
+                Legs.ThrowIfBroken();
+        }
+    }
+
+    /// <inheritdoc/>
+    public void CompleteOutput()
+    {
+        lock (_lock)
+        {
+            _state.End();
+            Legs.Tell();
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Abort(StreamError error) => Legs.Abort(error);
+
+    /// <inheritdoc/>
+    public void OnBroken(Action<object?> callback, object? state) => Legs.OnBroken(callback, state);
+
+    /// <summary>After an orderly end, it completes when the peer has taken everything, or cannot any more. Anything else is reset.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (HasEndedInOrder)
+            await Legs.FinishAsync();
+        Legs.Close();
+        _keeper.Remove(this);
+    }
+
+    /// <inheritdoc cref="SessionSender.Shrink"/>
+    internal bool ShrinkLog()
+    {
+        lock (_lock)
+            return _sender.Shrink();
+    }
+
+    /// <summary>Tells the peer what could wait until now.</summary>
+    internal void Tick()
+    {
+        lock (_lock)
+        {
+            _isTickDue = false;
+            if (_state.HasUntold)
+                Legs.Tell();
+        }
+    }
+
+    /// <summary>Gives the leg for bytes that are now in the log. Null if the caller has to wait for <paramref name="changed"/>.</summary>
+    private TunnelStream? TryLog(ReadOnlySpan<byte> data, out Task changed)
+    {
+        lock (_lock)
+        {
+            Legs.ThrowIfBroken();
+            if (_sender.FindWait(data.Length) is { } wait)
+            {
+                changed = Legs.Changed.WaitAsync(wait, _keeper.Time);
+                return null;
+            }
+
+            _sender.Write(data);
+            changed = Task.CompletedTask;
+            return Legs.Current;
+        }
+    }
+
+    /// <summary>False if <paramref name="result"/> has nothing new, and the reader has to read again.</summary>
+    private bool TryTake(TunnelStream leg, in ReadResult result, out ReadResult taken)
+    {
+        taken = default;
+        var buffer = result.Buffer;
+        long repeated;
+        bool isWrong;
+        lock (_lock)
+        {
+            if (leg != Legs.Current)
+                return false; // the next leg has closed this one
+            repeated = Legs.SkipRepeated(buffer.Length); // 4
+            isWrong = repeated == 0 && (buffer.IsEmpty ? result.IsCompleted && _state.LeftToTake != 0 : buffer.Length > _state.LeftToTake);
+            if (repeated == 0 && !buffer.IsEmpty && !isWrong)
+            {
+                Legs.BeginRead(leg);
+                taken = Lend(leg, buffer);
+                return true;
+            }
+        }
+
+        leg.Input.AdvanceTo(buffer.GetPosition(repeated));
+        if (!isWrong)
+            return false;
+        _exhausted = leg;
+        Abort(StreamError.ProtocolError); // an end that was not announced, or bytes behind one
+        return false;
+    }
+
+    private ReadResult Lend(TunnelStream? leg, ReadOnlySequence<byte> buffer)
+    {
+        (_lent, _isEndLent) = (leg, buffer.Length == _state.LeftToTake);
+        return new ReadResult(buffer, isCanceled: false, _isEndLent);
+    }
+
+    private void TellLater()
+    {
+        if (_isTickDue || !_state.HasUntold)
+            return;
+        _isTickDue = true;
+        _keeper.TickSoon(this);
+    }
+}

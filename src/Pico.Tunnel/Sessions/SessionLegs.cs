@@ -1,0 +1,407 @@
+using System.Diagnostics.CodeAnalysis;
+using Pico.Tunnel.Buffers;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Tunnel.Sessions;
+
+/// <summary>
+/// The legs of one end of a <see cref="Session"/>: the present one, its loss, the next, and the session's final break.
+/// The forwarder calls <see cref="Ask"/>, and then <see cref="Resume"/> or <see cref="RecordRefusal"/>. The agent calls <see cref="Answer"/>.
+/// The agent's ACCEPT decides: before it, both ends keep the old leg, and after it, both logs have all that the new one needs. Any thread.
+/// </summary>
+[SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "The timer ends with the wait that it is for.")]
+public sealed class SessionLegs
+{
+    private readonly Lock _lock; // the session's; it guards everything below
+    private readonly SessionState _state;
+    private readonly SessionSender _sender;
+    private readonly TimeProvider _time;
+    private TunnelStream _leg;
+    private TunnelStream? _inUse; // the leg whose bytes the reader has in its hands
+    private long _position; // of the next byte on the leg
+    private TaskCompletionSource? _changed;
+    private ITimer? _deadline; // there while the session waits for a leg
+    private Task _replay = Task.CompletedTask;
+    private (Action<object?> Callback, object? State)? _onBroken;
+    private bool _isFirst = true;
+    private bool _isConfirmed;
+    private bool _isAskedToMove;
+    private bool _isClosed;
+    private volatile StreamError _error;
+
+    internal SessionLegs(TunnelStream leg, Lock sessionLock, SessionState state, SessionSender sender, TimeProvider time) =>
+        (_leg, _lock, _state, _sender, _time) = (leg, sessionLock, state, sender, time);
+
+    /// <summary>Why the session has broken for good; <see cref="StreamError.None"/> while it has not.</summary>
+    public StreamError Error => _error;
+
+    /// <summary>Why the far side has broken the session, or the last leg; null if it has not.</summary>
+    public string? PeerReason { get; private set; }
+
+    /// <summary>The last leg. It may be lost.</summary>
+    public TunnelStream Current => Volatile.Read(ref _leg);
+
+    /// <summary>True while it has no leg, and waits for one. One that was reset meanwhile still waits, so that its peer hears of that.</summary>
+    public bool IsWaiting => Volatile.Read(ref _deadline) is not null;
+
+    /// <summary>True if no leg will follow any more.</summary>
+    public bool IsOver => !IsWaiting && (_error != StreamError.None || Volatile.Read(ref _isClosed));
+
+    /// <summary>True if the forwarder should open a leg: it has none, or that passes a node which drains or is silent.</summary>
+    public bool NeedsLeg => IsWaiting || (!IsOver && (Volatile.Read(ref _isAskedToMove) || Current.Tunnel.IsSilent));
+
+    /// <summary>Completes when the session next loses or gets a leg, is asked to move, or ends. Take it before reading the state.</summary>
+    public Task Changed
+    {
+        get
+        {
+            lock (_lock)
+                return (_changed ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        }
+    }
+
+    /// <summary>Called when the leg is lost, or its node asks for a move. It must return at once. Read <see cref="NeedsLeg"/> after setting it.</summary>
+    public Action? Troubled { get; set; }
+
+    internal int PeerRoom { get; init; }
+
+    internal bool IsAgent { get; init; }
+
+    /// <summary>The forwarder begins a try. Gives the ticket for its OPEN.</summary>
+    /// <param name="session">Names the session.</param>
+    public SessionTicket Ask(SessionTicket session)
+    {
+        lock (_lock)
+        {
+            _sender.RecordAsking(isAsking: true);
+            return _state.Ask(session, _sender.KeptFrom, isMove: !IsWaiting);
+        }
+    }
+
+    /// <summary>The forwarder's try has failed with <paramref name="error"/>. The session stays as it is.</summary>
+    public void RecordRefusal(StreamError error)
+    {
+        lock (_lock)
+        {
+            _sender.RecordAsking(isAsking: false);
+            if (error == StreamError.SessionBehind)
+                _sender.RecordBehind();
+            RaiseChanged();
+        }
+    }
+
+    /// <summary>The forwarder's try was accepted by the session's agent. The session owns <paramref name="leg"/> from now on.</summary>
+    public void Resume(TunnelStream leg)
+    {
+        ArgumentNullException.ThrowIfNull(leg);
+        var answer = leg.Leg!.Ticket;
+        TunnelStream? former = null;
+        lock (_lock)
+        {
+            if (_error == StreamError.None && !_isClosed && _state.TryTakeAnswer(answer, _sender.KeptFrom))
+                former = Switch(leg, answer.From);
+        }
+
+        if (former is not null)
+        {
+            Begin(leg, former);
+            return;
+        }
+
+        leg.Abort(StreamError.ServiceReset);
+        leg.Close();
+        GiveUp("its bytes do not fit those of the agent");
+    }
+
+    /// <summary>The agent answers a try of the session's own client. True if the session goes on over <paramref name="leg"/>, and owns it.</summary>
+    /// <param name="leg">The stream, not answered yet.</param>
+    /// <param name="asked">The ticket of its OPEN.</param>
+    /// <param name="session">Names the session, with the agent's proof.</param>
+    public bool Answer(TunnelStream leg, SessionTicket asked, SessionTicket session)
+    {
+        ArgumentNullException.ThrowIfNull(leg);
+        ArgumentNullException.ThrowIfNull(asked);
+        TunnelStream? former = null;
+        StreamError refusal;
+        lock (_lock)
+        {
+            refusal = _error != StreamError.None || _isClosed ? StreamError.UnknownSession : _state.Judge(asked, _sender.KeptFrom);
+            if (refusal == StreamError.SessionBehind)
+                _sender.RecordBehind();
+            if (refusal == StreamError.None)
+            {
+                leg.Accept(_state.Answer(session));
+                former = Switch(leg, _state.Taken);
+            }
+        }
+
+        if (former is not null)
+        {
+            Begin(leg, former);
+            return true;
+        }
+
+        var isLost = refusal == StreamError.UnknownSession && _error == StreamError.None;
+        leg.Refuse(refusal, isLost ? "more bytes were under way than its ends had room to keep" : "");
+        if (isLost)
+            GiveUp("more bytes were under way than its ends had room to keep");
+        return false;
+    }
+
+    /// <summary>No leg will follow. Ends the session, and says <paramref name="why"/> behind the reason for its loss.</summary>
+    public void GiveUp(string why) => Break(StreamError.TunnelLost, $"{(PeerReason is { } lost ? $"{lost}, and it" : "it")} cannot go on: {why}", endsWait: true);
+
+    /// <inheritdoc cref="TunnelStream.Abort"/>
+    internal void Abort(StreamError error) => Break(error, reason: null, endsWait: IsAgent); // only the forwarder can find a way to its peer
+
+    /// <inheritdoc cref="TunnelStream.OnBroken"/>
+    internal void OnBroken(Action<object?> callback, object? state)
+    {
+        lock (_lock)
+        {
+            _onBroken = (callback, state);
+            TellBroken();
+        }
+    }
+
+    /// <summary>Listens to <paramref name="leg"/>. The caller does not hold the lock.</summary>
+    internal void Follow(TunnelStream leg)
+    {
+        leg.Leg!.LimitWindow(PeerRoom, isAgentsTunnel: IsAgent);
+        leg.Leg.OnProgress(progress => OnProgress(leg, progress));
+        leg.OnBroken(state => OnLegBroken((TunnelStream)state!), leg);
+    }
+
+    /// <summary>Decides what the break of <paramref name="leg"/> means, once. The caller does not hold the lock.</summary>
+    internal void OnLegBroken(TunnelStream leg)
+    {
+        var (error, tunnel) = (leg.Error, leg.Tunnel);
+        lock (_lock)
+        {
+            if (leg != _leg || IsWaiting || IsOver || _state.IsComplete)
+                return;
+            PeerReason = leg.PeerReason;
+            if (SessionWait.After(error, tunnel.End?.Error, tunnel.Silence, _isConfirmed || leg.HasReceived || !IsAgent, _isFirst) is { } wait)
+            {
+                _sender.RecordLoss();
+                _deadline = _time.CreateTimer(_ => Expire(leg, wait), null, wait, Timeout.InfiniteTimeSpan);
+            }
+            else
+            {
+                _error = error;
+                TellBroken();
+            }
+
+            RaiseChanged();
+        }
+
+        if (IsWaiting)
+            Troubled?.Invoke();
+    }
+
+    /// <summary>With the lock held.</summary>
+    internal void ThrowIfBroken()
+    {
+        if (_error != StreamError.None)
+            throw new StreamException(_error, PeerReason ?? "the session was aborted on this side");
+    }
+
+    /// <summary>With the lock held: sends PROGRESS. Without a leg there is no need, since each leg begins with one.</summary>
+    internal void Tell() => _leg.Leg!.Send(_state.Tell());
+
+    /// <summary>With the lock held: how many of the next <paramref name="count"/> bytes of the leg were taken from the leg before. They count as read.</summary>
+    internal long SkipRepeated(long count)
+    {
+        var repeated = Math.Min(_state.Taken - _position, count);
+        _position += repeated;
+        return repeated;
+    }
+
+    /// <summary>With the lock held: the reader uses bytes of <paramref name="leg"/>, which must stay until <see cref="EndRead"/>.</summary>
+    internal void BeginRead(TunnelStream leg) => _inUse = leg;
+
+    /// <summary>With the lock held: the reader has taken <paramref name="count"/> bytes. False if the leg is replaced, and the reader has to close it.</summary>
+    internal bool EndRead(TunnelStream leg, long count)
+    {
+        _inUse = null;
+        _position += leg == _leg ? count : 0;
+        return leg == _leg;
+    }
+
+    /// <summary>With the lock held.</summary>
+    internal void RaiseChanged()
+    {
+        _changed?.SetResult();
+        _changed = null;
+    }
+
+    /// <summary>Both directions have ended here. Waits until the peer has taken everything, and ends the leg in order.</summary>
+    internal async Task FinishAsync()
+    {
+        for (var changed = Changed; !IsComplete() && _error == StreamError.None; changed = Changed)
+            await changed;
+        TunnelStream leg;
+        lock (_lock)
+        {
+            (leg, _isClosed) = (_leg, _state.IsComplete);
+            if (!_isClosed)
+                return;
+            EndWait();
+        }
+
+        // The peer may still repeat bytes, and waits for their window.
+        var draining = DiscardAsync(leg);
+        await _replay;
+        leg.CompleteOutput();
+        await draining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        bool IsComplete()
+        {
+            lock (_lock)
+                return _state.IsComplete;
+        }
+    }
+
+    /// <summary>Frees the log and the leg. What has not ended in order is reset.</summary>
+    internal void Close()
+    {
+        Abort(StreamError.Cancelled);
+        lock (_lock)
+        {
+            _isClosed = true;
+            _sender.Release();
+            RaiseChanged();
+        }
+
+        Current.Close();
+    }
+
+    /// <summary>With the lock held. Gives the former leg.</summary>
+    private TunnelStream Switch(TunnelStream leg, long position)
+    {
+        var former = _leg;
+        (_leg, _position, _isFirst, _isConfirmed, _isAskedToMove, PeerReason) = (leg, position, false, false, false, null);
+        EndWait();
+        Tell();
+        if (_sender.RecordLeg())
+            _replay = Task.Run(() => ReplayAsync(leg));
+        return former;
+    }
+
+    private void Begin(TunnelStream leg, TunnelStream former)
+    {
+        Follow(leg);
+        former.Abort(StreamError.Moved);
+        if (Volatile.Read(ref _inUse) != former)
+            former.Close();
+    }
+
+    private static async Task DiscardAsync(TunnelStream leg)
+    {
+        for (var isOver = false; !isOver;)
+        {
+            var result = await leg.Input.ReadAsync();
+            leg.Input.AdvanceTo(result.Buffer.End);
+            isOver = result.IsCompleted;
+        }
+    }
+
+    private async Task ReplayAsync(TunnelStream leg)
+    {
+        // Thousands of sessions may do this at once, and most have only a few bytes.
+        long left;
+        lock (_lock)
+            left = _sender.LeftToReplay;
+        using var block = left >= BlockPool.Medium.MaxBufferSize ? BlockPool.Medium.Rent() : BlockPool.Small.Rent();
+        try
+        {
+            while (Read() is > 0 and var count)
+                await leg.WriteAsync(block.Memory[..count]);
+        }
+        catch (StreamException)
+        {
+            OnLegBroken(leg);
+        }
+
+        int Read()
+        {
+            lock (_lock)
+            {
+                var count = leg == _leg ? _sender.Replay(block.Bytes) : 0;
+                if (count == 0)
+                    RaiseChanged();
+                return count;
+            }
+        }
+    }
+
+    private void OnProgress(TunnelStream leg, SessionProgress progress)
+    {
+        bool isTrue, hasEnded, isAsked;
+        lock (_lock)
+        {
+            if (leg != _leg)
+                return;
+            var wasOpen = _state.LeftToTake is null;
+            isTrue = _state.TryApply(progress);
+            hasEnded = wasOpen && _state.LeftToTake == 0;
+            isAsked = progress.AsksToMove && !_isAskedToMove;
+            (_isConfirmed, _isAskedToMove) = (true, _isAskedToMove || isAsked);
+            _sender.Trim();
+            if (isAsked || hasEnded || _state.IsComplete)
+                RaiseChanged();
+        }
+
+        if (!isTrue)
+            Abort(StreamError.ProtocolError);
+        if (hasEnded)
+            leg.Input.CancelPendingRead(); // no byte follows that would wake the reader
+        if (isAsked)
+            Troubled?.Invoke();
+    }
+
+    private void Expire(TunnelStream lost, TimeSpan wait)
+    {
+        // The lock is held throughout, so that no leg comes in between. The lost one has nothing to reset.
+        lock (_lock)
+        {
+            if (lost == _leg && IsWaiting)
+                GiveUp($"no way to its other end was found within {wait.TotalSeconds:0} s");
+        }
+    }
+
+    private void Break(StreamError error, string? reason, bool endsWait)
+    {
+        TunnelStream leg;
+        lock (_lock)
+        {
+            if (endsWait)
+                EndWait();
+            if (_error != StreamError.None || _isClosed)
+                return;
+            (_error, PeerReason, leg) = (error, reason, _leg);
+            TellBroken();
+            RaiseChanged();
+        }
+
+        // Cancelled would also mean a try that is given up, and a lost tunnel has no code.
+        leg.Abort(error is StreamError.Cancelled or StreamError.TunnelLost ? StreamError.ServiceReset : error);
+    }
+
+    /// <summary>With the lock held.</summary>
+    private void EndWait()
+    {
+        _deadline?.Dispose();
+        _deadline = null;
+        RaiseChanged();
+    }
+
+    /// <summary>With the lock held.</summary>
+    private void TellBroken()
+    {
+        if (_error == StreamError.None || _onBroken is not var (callback, state))
+            return;
+        _onBroken = null;
+        ThreadPool.UnsafeQueueUserWorkItem(callback, state, preferLocal: false);
+    }
+}

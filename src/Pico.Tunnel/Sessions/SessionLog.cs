@@ -1,0 +1,100 @@
+using Pico.Tunnel.Buffers;
+
+namespace Pico.Tunnel.Sessions;
+
+/// <summary>The bytes that one end of a session has written, and the other has not taken yet. Empty, it holds no block. Its owner guards it.</summary>
+internal sealed class SessionLog
+{
+    /// <summary>What every session may keep, outside the budget. So idle connections and small queries are always protected.</summary>
+    public const int FreeBytes = 4 * 1024;
+
+    private readonly Queue<Block> _blocks = new(capacity: 0); // all are full but the last
+    private Block? _last;
+    private int _head; // where the first block's bytes begin
+    private int _tail; // where the last block's bytes end
+    private int _capacity;
+
+    /// <summary>The position of its oldest byte.</summary>
+    public long Start { get; private set; }
+
+    /// <summary>How many bytes it has.</summary>
+    public int Length { get; private set; }
+
+    /// <summary>What its blocks take of the budget.</summary>
+    public int Held => Math.Max(0, _capacity - FreeBytes);
+
+    /// <summary>Adds the next bytes.</summary>
+    public void Append(ReadOnlySpan<byte> data)
+    {
+        if (_head > 0 && Length + data.Length <= FreeBytes && _blocks.Count == 1 && _tail + data.Length > _last!.Bytes.Length)
+        {
+            _last.Bytes.AsSpan(_head, Length).CopyTo(_last.Bytes);
+            (_head, _tail) = (0, Length);
+        }
+
+        Length += data.Length;
+        while (!data.IsEmpty)
+        {
+            if (_last is null || _tail == _last.Bytes.Length)
+                Add(Length > 4 * FreeBytes ? BlockPool.Medium.Rent() : BlockPool.Small.Rent());
+            var count = Math.Min(data.Length, _last!.Bytes.Length - _tail);
+            data[..count].CopyTo(_last.Bytes.AsSpan(_tail));
+            _tail += count;
+            data = data[count..];
+        }
+    }
+
+    /// <summary>Forgets the bytes before <paramref name="position"/>.</summary>
+    public void Trim(long position)
+    {
+        var count = (int)Math.Clamp(position - Start, 0, Length);
+        (Start, Length, _head) = (Start + count, Length - count, _head + count);
+        while (_blocks.TryPeek(out var first) && (Length == 0 || _head >= first.Bytes.Length))
+        {
+            (_head, _capacity) = (_head - first.Bytes.Length, _capacity - first.Bytes.Length);
+            _blocks.Dequeue().Dispose();
+        }
+
+        if (Length > 0)
+            return;
+        (_last, _head) = (null, 0);
+        if (_blocks.Capacity > 16)
+            _blocks.TrimExcess(); // a pool's connection may be idle for hours after one large answer
+    }
+
+    /// <summary>Drops the oldest bytes, until it takes nothing of the budget.</summary>
+    public void Shrink()
+    {
+        Span<byte> newest = stackalloc byte[Math.Min(Length, FreeBytes)];
+        var start = Start + Length - newest.Length;
+        Read(start, newest);
+        Trim(long.MaxValue);
+        Start = start;
+        Append(newest);
+    }
+
+    /// <summary>Copies the bytes from <paramref name="position"/> on, which it must have. Gives how many fit.</summary>
+    public int Read(long position, Span<byte> target)
+    {
+        var (skip, total) = ((int)(position - Start) + _head, (int)Math.Min(target.Length, Start + Length - position));
+        target = target[..total];
+        foreach (var block in _blocks)
+        {
+            if (target.IsEmpty)
+                break;
+            var bytes = block.Bytes.AsSpan(Math.Min(skip, block.Bytes.Length));
+            var count = Math.Min(bytes.Length, target.Length);
+            bytes[..count].CopyTo(target);
+            target = target[count..];
+            skip = Math.Max(0, skip - block.Bytes.Length);
+        }
+
+        return total;
+    }
+
+    private void Add(Block block)
+    {
+        _blocks.Enqueue(block);
+        (_last, _tail, _capacity) = (block, 0, _capacity + block.Bytes.Length);
+    }
+}
