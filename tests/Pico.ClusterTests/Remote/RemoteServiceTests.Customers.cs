@@ -201,14 +201,14 @@ public sealed partial class RemoteServiceTests
     private Task DisconnectAsync(string name, Func<Task> disconnect, BackgroundProcess sessions) =>
         SessionEnd.AwaitAsync(scene.Kubectl, name == "revoked" ? "configmap/pico-revoked" : $"pcu/{name}", disconnect, sessions);
 
-    private async Task UntilNoTunnelsAsync(string[] subjects)
+    private async Task UntilNoTunnelsAsync(string[] values, string field = "tokenSubject")
     {
         foreach (var pod in (await scene.Kubectl.ListAsync(Home, PicoRelease.ServerPods)).Where(PicoRelease.IsReady).Select(NameOf))
         {
             await using var admin = await PodPort.ForwardAsync(scene.Kubectl, Home, $"pod/{pod}", 8003);
-            await Poll.UntilAsync($"{pod} has no tunnel of {string.Join(", ", subjects)}", Patience, async token =>
+            await Poll.UntilAsync($"{pod} has no tunnel of {string.Join(", ", values)}", Patience, async token =>
                 !JsonNode.Parse(await admin.Http.GetStringAsync("/status/tunnels?limit=1000", token))!["items"]!.AsArray()
-                    .Any(tunnel => subjects.Contains((string?)tunnel!["tokenSubject"])));
+                    .Any(tunnel => values.Contains((string?)tunnel![field])));
         }
     }
 
