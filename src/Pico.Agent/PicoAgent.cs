@@ -8,6 +8,7 @@ using Pico.Agent.Local;
 using Pico.Agent.Proxying;
 using Pico.Agent.Tunnels;
 using Pico.Options.Addresses;
+using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent;
@@ -111,12 +112,12 @@ public sealed partial class PicoAgent : IAsyncDisposable
         using var leave = CancellationTokenSource.CreateLinkedTokenSource(stop, _drain.Token);
         await using var draining = leave.Token.UnsafeRegister(static state => ((PicoAgent)state!).BeginDrain(), this);
         var aside = Task.WhenAll(
-            _local?.RunAsync(over.Token) ?? Task.CompletedTask,
-            _status?.RunAsync(over.Token) ?? Task.CompletedTask,
-            _options.Source?.WatchAsync(UpdateEndpoints, leave.Token) ?? Task.CompletedTask,
-            _credentials.WatchAsync(leave.Token),
-            new FirstContact(_table, _credentials, _time, _logger).RunAsync(leave.Token),
-            _health.RunAsync(leave.Token));
+            _local?.RunAsync(over.Token).LogFaultAsync(_logger, "answering on the agent's port") ?? Task.CompletedTask,
+            _status?.RunAsync(over.Token).LogFaultAsync(_logger, "answering pico-agent status") ?? Task.CompletedTask,
+            _options.Source?.WatchAsync(UpdateEndpoints, leave.Token).LogFaultAsync(_logger, "watching the endpoints' files") ?? Task.CompletedTask,
+            _credentials.WatchAsync(leave.Token).LogFaultAsync(_logger, "watching the token"),
+            new FirstContact(_table, _credentials, _time, _logger).RunAsync(leave.Token).LogFaultAsync(_logger, "trying the services"),
+            _health.RunAsync(leave.Token).LogFaultAsync(_logger, "checking the services' health"));
         if (_options.Source is not null)
             UpdateEndpoints(); // it may have changed before anybody followed it
         await _tunnels.RunAsync(leave.Token);
