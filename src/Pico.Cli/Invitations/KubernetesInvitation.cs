@@ -91,6 +91,7 @@ internal static class KubernetesInvitation
               replicas: 2
               # An agent is ready only while it is connected. So agents with a wrong setting replace none that work.
               strategy:
+                type: RollingUpdate
                 rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
               selector:
                 matchLabels: {app.kubernetes.io/name: {{{name}}}}

@@ -32,7 +32,7 @@ internal static class NewSecretSteps
         [
             "The customer runs this in the namespace of its agents, which need no restart:",
             $"  agent=$(kubectl get deployment -l {KubernetesInvitation.CustomerLabel}={customer} -o jsonpath='{{.items[*].metadata.name}}')",
-            $"  {KubernetesInvitation.ReplaceSecretCommand("$agent", customer)}",
+            $"  {KubernetesInvitation.ReplaceSecretCommand("${agent:?not found}", customer)}",
             "Two minutes later, this fails if the new secret is refused:",
             "  kubectl exec deployment/$agent -- pico-agent status",
             "If the customer's own file still ends with the old Secret, it deletes that part. Applying it would bring the old secret back.",
