@@ -5,14 +5,13 @@ using Pico.Options.Net;
 namespace Pico.Agent.Endpoints;
 
 /// <summary>Many services trust loopback without a password. <c>invite</c>, <c>install</c> and <c>check</c> say so in these words.</summary>
-public static class LoopbackNotice
+internal static class LoopbackNotice
 {
     /// <summary>One line for an endpoint whose address or <c>allow</c> leads to the agent's own loopback; null for any other.</summary>
     /// <param name="spec">The endpoint.</param>
     /// <param name="resolved">The addresses that the name of its service has on the agent's machine, if they are known.</param>
     public static string? For(EndpointSpec spec, params IEnumerable<IPAddress> resolved)
     {
-        ArgumentNullException.ThrowIfNull(spec);
         var isLocalService = spec.HasAddress && (IsLoopback(spec.Host) || resolved.Any(IsLoopback));
         string[] places = isLocalService ? [spec.Authority] : [.. spec.Allow?.RulesFor(IsLoopback) ?? []];
         const string Notice = "will take the vendor for a local user. Make sure that it asks local users for a password.";
