@@ -7,9 +7,11 @@ using Pico.Agent.Health;
 using Pico.Agent.Local;
 using Pico.Agent.Proxying;
 using Pico.Agent.Tunnels;
+using Pico.Options;
 using Pico.Options.Addresses;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
 
 namespace Pico.Agent;
 
@@ -78,8 +80,12 @@ public sealed partial class PicoAgent : IAsyncDisposable
         _readiness = new Readiness(time);
         _destinations = new DestinationConnector(() => LocalAddress?.Port, time);
         _connections = options.ConnectionLog.Length > 0 ? new ConnectionLog(options.ConnectionLog, time, _logger) : null;
-        _forwarder = new StreamForwarder(pump, _traffic, _destinations, _connections, options, time, _logger);
-        _tunnels = new TunnelSet(options, dialer, _table, _forwarder, _readiness, time, _logger);
+        var (agentId, tunnelOptions) = (Guid.NewGuid().ToString("N"), DialedTunnels.CreateOptions(options) with { Timers = TimerThread.For(time) });
+        _forwarder = new StreamForwarder(pump, _traffic, _destinations, _connections, options, time, _logger)
+        {
+            Sessions = new SessionTable(agentId, new SessionKeeper(tunnelOptions, time)),
+        };
+        _tunnels = new TunnelSet(options, dialer, _table, _forwarder, _readiness, time, _logger) { AgentId = agentId, TunnelOptions = tunnelOptions };
         _health = new HealthMonitor(_table, time, _logger);
         var pages = new Lazy<AgentPages>(() => new AgentPages(options, _table, _tunnels, _traffic, _readiness, time, DrainAsync)
         {
@@ -155,6 +161,9 @@ public sealed partial class PicoAgent : IAsyncDisposable
     /// </summary>
     /// <param name="isWithheld">True while the application behind the endpoints must get no new requests.</param>
     public void Withhold(bool isWithheld) => _table.Withhold(isWithheld);
+
+    /// <summary>What its sessions share.</summary>
+    internal SessionKeeper Sessions => _forwarder.Sessions.Keeper;
 
     /// <summary>True if each connection that has ended has its line in the connection log, or there is no such log.</summary>
     internal bool IsLogWhole => _connections is not { Unwritten: > 0 };

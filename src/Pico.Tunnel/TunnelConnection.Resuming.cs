@@ -84,12 +84,7 @@ public sealed partial class TunnelConnection
         return answer;
     }
 
-    /// <summary>Compares in constant time.</summary>
-    internal bool HasSecret(UInt128 secret)
-    {
-        var difference = secret ^ _resumption!.Secret;
-        return ((ulong)difference | (ulong)(difference >> 64)) == 0;
-    }
+    internal bool HasSecret(UInt128 secret) => Sessions.SessionSecret.AreEqual(secret, _resumption!.Secret);
 
     /// <summary>The node's side of a resume, for a client that knows the secret.</summary>
     internal async Task AcceptResumeAsync(Handshake handshake, Resumption asked, bool isRelayed, CancellationToken cancellationToken) // 2

@@ -63,7 +63,8 @@ internal sealed partial class CutReport : IDisposable
         StreamError.Draining => "the server stops",
         StreamError.ServiceReset => "the service has reset, or the way to it broke behind the server. The server's log says which",
         StreamError.IdleTimeout => "the endpoint's idle time-out has passed",
-        StreamError.Cancelled => "the server has ended the access. Its log says why",
+        StreamError.Cancelled or StreamError.AccessWithdrawn => "the server has ended the access. Its log says why",
+        StreamError.CustomerSuspended => "the customer is suspended",
         _ => message,
     };
 

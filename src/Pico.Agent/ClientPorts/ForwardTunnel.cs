@@ -25,7 +25,6 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     private static readonly TimeSpan LongestDelay = TimeSpan.FromSeconds(2);
 
     private readonly SharedDialer _dialer = new(dialer, DialRule.Default, Random.Shared.NextDouble, time);
-    private readonly TunnelOptions _options = DialedTunnels.CreateOptions();
     private readonly TunnelHello _hello = new() { Id = Guid.NewGuid().ToString("N"), Name = Environment.MachineName, Software = UserAgent.Value };
     private readonly CancellationTokenSource _over = new();
     private readonly ChangeSignal _silenceChanged = new();
@@ -41,7 +40,13 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     private Task<Credential>? _read;
     private Task<Credential>? _readInTime;
 
-    /// <summary>How long dials are repeated for a stream while no server takes the tunnel. Default: one dial.</summary>
+    /// <summary>Raised by a timer when a tunnel has left a probe unanswered, also one that only finishes its streams.</summary>
+    public event Action<TunnelConnection>? FellSilent;
+
+    /// <summary>What holds for its tunnels.</summary>
+    public TunnelOptions Options { get; } = DialedTunnels.CreateOptions();
+
+    /// <summary>How long dials are repeated for a new connection while no server takes the tunnel. Default: one dial.</summary>
     public TimeSpan Patience { get; init; }
 
     /// <summary>Why the last dial has failed; null if it has not, or if a tunnel serves all the same.</summary>
@@ -51,14 +56,14 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     /// Opens a stream; throws <see cref="StreamException"/> or <see cref="TunnelException"/> with the reason.
     /// An open that nobody has answered is safe to repeat: at worst, the service sees a connection that ends without a byte.
     /// </summary>
-    public async Task<TunnelStream> OpenAsync(StreamOpen open, CancellationToken cancellationToken)
+    public async Task<TunnelStream> OpenAsync(StreamOpen open, TimeSpan patience, CancellationToken cancellationToken)
     {
         var failures = 0;
         while (true)
         {
             try
             {
-                if (await TryOpenAsync(await GetAsync(Patience, cancellationToken), open, cancellationToken) is { } stream)
+                if (await TryOpenAsync(await GetAsync(patience, cancellationToken), open, patience, cancellationToken) is { } stream)
                     return stream;
             }
             catch (StreamException e) when (++failures < MaxOpens && e.Error is (StreamError.TunnelLost or StreamError.Draining))
@@ -127,10 +132,12 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
         if (isSilent && _said.ShouldSay("silent"))
             LogSilent(tunnel.Remote.Id, tunnel.RemoteAddress);
         _silenceChanged.Raise();
+        if (isSilent)
+            FellSilent?.Invoke(tunnel);
     }
 
     /// <summary>Null if <paramref name="tunnel"/> has fallen silent, and another has taken its place.</summary>
-    private async Task<TunnelStream?> TryOpenAsync(TunnelConnection tunnel, StreamOpen open, CancellationToken cancellationToken)
+    private async Task<TunnelStream?> TryOpenAsync(TunnelConnection tunnel, StreamOpen open, TimeSpan patience, CancellationToken cancellationToken)
     {
         if (open.Destination is not null && !tunnel.Remote.TakesDestinations)
         {
@@ -138,12 +145,15 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
             throw new TunnelException(TunnelError.VersionMismatch, $"the server ({software}) is too old for a destination; upgrade it to 0.4.0 or later");
         }
 
+        if (open.Session is { IsResume: true } && !tunnel.Remote.KnowsSessions)
+            throw new TunnelException(TunnelError.VersionMismatch, $"the server {PrintableText.Of(tunnel.Remote.Id)} is too old for sessions");
+
         using var abandon = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var opening = tunnel.OpenAsync(open, abandon.Token).AsTask();
         Task<TunnelConnection>? next = null;
         for (var changed = _silenceChanged.Next; !opening.IsCompleted; changed = _silenceChanged.Next)
         {
-            next = tunnel.IsSilent ? GetAsync(Patience, abandon.Token) : null; // 2
+            next = tunnel.IsSilent ? GetAsync(patience, abandon.Token) : null; // 2
             await Task.WhenAny(opening, next ?? changed);
             if (next is { IsCompleted: true } && (!next.IsCompletedSuccessfully || await next != tunnel))
                 break;
@@ -253,7 +263,7 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
         while (true)
         {
             var (transport, _) = await _dialer.DialAsync(credential, DialMode.Urgent, among: null, over);
-            var tunnel = await TunnelConnection.ConnectAsync(transport, _hello, this, _options, time, logger, over);
+            var tunnel = await TunnelConnection.ConnectAsync(transport, _hello, this, Options, time, logger, over);
             if (await PacketProbe.TryStartAsync(tunnel, _dialer.Segments, time, over))
                 return tunnel;
             LogLargePackets(tunnel.RemoteAddress, SegmentSize.Small);
@@ -274,7 +284,7 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     [LoggerMessage(3606, LogLevel.Warning, "No tunnel opens with the new token yet, so connections use the previous one while it lasts: {Reason}")]
     private partial void LogNotRenewed(string reason);
 
-    [LoggerMessage(3620, LogLevel.Information, "The server {Server} at {Address} is silent. New connections dial beside its tunnel")]
+    [LoggerMessage(3620, LogLevel.Information, "The server {Server} at {Address} is silent. Connections that need it dial beside its tunnel")]
     private partial void LogSilent(string server, string address);
 
     private sealed record HeldTunnel(TunnelConnection Tunnel, Credential Credential)

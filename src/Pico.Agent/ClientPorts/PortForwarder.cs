@@ -10,6 +10,8 @@ using Pico.Options.Addresses;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
+using Pico.Tunnel.Sessions;
+using Pico.Tunnel.Streams;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.ClientPorts;
@@ -31,6 +33,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly ForwardingStatistics _traffic = new();
     private readonly ForwardTunnel _tunnel;
+    private readonly ForwardSessions _sessions;
     private readonly CutReport _cuts;
     private readonly BytePump _pump;
     private readonly RunningStreams _running = new();
@@ -57,9 +60,9 @@ public sealed partial class PortForwarder : IAsyncDisposable
         var dialer = new TunnelDialer([options.Server], ForwardPath, connector, credentials, time);
         var probeAddress = ListenPoint.Parse(options.ProbeAddress);
         _tunnel = new ForwardTunnel(dialer, time, _logger) { Patience = probeAddress is null ? TimeSpan.Zero : SidecarPatience };
+        _sessions = new ForwardSessions(_tunnel, time, _logger);
         _cuts = new CutReport(time, _logger);
-        // It keeps nothing for a resume, so its reads may have more than an agent's.
-        _pump = new BytePump(new ReceiveBuffers(2 * MemoryPlan.OfProcess.Reads), time, _traffic, servesClients: true);
+        _pump = new BytePump(new ReceiveBuffers(MemoryPlan.OfProcess.Reads), time, _traffic, servesClients: true);
         _sockets = SocketMemory.CreateBudget(MemoryPlan.OfProcess, time, _logger);
         try
         {
@@ -84,6 +87,9 @@ public sealed partial class PortForwarder : IAsyncDisposable
     /// <summary>Where it answers probes; null if it does not.</summary>
     internal IPEndPoint? ProbeAddress => _probes?.Address;
 
+    /// <summary>What its sessions share.</summary>
+    internal SessionKeeper Sessions => _sessions.Keeper;
+
     /// <summary>Where each port listens.</summary>
     public IReadOnlyList<IPEndPoint> LocalAddresses => [.. _ports.Select(port => port.Address)];
 
@@ -105,6 +111,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
         {
             CloseListeners();
             await FinishAsync();
+            _sessions.Dispose();
             await _tunnel.CloseAsync();
             await probes;
         }
@@ -115,6 +122,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
     {
         CloseListeners();
         _probes?.Dispose();
+        _sessions.Dispose();
         await _tunnel.DisposeAsync();
         _cuts.Dispose();
     }
@@ -170,8 +178,8 @@ public sealed partial class PortForwarder : IAsyncDisposable
             if (await _pump.RunAsync(stream, client) is { } broken && Cause.Of(broken) is var cause)
                 LogBroken(cause);
             // A service such as PostgreSQL resets after its client's farewell.
-            var wasOver = stop.IsCancellationRequested || (client.HasEnded && stream.Error == StreamError.ServiceReset);
-            if (!wasOver && stream.PeerReason is { } reason)
+            var wasOver = (client.HasEnded && stream.Error == StreamError.ServiceReset) || stream is Session { HasEndedInOrder: true };
+            if (!wasOver && !stop.IsCancellationRequested && stream.PeerReason is { } reason)
                 _cuts.Record(port.Target, stream.Tunnel.Remote.Id, stream.Error, reason);
         }
         catch (Exception e)
@@ -192,14 +200,14 @@ public sealed partial class PortForwarder : IAsyncDisposable
     }
 
     /// <summary>Null if the client leaves while it waits.</summary>
-    private async Task<TunnelStream?> OpenAsync(ListeningPort port, Socket socket, CancellationToken stop)
+    private async Task<IByteStream?> OpenAsync(ListeningPort port, Socket socket, CancellationToken stop)
     {
         var waiting = new WaitingClient(socket, peek: null, _time, stop);
-        TunnelStream stream;
+        IByteStream stream;
         try
         {
             await using (waiting)
-                stream = await _tunnel.OpenAsync(port.Open, waiting.Token);
+                stream = await _sessions.OpenAsync(port.Open, waiting.Token);
         }
         catch (OperationCanceledException) when (waiting.HasLeft)
         {

@@ -1,4 +1,3 @@
-using Pico.Options;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -11,15 +10,11 @@ internal readonly record struct DialPause(TimeSpan Length, Func<CancellationToke
 
 /// <summary>
 /// Dials for all tunnels of an agent or of <c>forward</c>, and plans each of their pauses by <see cref="DialRule"/>.
-/// While no node is reached, they take turns by <see cref="DialPace"/>, and the first dial that reaches one frees all.
-/// A turn is no lock: a dial that hangs holds the others up for only one pause. Any thread.
+/// While no node is reached, they take turns (<see cref="DialTurns"/>). Any thread.
 /// </summary>
 internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<double> random, TimeProvider time)
 {
-    private readonly Lock _lock = new(); // guards the pace
-    private readonly DialPace _pace = new(rule, random);
-    private readonly ChangeSignal _restarted = new();
-    private readonly long _epoch = time.GetTimestamp();
+    private readonly DialTurns _turns = new(rule, random, time);
     private volatile string? _problem;
 
     /// <inheritdoc cref="ITunnelDialer.Segments"/>
@@ -30,8 +25,6 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
 
     /// <summary>True while the tunnels take turns.</summary>
     public bool IsFailing => _problem is not null;
-
-    private TimeSpan Now => time.GetElapsedTime(_epoch);
 
     /// <inheritdoc cref="ITunnelDialer.ReadCredentialAsync"/>
     public Task<Credential> ReadCredentialAsync(CancellationToken cancellationToken) => dialer.ReadCredentialAsync(cancellationToken);
@@ -51,13 +44,8 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
     /// <inheritdoc cref="DialPace.Restart"/>
     public void Restart()
     {
-        lock (_lock)
-        {
-            _pace.Restart();
-            _problem = null;
-        }
-
-        _restarted.Raise();
+        _problem = null;
+        _turns.Restart();
     }
 
     /// <summary>The pause after <paramref name="setback"/>. That after <see cref="Setback.NoNode"/> is all tunnels' own, and so are its count and time.</summary>
@@ -68,47 +56,15 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
     public DialPause Plan(Setback setback, int count, TimeSpan elapsed = default, Func<bool>? isHurried = null)
     {
         isHurried ??= static () => false;
-        if (setback != Setback.NoNode)
-        {
-            var length = rule.Pause(setback, count, elapsed, isHurried(), random());
-            return new(length, token => Task.Delay(length, time, token));
-        }
-
-        lock (_lock)
-            return new(_pace.Pause(Now, isHurried()), token => WaitForTurnAsync(isHurried, token));
-    }
-
-    /// <summary>Completes when the caller may dial. Whenever another tunnel takes the turn, the wait goes on.</summary>
-    private async Task WaitForTurnAsync(Func<bool> isHurried, CancellationToken cancellationToken)
-    {
-        // The signal is taken before the state is read, so that none is missed.
-        for (var restarted = _restarted.Next; TakeTurn(isHurried()) is { Ticks: > 0 } pause; restarted = _restarted.Next)
-        {
-            // A timer drops parts of a millisecond, and would fire too early.
-            var wait = TimeSpan.FromMilliseconds(Math.Ceiling(pause.TotalMilliseconds));
-            await restarted.WaitAsync(wait, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            cancellationToken.ThrowIfCancellationRequested();
-            if (restarted.IsCompleted)
-                return;
-        }
-    }
-
-    /// <summary>Zero if the turn is the caller's; else the time until the next one.</summary>
-    private TimeSpan TakeTurn(bool isHurried)
-    {
-        lock (_lock)
-        {
-            var pause = _pace.Pause(Now, isHurried);
-            if (pause == TimeSpan.Zero)
-                _pace.RecordDial(Now);
-            return pause;
-        }
+        if (setback == Setback.NoNode)
+            return _turns.Plan(isHurried);
+        var length = rule.Pause(setback, count, elapsed, isHurried(), random());
+        return new(length, token => Task.Delay(length, time, token));
     }
 
     private async Task<DialedTransport> RecordAsync(Func<Task<DialedTransport>> dial)
     {
-        lock (_lock)
-            _pace.RecordDial(Now);
+        _turns.RecordDial();
         try
         {
             var dialed = await dial();
@@ -122,12 +78,8 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
         }
         catch (TunnelException e)
         {
-            lock (_lock)
-            {
-                _pace.RecordFailure(Now);
-                _problem = e.Message.TrimEnd('.');
-            }
-
+            _turns.RecordFailure();
+            _problem = e.Message.TrimEnd('.');
             throw;
         }
     }

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Streams;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
@@ -37,7 +38,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
     /// Never throws; both ends are closed when it returns. Gives the service's failure, if that ended it. With <paramref name="delivered"/> the service's end ends both directions:
     /// the connection carries requests, and serves none after that.
     /// </summary>
-    public async Task<Exception?> RunAsync(TunnelStream stream, ServiceConnection service, DeliveredBytes? delivered = null)
+    public async Task<Exception?> RunAsync(IByteStream stream, ServiceConnection service, DeliveredBytes? delivered = null)
     {
         using var watch = service.StartWatch(_watcher, _ => // (6)
         {
@@ -71,7 +72,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
         ServiceClosed,
     }
 
-    private void OnBroken(TunnelStream stream, ServiceConnection service, Task toService, Pacer.Flow? inbound, Pacer.Flow? outbound)
+    private void OnBroken(IByteStream stream, ServiceConnection service, Task toService, Pacer.Flow? inbound, Pacer.Flow? outbound)
     {
         if (servesClients && stream.Error is StreamError.ServiceReset or StreamError.TunnelLost)
             _ = ResetAsync(service, toService); // the sending loop comes to the break, or to the end before it, behind the data
@@ -89,15 +90,14 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
         service.Close();
     }
 
-    private async Task<SendEnd> SendToServiceAsync(TunnelStream stream, ServiceConnection service, DeliveredBytes? delivered, Pacer.Flow? pace)
+    private async Task<SendEnd> SendToServiceAsync(IByteStream stream, ServiceConnection service, DeliveredBytes? delivered, Pacer.Flow? pace)
     {
-        var input = stream.Input;
         var reading = true;
         try
         {
             while (true)
             {
-                var result = await input.ReadAsync();
+                var result = await stream.ReadAsync();
                 // A piece at a time: what was sent is given back before the next is, so that the peer sees how fast the service is.
                 var length = (int)Math.Min(result.Buffer.Length, pace?.Piece ?? TunnelStream.FullPiece);
                 reading = false;
@@ -116,7 +116,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
                 finally
                 {
                     // Also after a failure: blocks that are still lent at the stream's end do not return to their pool.
-                    input.AdvanceTo(result.Buffer.GetPosition(reading ? length : 0));
+                    stream.Advance(result.Buffer.Slice(0, reading ? length : 0));
                 }
 
                 if (!result.IsCompleted || length < result.Buffer.Length)
@@ -139,7 +139,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
         }
     }
 
-    private async Task<Exception?> ReceiveFromServiceAsync(TunnelStream stream, ServiceConnection service, DeliveredBytes? delivered, Pacer.Flow? pace)
+    private async Task<Exception?> ReceiveFromServiceAsync(IByteStream stream, ServiceConnection service, DeliveredBytes? delivered, Pacer.Flow? pace)
     {
         var size = new ReceiveSize();
         var waiting = buffers.BeginWaiting();
@@ -199,7 +199,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
     /// <summary>False when that was the service's end.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<bool> PassOnAsync(
-        TunnelStream stream, ReadOnlyMemory<byte> data, ServiceConnection service, DeliveredBytes? delivered, Pacer.Flow? pace)
+        IByteStream stream, ReadOnlyMemory<byte> data, ServiceConnection service, DeliveredBytes? delivered, Pacer.Flow? pace)
     {
         if (data.IsEmpty)
         {
@@ -238,7 +238,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
     }
 
     /// <summary>Throws away what still comes, for a while, then resets; a reset at once could overtake the answer at the peer.</summary>
-    public async Task LingerAsync(TunnelStream stream)
+    public async Task LingerAsync(IByteStream stream)
     {
         using var timeout = new CancellationTokenSource(LingerTime, time);
         var pace = _inbound?.Join();
@@ -247,11 +247,11 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
         {
             while (true)
             {
-                var result = await stream.Input.ReadAsync(timeout.Token);
+                var result = await stream.ReadAsync(timeout.Token);
                 var length = result.IsCompleted ? result.Buffer.Length : Math.Min(result.Buffer.Length, pace?.Piece ?? int.MaxValue);
                 if (pace is not null && !result.IsCompleted)
                     await pace.WaitAsync((int)length); // (7)
-                stream.Input.AdvanceTo(result.Buffer.GetPosition(length));
+                stream.Advance(result.Buffer.Slice(0, length));
                 if (result.IsCompleted)
                     return;
             }

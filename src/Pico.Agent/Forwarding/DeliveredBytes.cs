@@ -1,10 +1,11 @@
 using Pico.Tunnel;
+using Pico.Tunnel.Streams;
 
 namespace Pico.Agent.Forwarding;
 
 /// <summary>
 /// Counts the bytes delivered to a service. When the service closes the connection, delivery stops and the node gets the count. If a request raced
-/// with the close and no byte of it arrived, the node can retry it regardless of its method.
+/// with the close and no byte of it arrived, the node can retry it regardless of its method. A stream of requests is never a session.
 /// </summary>
 internal sealed class DeliveredBytes(TimeProvider time)
 {
@@ -25,22 +26,22 @@ internal sealed class DeliveredBytes(TimeProvider time)
     }
 
     /// <summary>The service has ended the connection of <paramref name="stream"/> in order, which the caller passes on next.</summary>
-    public async ValueTask EndAsync(TunnelStream stream, ServiceConnection service)
+    public async ValueTask EndAsync(IByteStream stream, ServiceConnection service)
     {
         var count = Interlocked.Exchange(ref _count, Ended);
         if (count != Ended)
-            stream.TellDelivered(await FindTakenAsync(count, service));
+            ((TunnelStream)stream).TellDelivered(await FindTakenAsync(count, service));
     }
 
     /// <summary>
     /// The service has reset the connection of <paramref name="stream"/>, which the caller passes on next. It may have read, and acted on, all that was sent: a reset acknowledges nothing, and the
     /// kernel delays the acknowledgement before it. That costs services nothing that close idle connections: they end the stream first, and then the kernel gives its end, even if a reset follows.
     /// </summary>
-    public void Break(TunnelStream stream)
+    public void Break(IByteStream stream)
     {
         var count = Interlocked.Exchange(ref _count, Ended);
         if (count != Ended)
-            stream.TellDelivered(count);
+            ((TunnelStream)stream).TellDelivered(count);
     }
 
     /// <summary>What was sent when the service had closed already, but the agent had not heard of it, arrived nowhere either.</summary>

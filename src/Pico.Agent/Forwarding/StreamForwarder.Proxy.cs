@@ -5,6 +5,7 @@ using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Proxying;
 using Pico.Tunnel.Splicing;
+using Pico.Tunnel.Streams;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
@@ -18,7 +19,8 @@ internal sealed partial class StreamForwarder
     /// Serves a stream whose destination the node has read: judges it, connects, and then accepts or refuses, as for a service.
     /// A refusal has no text, since that would tell of the names and addresses of this network.
     /// </summary>
-    private async Task<Outcome> ServeDestinationAsync(TunnelStream stream, StreamOpen open, Endpoint endpoint, StreamLease lease, ConnectionEntry? entry)
+    private async Task<Outcome> ServeDestinationAsync(
+        TunnelStream stream, StreamOpen open, Endpoint endpoint, StreamLease lease, Func<IByteStream> accept, ConnectionEntry? entry)
     {
         var (service, failure) = await ConnectToTargetAsync(stream, endpoint, open.Destination!, lease);
         if (service is null)
@@ -28,8 +30,7 @@ internal sealed partial class StreamForwarder
             return failure with { MayBeRepeated = failure.Result == ConnectionResult.Overloaded };
         }
 
-        stream.Accept();
-        return await PumpAsync(stream, endpoint, service, open.CarriesRequests ? new DeliveredBytes(time) : null, entry);
+        return await PumpAsync(accept(), endpoint, service, open.CarriesRequests ? new DeliveredBytes(time) : null, entry);
     }
 
     /// <summary>

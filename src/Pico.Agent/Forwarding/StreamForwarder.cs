@@ -7,6 +7,8 @@ using Pico.Options.Addresses;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
+using Pico.Tunnel.Sessions;
+using Pico.Tunnel.Streams;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
@@ -20,6 +22,9 @@ internal sealed partial class StreamForwarder(
     private readonly SocketBudget? _sockets = SocketMemory.CreateBudget(options.Memory, time, logger);
     private readonly ConnectSlots _connects = new(options.MaxConcurrentConnects);
 
+    /// <summary>The connections that outlive their streams.</summary>
+    public required SessionTable Sessions { get; init; }
+
     /// <summary>
     /// Returns at once; the tunnel's reader, which calls it, must not wait for a connect. The stream counts as <paramref name="running"/> until
     /// nothing of it is left.
@@ -28,12 +33,13 @@ internal sealed partial class StreamForwarder(
     {
         var isTcp = open.Protocol == EndpointProtocol.Tcp;
         var kind = new StreamKind(open.RegistrationId, IsLong: open.ClientAddress is not null || isTcp, isTcp);
-        running.Begin(kind);
-        stream.Tunnel.RunWhenCaughtUp(() => _ = ForwardAsync(stream, open, endpoint, running, kind));
+        var counted = new RunningStream(running, kind);
+        stream.Tunnel.RunWhenCaughtUp(() => _ = ForwardAsync(stream, open, endpoint, counted));
     }
 
-    private async Task ForwardAsync(TunnelStream stream, StreamOpen open, Endpoint endpoint, RunningStreams running, StreamKind kind)
+    private async Task ForwardAsync(TunnelStream stream, StreamOpen open, Endpoint endpoint, RunningStream running)
     {
+        Session? session = null;
         ConnectionEntry? entry = null;
         Outcome? outcome = null;
         using var lease = new StreamLease(stream, endpoint.Lease);
@@ -49,35 +55,48 @@ internal sealed partial class StreamForwarder(
             else if (place is null)
                 outcome = Refuse(stream, endpoint, NearLimit(_room.Limit));
             else if (endpoint.Spec.Allow is not null && open.Destination is not null)
-                outcome = await ServeDestinationAsync(stream, open, endpoint, lease, entry);
+                outcome = await ServeDestinationAsync(stream, open, endpoint, lease, Accept, entry);
             else if (endpoint.Spec.Allow is not null)
                 outcome = await ServeProxyAsync(stream, endpoint, lease, entry);
             else
-                outcome = await ServeAsync(stream, open, endpoint, kind, entry);
+                outcome = await ServeAsync(stream, open, endpoint, running.Kind, Accept, entry);
         }
         finally
         {
+            if (session is not null)
+                await Sessions.EndAsync(session);
             if (entry is not null)
                 log!.End(entry, lease.HasEnded && outcome is { Result: ConnectionResult.Reset } ? new(ConnectionResult.Expired) : outcome);
-            running.End(kind);
+            running.Dispose();
+        }
+
+        IByteStream Accept()
+        {
+            if (open is not { Session: { } asked, Protocol: EndpointProtocol.Tcp, CarriesRequests: false })
+            {
+                stream.Accept();
+                return stream;
+            }
+
+            lease.Hold(session = Sessions.Begin(stream, asked, running));
+            return session;
         }
     }
 
-    private async Task<Outcome> ServeAsync(TunnelStream stream, StreamOpen open, Endpoint endpoint, StreamKind kind, ConnectionEntry? entry)
+    private async Task<Outcome> ServeAsync(TunnelStream stream, StreamOpen open, Endpoint endpoint, StreamKind kind, Func<IByteStream> accept, ConnectionEntry? entry)
     {
         var (service, failure) = await ConnectAsync(stream, endpoint, null, kind.IsLong ? SocketPriority.Low : SocketPriority.Normal);
         if (service is null)
             return Refuse(stream, endpoint, failure);
-        stream.Accept();
         // A stream dedicated to one client can carry any protocol. A stream without a client address carries HTTP requests.
         var carriesRequests = open is { Protocol: EndpointProtocol.Http, ClientAddress: null } or { CarriesRequests: true };
-        var outcome = await PumpAsync(stream, endpoint, service, carriesRequests ? new DeliveredBytes(time) : null, entry);
+        var outcome = await PumpAsync(accept(), endpoint, service, carriesRequests ? new DeliveredBytes(time) : null, entry);
         // That is how a node lets go of a stream that its clients have shared, or of an upgraded connection that the service has ended.
         var mayLetGo = !kind.IsLong || (!kind.IsTcp && service.HasEnded);
         return mayLetGo && stream.Error == StreamError.Cancelled ? new(ConnectionResult.Closed) : outcome;
     }
 
-    private async Task<Outcome> PumpAsync(TunnelStream stream, Endpoint endpoint, ServiceConnection service, DeliveredBytes? delivered, ConnectionEntry? entry)
+    private async Task<Outcome> PumpAsync(IByteStream stream, Endpoint endpoint, ServiceConnection service, DeliveredBytes? delivered, ConnectionEntry? entry)
     {
         statistics.CountAccepted();
         try
@@ -94,6 +113,8 @@ internal sealed partial class StreamForwarder(
             return stream.Error switch
             {
                 StreamError.None => new(ConnectionResult.Closed),
+                _ when stream is Session { HasEndedInOrder: true } => new(ConnectionResult.Closed),
+                StreamError.TunnelLost when stream is Session { PeerReason: { } reason } => new(ConnectionResult.Reset, reason),
                 StreamError.TunnelLost => new(ConnectionResult.Reset, "the tunnel has ended"),
                 StreamError.ServiceReset when failure is not (null or StreamException) && service.Farewell.IsSaid => new(ConnectionResult.Closed),
                 StreamError.ServiceReset when failure is not (null or StreamException) => new(ConnectionResult.Reset, Cause.Of(failure)),
@@ -123,12 +144,10 @@ internal sealed partial class StreamForwarder(
         if (stream.Error != StreamError.None)
             return (null, new(ConnectionResult.Reset, "the caller had left, so the agent did not connect"));
 
-        // Not disposed of: the callback may come at any time, and there is no timer in it.
-        var left = new CancellationTokenSource();
-        stream.OnBroken(static source => ((CancellationTokenSource)source!).Cancel(), left);
+        var left = stream.CancelWhenBroken();
         var connectTimeout = options.ServiceConnectTimeout;
         using var timer = new CancellationTokenSource(connectTimeout, time);
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, left.Token);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, left);
         try
         {
             if (destination is not null)
@@ -181,7 +200,11 @@ internal sealed partial class StreamForwarder(
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _connects.Dispose();
+    public void Dispose()
+    {
+        Sessions.Dispose();
+        _connects.Dispose();
+    }
 
     [LoggerMessage(3201, LogLevel.Warning, "The service of {Endpoint} cannot be reached: {Reason}. Its requests are refused. Logged at most once a minute.")]
     private partial void LogRefused(EndpointSpec endpoint, string reason);

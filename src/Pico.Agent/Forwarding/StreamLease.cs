@@ -3,15 +3,16 @@ using Pico.Agent.Endpoints;
 using Pico.Options.Addresses;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Streams;
 
 namespace Pico.Agent.Forwarding;
 
 /// <summary>Resets one stream when its <see cref="Lease"/> ends. A proxy's stream passes to the next lease instead, if that allows its destination.</summary>
 internal sealed class StreamLease : IDisposable
 {
-    private readonly TunnelStream _stream;
     private readonly Lock _lock = new();
-    private Lease _lease; // under _lock, as the next three
+    private IByteStream _stream; // under _lock, as the next four
+    private Lease _lease;
     private CancellationTokenRegistration _registration;
     private (Destination Destination, IPAddress Address)? _connected;
     private bool _isDisposed;
@@ -28,6 +29,13 @@ internal sealed class StreamLease : IDisposable
 
     /// <summary>True if the stream has lost its permission.</summary>
     public bool HasEnded => _hasEnded;
+
+    /// <summary>The stream has become the first leg of <paramref name="session"/>. The lease then ends that, also between two legs.</summary>
+    public void Hold(IByteStream session)
+    {
+        lock (_lock)
+            _stream = session;
+    }
 
     /// <summary>Notes where a proxy has connected to. Until then, any shorter list ends the stream.</summary>
     public void NoteConnected(Destination destination, EndPoint? address)

@@ -169,7 +169,9 @@ internal sealed class TunnelSession : ITunnelHandler
     /// <inheritdoc/>
     public void OnOpen(TunnelStream stream, StreamOpen open)
     {
-        if (_registrar.Find(open.RegistrationId) is { } endpoint)
+        if (open.Session is { IsResume: true } asked)
+            stream.Tunnel.RunWhenCaughtUp(() => _forwarder.Sessions.Resume(stream, asked, _running));
+        else if (_registrar.Find(open.RegistrationId) is { } endpoint)
             _forwarder.Forward(stream, open, endpoint, _running);
         else
             stream.Refuse(StreamError.UnknownEndpoint, $"registration {open.RegistrationId} does not exist");

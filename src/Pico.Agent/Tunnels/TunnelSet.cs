@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Forwarding;
-using Pico.Options;
 using Pico.Options.Net;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -15,14 +14,21 @@ internal sealed partial class TunnelSet(
 {
     private static readonly TimeSpan LongestPatience = TimeSpan.FromDays(1);
 
-    private readonly string _agentId = Guid.NewGuid().ToString("N");
-    private readonly TunnelOptions _tunnelOptions = DialedTunnels.CreateOptions(options) with { Timers = TimerThread.For(time) };
     private readonly HeldNodes _nodes = new();
     private readonly Lock _lock = new();
     private readonly List<TunnelSession> _sessions = [];
     private readonly List<Task> _finishing = [];
     private CancellationToken _over; // the agent stops, and waits for no stream any more
     private bool _hasDialed;
+
+    /// <summary>The identity in the agent's HELLO.</summary>
+    public required string AgentId { get; init; }
+
+    /// <summary>What holds for all tunnels.</summary>
+    public required TunnelOptions TunnelOptions { get; init; }
+
+    /// <summary>The connections that outlive their tunnels.</summary>
+    public SessionTable SessionTable => forwarder.Sessions;
 
     /// <summary>Every tunnel that lives.</summary>
     public TunnelSession[] Sessions
@@ -54,7 +60,7 @@ internal sealed partial class TunnelSet(
     public long WindowWaits => Statistics.WindowWaits + Sessions.Sum(static s => s.Tunnel.WindowWaits);
 
     /// <summary>The bytes of the receive budget that no stream holds.</summary>
-    public long FreeWindow => _tunnelOptions.SharedBudget!.Free;
+    public long FreeWindow => TunnelOptions.SharedBudget!.Free;
 
     /// <summary>How often tunnels were resumed, of all that there were.</summary>
     public long Resumes => Statistics.Resumes + Sessions.Sum(static s => s.Tunnel.Line.Resumes);
@@ -102,7 +108,7 @@ internal sealed partial class TunnelSet(
     /// <summary>Handshakes; the session registers from then on. Throws <see cref="TunnelException"/>.</summary>
     public async Task<TunnelSession> ConnectAsync(DialedTransport dialed, TunnelHello hello, CancellationToken cancellationToken)
     {
-        var session = await TunnelSession.ConnectAsync(dialed, hello, _tunnelOptions, table, forwarder, time, logger, cancellationToken);
+        var session = await TunnelSession.ConnectAsync(dialed, hello, TunnelOptions, table, forwarder, time, logger, cancellationToken);
         await StartAsync(session, hello.AcceptsDuplicate);
         return session;
     }
@@ -121,7 +127,7 @@ internal sealed partial class TunnelSet(
         if (session.Tunnel.CanResume)
         {
             var succession = new Succession(
-                Introduce, (dialed, answer) => TunnelSession.FromAnswer(dialed, answer, _tunnelOptions, table, forwarder, time, logger));
+                Introduce, (dialed, answer) => TunnelSession.FromAnswer(dialed, answer, TunnelOptions, table, forwarder, time, logger));
             session.Resumer = new TunnelResumer(session.Tunnel, Dialer, session.Way, succession, time, logger);
             session.Resumer.Changed += RaiseChanged;
             session.Resumer.Failed += Statistics.CountFailed;
@@ -167,12 +173,13 @@ internal sealed partial class TunnelSet(
     /// <summary>The HELLO for a new tunnel, as things are now.</summary>
     public TunnelHello Introduce() => new()
     {
-        Id = _agentId,
+        Id = AgentId,
         Name = options.Name,
         Software = UserAgent.Value,
         HeldNodes = _nodes.Snapshot(),
         AcceptsLoneNode = Homes.AcceptsLoneNode,
         CanResume = true,
+        KnowsSessions = true,
     };
 
     private async Task FinishAsync(TunnelSession session, string reason)

@@ -56,6 +56,9 @@ public sealed class Session : IByteStream
     public SessionLegs Legs { get; }
 
     /// <inheritdoc/>
+    public TunnelConnection Tunnel => Legs.Current.Tunnel;
+
+    /// <inheritdoc/>
     public StreamError Error => Legs.Error;
 
     /// <inheritdoc/>

@@ -42,6 +42,16 @@ public sealed class SessionKeeper : IDisposable
     /// <summary>How often a session has become <see cref="Unprotected"/>.</summary>
     public long UnprotectedCount => Interlocked.Read(ref _unprotected);
 
+    /// <summary>How many sessions there are.</summary>
+    public int Count
+    {
+        get
+        {
+            lock (_lock)
+                return _sessions.Count;
+        }
+    }
+
     /// <summary>The sessions at this moment.</summary>
     public Session[] All
     {
@@ -78,7 +88,7 @@ public sealed class SessionKeeper : IDisposable
     }
 
     /// <summary>A log holds <paramref name="bytes"/> more, or fewer if that is negative.</summary>
-    internal void Count(int bytes)
+    internal void Account(int bytes)
     {
         if (bytes != 0)
             Interlocked.Add(ref _held, bytes);

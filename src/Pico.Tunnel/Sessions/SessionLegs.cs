@@ -6,7 +6,7 @@ namespace Pico.Tunnel.Sessions;
 
 /// <summary>
 /// The legs of one end of a <see cref="Session"/>: the present one, its loss, the next, and the session's final break.
-/// The forwarder calls <see cref="Ask"/>, and then <see cref="Resume"/> or <see cref="RecordRefusal"/>. The agent calls <see cref="Answer"/>.
+/// The forwarder calls <see cref="Ask"/>, and then <see cref="Resume"/> if it is accepted, and <see cref="EndAsking"/>. The agent calls <see cref="Answer"/>.
 /// The agent's ACCEPT decides: before it, both ends keep the old leg, and after it, both logs have all that the new one needs. Any thread.
 /// </summary>
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "The timer ends with the wait that it is for.")]
@@ -78,8 +78,8 @@ public sealed class SessionLegs
         }
     }
 
-    /// <summary>The forwarder's try has failed with <paramref name="error"/>. The session stays as it is.</summary>
-    public void RecordRefusal(StreamError error)
+    /// <summary>The forwarder's try is over. If it has failed, with <paramref name="error"/>, the session stays as it is.</summary>
+    public void EndAsking(StreamError error)
     {
         lock (_lock)
         {

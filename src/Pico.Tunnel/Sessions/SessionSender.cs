@@ -120,7 +120,7 @@ internal sealed class SessionSender(SessionState state, SessionKeeper keeper)
 
     private void Account()
     {
-        keeper.Count(_log.Held - _held);
+        keeper.Account(_log.Held - _held);
         _held = _log.Held;
         _droppable = _hasLeg && !_isAsking && _replayed is null ? _held : 0;
     }

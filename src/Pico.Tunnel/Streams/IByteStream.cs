@@ -10,6 +10,9 @@ namespace Pico.Tunnel.Streams;
 /// </summary>
 public interface IByteStream : IAsyncDisposable
 {
+    /// <summary>The tunnel that it passes, or has passed last.</summary>
+    TunnelConnection Tunnel { get; }
+
     /// <inheritdoc cref="TunnelStream.Error"/>
     StreamError Error { get; }
 

@@ -1,0 +1,108 @@
+using Microsoft.Extensions.Logging;
+using Pico.Agent.Dialing;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
+using Pico.Tunnel.Streams;
+
+namespace Pico.Agent.ClientPorts;
+
+/// <summary>
+/// Opens a forwarder's connections as sessions, if the agent and the nodes on the way know them. A <see cref="SessionResumer"/> keeps each one going. Any thread.
+/// </summary>
+internal sealed partial class ForwardSessions : IDisposable
+{
+    private readonly Lock _lock = new();
+    private readonly Dictionary<Way, (DialTurns Turns, int Users)> _turns = []; // under _lock
+    private readonly CancellationTokenSource _over = new();
+    private readonly SessionKeeper _keeper;
+    private readonly RepeatedMessage _unprotected;
+    private readonly ILogger _logger;
+
+    public ForwardSessions(ForwardTunnel tunnel, TimeProvider time, ILogger logger)
+    {
+        (Tunnel, Time, _logger, Over) = (tunnel, time, logger, _over.Token);
+        _unprotected = new RepeatedMessage(time);
+        _keeper = new SessionKeeper(tunnel.Options, time);
+        _keeper.Unprotected += OnUnprotected;
+        tunnel.FellSilent += OnSilent;
+    }
+
+    /// <summary>Where legs are opened.</summary>
+    public ForwardTunnel Tunnel { get; }
+
+    /// <summary>The clock.</summary>
+    public TimeProvider Time { get; }
+
+    /// <summary>Fires when the forwarder has stopped.</summary>
+    public CancellationToken Over { get; }
+
+    /// <summary>What the sessions share.</summary>
+    public SessionKeeper Keeper => _keeper;
+
+    /// <summary>As <see cref="ForwardTunnel.OpenAsync"/>. After a plain ACCEPT, the result is an ordinary stream.</summary>
+    public async Task<IByteStream> OpenAsync(StreamOpen open, CancellationToken cancellationToken)
+    {
+        var asked = new SessionTicket { Secret = SessionSecret.Create(), Room = _keeper.Room };
+        var stream = await Tunnel.OpenAsync(open with { Session = asked }, Tunnel.Patience, cancellationToken);
+        if (stream.Leg?.Ticket is not { } answer)
+            return stream;
+        var session = new Session(stream, _keeper, answer.Room, isAgent: false);
+        var name = asked with { Number = answer.Number, Agent = answer.Agent, FirstToken = answer.FirstToken };
+        var resumer = new SessionResumer(this, session.Legs, open, name, proof: answer.Secret, _logger);
+        session.Legs.Troubled = resumer.Request;
+        if (session.Legs.NeedsLeg)
+            resumer.Request();
+        return session;
+    }
+
+    /// <summary>The turns of the sessions whose tries would fail alike. Call <see cref="LeaveTurns"/> once for each call.</summary>
+    public DialTurns JoinTurns(Way way)
+    {
+        lock (_lock)
+        {
+            var (turns, users) = _turns.TryGetValue(way, out var known) ? known : (new DialTurns(DialRule.Default, Random.Shared.NextDouble, Time), 0);
+            _turns[way] = (turns, users + 1);
+            return turns;
+        }
+    }
+
+    /// <summary>Ends a call of <see cref="JoinTurns"/>.</summary>
+    public void LeaveTurns(Way way)
+    {
+        lock (_lock)
+        {
+            if (_turns.Remove(way, out var known) && known.Users > 1)
+                _turns[way] = (known.Turns, known.Users - 1);
+        }
+    }
+
+    /// <summary>Resets the sessions that are left, so that their agents need not wait for them.</summary>
+    public void Dispose()
+    {
+        if (Over.IsCancellationRequested)
+            return;
+        _keeper.Dispose();
+        _over.Cancel();
+        _over.Dispose();
+    }
+
+    private void OnSilent(TunnelConnection tunnel)
+    {
+        foreach (var session in _keeper.All.Where(session => session.Tunnel == tunnel))
+            session.Legs.Troubled?.Invoke();
+    }
+
+    private void OnUnprotected(Session session)
+    {
+        if (_unprotected.ShouldSay(""))
+            LogUnprotected();
+    }
+
+    [LoggerMessage(3623, LogLevel.Warning,
+        "More bytes wait for their services than there is memory to keep. Until those have caught up, the loss of a server resets their connections.")]
+    private partial void LogUnprotected();
+
+    /// <summary>Where a leg is to lead. A move may find no way while a session without a leg does, through a node that drains.</summary>
+    internal readonly record struct Way(string Agent, string EndpointId, bool IsMove);
+}

@@ -1,0 +1,155 @@
+using Microsoft.Extensions.Logging;
+using Pico.Agent.Dialing;
+using Pico.Options;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
+
+namespace Pico.Agent.ClientPorts;
+
+/// <summary>
+/// Finds the next leg for one session of a forwarder, whenever it has none, or that passes a node which drains or is silent:
+/// <code>
+///   open a leg ─1▶ the session's agent accepts: done
+///    ▲         ├─2▶ the session or its access is gone: it ends, unless it still has a leg
+///    └─────────┴─3─ no way to the agent yet: the sessions to it take turns, until one gets through
+/// </code>
+/// The session ends by itself when it has waited for too long. Any thread.
+/// </summary>
+/// <param name="sessions">What the forwarder's sessions share.</param>
+/// <param name="legs">The session's.</param>
+/// <param name="open">What its first leg has asked for.</param>
+/// <param name="name">Names it to the agent.</param>
+/// <param name="proof">What only its agent can answer with.</param>
+/// <param name="logger">Where tries are logged.</param>
+internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLegs legs, StreamOpen open, SessionTicket name, UInt128 proof, ILogger logger)
+{
+    /// <summary>A node that drains asks all of its sessions at once. Their moves begin a millisecond apart, but within this many.</summary>
+    private const int LongestSpread = 2000;
+
+    private int _requests;
+
+    /// <summary>The session may need a leg. Returns at once.</summary>
+    public void Request()
+    {
+        if (Interlocked.Increment(ref _requests) == 1)
+            _ = Task.Run(RunAsync).LogFaultAsync(logger, "resuming a session");
+    }
+
+    private async Task RunAsync()
+    {
+        for (var served = Volatile.Read(ref _requests); served > 0; served = Interlocked.Add(ref _requests, -served))
+        {
+            using var over = CancellationTokenSource.CreateLinkedTokenSource(sessions.Over);
+            var resuming = ResumeAsync(over.Token);
+            for (var changed = legs.Changed; !resuming.IsCompleted && !legs.IsOver; changed = legs.Changed)
+                await Task.WhenAny(resuming, changed);
+            // The agent may have taken a try that is under way, and hears of a reset only on that leg.
+            await resuming.WaitAsync(SessionWait.ForEnd, sessions.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await over.CancelAsync();
+            await resuming.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task ResumeAsync(CancellationToken over)
+    {
+        if (!legs.IsWaiting)
+            await Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.Next(Math.Min(sessions.Keeper.Count, LongestSpread) + 1)), sessions.Time, over);
+        while (legs.NeedsLeg)
+        {
+            var way = new ForwardSessions.Way(name.Agent, open.EndpointId, IsMove: !legs.IsWaiting);
+            var turns = sessions.JoinTurns(way);
+            try
+            {
+                if (!await TryInTurnsAsync(turns, way.IsMove, over))
+                    return;
+            }
+            finally
+            {
+                sessions.LeaveTurns(way);
+            }
+        }
+    }
+
+    /// <summary>Tries for as long as the session needs a leg in the same way. False if no try can help.</summary>
+    private async Task<bool> TryInTurnsAsync(DialTurns turns, bool isMove, CancellationToken over)
+    {
+        for (var count = 1; legs.NeedsLeg && legs.IsWaiting != isMove; count++)
+        {
+            turns.RecordDial();
+            var failure = await TryAsync(over);
+            if (failure is null)
+            {
+                turns.Restart(); // 1
+                return true;
+            }
+
+            var cause = Cause.Of(failure).TrimEnd('.');
+            LogFailed(name.Number, open.EndpointId, cause);
+            if (IsFinal(failure)) // 2
+            {
+                if (!isMove)
+                    legs.GiveUp(cause);
+                return false;
+            }
+
+            // 3. That a session is behind says nothing of the others.
+            var isOwnFault = failure is StreamException { Error: StreamError.SessionBehind };
+            if (!isOwnFault)
+                turns.RecordFailure();
+            using var paused = CancellationTokenSource.CreateLinkedTokenSource(over);
+            var pausing = isOwnFault
+                ? Task.Delay(DialRule.Default.Pause(Setback.NotTaken, count, elapsed: default, isHurried: true, Random.Shared.NextDouble()), sessions.Time, paused.Token)
+                : turns.Plan(isHurried: static () => true).WaitAsync(paused.Token);
+            // A move that loses its leg meanwhile must not wait for the turns of other moves.
+            for (var changed = legs.Changed; !pausing.IsCompleted && legs.IsWaiting != isMove; changed = legs.Changed)
+                await Task.WhenAny(pausing, changed);
+            await paused.CancelAsync();
+            over.ThrowIfCancellationRequested();
+        }
+
+        return true;
+    }
+
+    /// <summary>Null if the session needs no further try.</summary>
+    private async Task<IOException?> TryAsync(CancellationToken over)
+    {
+        var refusal = StreamError.Cancelled;
+        try
+        {
+            // A silent tunnel may be heard again while another is dialled.
+            await sessions.Tunnel.GetAsync(TimeSpan.MaxValue, over);
+            if (!legs.NeedsLeg)
+                return null;
+            var leg = await sessions.Tunnel.OpenAsync(open with { Session = legs.Ask(name) }, TimeSpan.MaxValue, over);
+            if (leg.Leg?.Ticket is not { } answer || !SessionSecret.AreEqual(answer.Secret, proof))
+            {
+                await leg.DisposeAsync();
+                return new StreamException(StreamError.UnknownEndpoint, "another agent has answered");
+            }
+
+            legs.Resume(leg);
+            LogResumed(name.Number, open.EndpointId, leg.Tunnel.Remote.Id);
+            return null;
+        }
+        catch (IOException e)
+        {
+            refusal = (e as StreamException)?.Error ?? refusal;
+            return e;
+        }
+        finally
+        {
+            legs.EndAsking(refusal);
+        }
+    }
+
+    private static bool IsFinal(IOException failure) =>
+        failure is StreamException { Error: StreamError.UnknownSession or StreamError.AccessWithdrawn or StreamError.CustomerSuspended }
+            or TunnelException { Error: TunnelError.Unauthorized or TunnelError.TokenExpired or TunnelError.VersionMismatch };
+
+    [LoggerMessage(3624, LogLevel.Debug, "The session {Session:x16} to {Endpoint} goes on through {Server}")]
+    private partial void LogResumed(ulong session, string endpoint, string server);
+
+    [LoggerMessage(3625, LogLevel.Debug, "The session {Session:x16} to {Endpoint} has no new leg yet: {Reason}")]
+    private partial void LogFailed(ulong session, string endpoint, string reason);
+}

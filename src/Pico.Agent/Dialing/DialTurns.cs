@@ -1,0 +1,74 @@
+using Pico.Options;
+
+namespace Pico.Agent.Dialing;
+
+/// <summary>
+/// Lets those whose tries would all fail alike take turns, by <see cref="DialPace"/>. The first that succeeds frees all.
+/// A turn is no lock: a try that hangs holds the others up for only one pause. Any thread.
+/// </summary>
+internal sealed class DialTurns(DialRule rule, Func<double> random, TimeProvider time)
+{
+    private readonly Lock _lock = new(); // guards the pace
+    private readonly DialPace _pace = new(rule, random);
+    private readonly ChangeSignal _restarted = new();
+    private readonly long _epoch = time.GetTimestamp();
+
+    private TimeSpan Now => time.GetElapsedTime(_epoch);
+
+    /// <inheritdoc cref="DialPace.Restart"/>
+    public void Restart()
+    {
+        lock (_lock)
+            _pace.Restart();
+        _restarted.Raise();
+    }
+
+    /// <inheritdoc cref="DialPace.RecordDial"/>
+    public void RecordDial()
+    {
+        lock (_lock)
+            _pace.RecordDial(Now);
+    }
+
+    /// <inheritdoc cref="DialPace.RecordFailure"/>
+    public void RecordFailure()
+    {
+        lock (_lock)
+            _pace.RecordFailure(Now);
+    }
+
+    /// <summary>The pause until the caller's turn.</summary>
+    /// <param name="isHurried">Says whether streams or clients wait for the try.</param>
+    public DialPause Plan(Func<bool> isHurried)
+    {
+        lock (_lock)
+            return new(_pace.Pause(Now, isHurried()), token => WaitAsync(isHurried, token));
+    }
+
+    /// <summary>Whenever another takes the turn, the wait goes on.</summary>
+    private async Task WaitAsync(Func<bool> isHurried, CancellationToken cancellationToken)
+    {
+        // The signal is taken before the state is read, so that none is missed.
+        for (var restarted = _restarted.Next; TakeTurn(isHurried()) is { Ticks: > 0 } pause; restarted = _restarted.Next)
+        {
+            // A timer drops parts of a millisecond, and would fire too early.
+            var wait = TimeSpan.FromMilliseconds(Math.Ceiling(pause.TotalMilliseconds));
+            await restarted.WaitAsync(wait, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (restarted.IsCompleted)
+                return;
+        }
+    }
+
+    /// <summary>Zero if the turn is the caller's; else the time until the next one.</summary>
+    private TimeSpan TakeTurn(bool isHurried)
+    {
+        lock (_lock)
+        {
+            var pause = _pace.Pause(Now, isHurried);
+            if (pause == TimeSpan.Zero)
+                _pace.RecordDial(Now);
+            return pause;
+        }
+    }
+}
