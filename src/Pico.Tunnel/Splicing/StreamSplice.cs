@@ -75,15 +75,17 @@ public sealed class StreamSplice
             {
                 var result = await from.Input.ReadAsync();
                 NoteBytes();
+                // 1: a piece at a time, so that the sender sees the pace of a slow reader.
+                var piece = result.Buffer.Slice(0, Math.Min(result.Buffer.Length, _idleTimeout > TimeSpan.Zero ? MaxPiece : TunnelStream.FullPiece));
+                var isLast = result.IsCompleted && piece.Length == result.Buffer.Length;
                 if (from == _a)
-                    _bytes?.Farewell.RecordClient(result.Buffer.Length, result.IsCompleted);
+                    _bytes?.Farewell.RecordClient(piece.Length, isLast);
                 else
-                    _bytes?.Farewell.RecordService(result.Buffer.Length);
+                    _bytes?.Farewell.RecordService(piece.Length);
                 try
                 {
-                    for (var rest = result.Buffer; !rest.IsEmpty;) // 1
+                    if (!piece.IsEmpty)
                     {
-                        var piece = rest.Slice(0, Math.Min(rest.Length, _idleTimeout > TimeSpan.Zero ? MaxPiece : TunnelStream.FullPiece));
                         _bytes?.Begin(from == _a, piece.FirstSpan);
                         inUse = to;
                         target?.RecordUse();
@@ -92,7 +94,6 @@ public sealed class StreamSplice
                             await writing;
                         NoteBytes();
                         _bytes?.Add(from == _a, piece.Length);
-                        rest = rest.Slice(piece.End);
                     }
 
                     inUse = from;
@@ -100,10 +101,10 @@ public sealed class StreamSplice
                 finally
                 {
                     // Also after a failure: blocks that are still lent at a stream's end do not return to their pool.
-                    from.Input.AdvanceTo(result.Buffer.End);
+                    from.Input.AdvanceTo(inUse == from ? piece.End : result.Buffer.End);
                 }
 
-                if (!result.IsCompleted)
+                if (!isLast)
                     continue;
                 inUse = to;
                 to.CompleteOutput(); // 2
