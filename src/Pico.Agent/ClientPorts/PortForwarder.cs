@@ -105,7 +105,10 @@ public sealed partial class PortForwarder : IAsyncDisposable
         var probes = _probes?.RunAsync(stop) ?? Task.CompletedTask;
         try
         {
-            await Task.WhenAll(_ports.SelectMany(port => port.Sockets.Select(listener => AcceptAsync(port, listener, room, stop))));
+            var loops = _ports.SelectMany(port => port.Sockets.Select(listener => AcceptAsync(port, listener, room, stop))).ToArray();
+            foreach (var loop in loops)
+                _ = loop.LogFaultAsync(_logger, "accepting clients"); // the other ports go on, and would hide it
+            await Task.WhenAll(loops);
         }
         catch (OperationCanceledException)
         {

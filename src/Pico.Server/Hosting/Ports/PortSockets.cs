@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Options;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Connections;
+using Pico.Tunnel;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
@@ -49,7 +50,9 @@ internal sealed class PortSockets(PortAdmission admission, TimeProvider time, IL
         var listener = new PortListener(socket, ServerPort.Endpoint, _connections.Value, admission, time) { Owner = port };
 
         // The caller may be an agent's tunnel, whose context must not live as long as the port.
-        ThreadPool.UnsafeQueueUserWorkItem(state => _ = AcceptAsync(listener, state), port, preferLocal: false);
+        var logger = loggers.CreateLogger<PortSockets>();
+        ThreadPool.UnsafeQueueUserWorkItem(
+            state => _ = AcceptAsync(listener, state).LogFaultAsync(logger, "accepting clients at an endpoint's port"), port, preferLocal: false);
         return listener;
     }
 
