@@ -19,20 +19,29 @@ public sealed class RelayedSocket(Socket socket)
     /// <summary>Two of a tunnel's largest pieces. With less, a fast transfer would wake its writer much more often.</summary>
     internal const int MaxUnsent = 256 * 1024;
 
-    /// <summary>The receive buffer for a peer that is near. It carries about a gigabit at the longest round trip that counts as near.</summary>
-    internal const int NearBuffer = 512 * 1024;
+    /// <summary>The receive buffer for a peer that is near. It fits the usual <c>rmem_max</c>, and carries most of a gigabit.</summary>
+    internal const int NearBuffer = 384 * 1024;
 
     internal static readonly TimeSpan NearRoundTrip = TimeSpan.FromMilliseconds(2);
 
     private static readonly LingerOption Resets = new(enable: true, seconds: 0);
     private static readonly LingerOption Delivers = new(enable: false, seconds: 0);
 
+    private volatile int _fixedBuffer; // 0 while the kernel tunes the size
     private volatile bool _hasBegun;
     private volatile bool _isFinished;
     private volatile bool _isHalfClosed;
 
     /// <summary>Notices a break that no read or write reports. Null until the owner has one.</summary>
-    public SocketWatch? Watch { get; set; }
+    public SocketWatch? Watch
+    {
+        get;
+        set
+        {
+            field = value;
+            value?.OnStandstill = RelieveBuffer;
+        }
+    }
 
     /// <summary>Its part of a <see cref="SocketBudget"/>, to which the owner reports what it moves. Null without a memory limit.</summary>
     public SocketShare? Share { get; private set; }
@@ -59,7 +68,7 @@ public sealed class RelayedSocket(Socket socket)
         if (budget is not null)
             Share = budget.Add(this, socket, roundTrip, ownBytes);
         else if (roundTrip <= NearRoundTrip)
-            KernelBuffer.Resize(socket, NearBuffer);
+            _fixedBuffer = KernelBuffer.Resize(socket, NearBuffer);
     }
 
     /// <summary>The last byte is written. From now on a close is an ordinary one.</summary>
@@ -132,6 +141,12 @@ public sealed class RelayedSocket(Socket socket)
     {
         Share?.Dispose();
         socket.Close(timeout: 0);
+    }
+
+    private void RelieveBuffer()
+    {
+        if ((Share?.Size ?? _fixedBuffer) is > 0 and var size)
+            KernelBuffer.Relieve(socket, size);
     }
 
     private void SetLinger(LingerOption linger)

@@ -137,9 +137,10 @@ public sealed class SocketShare : IDisposable
 
     internal void Resize(int size)
     {
+        var before = _size;
         _size = KernelBuffer.Resize(_socket, size);
         // An old kernel gives no more than rmem_max allows.
-        if (_size <= size / 2 && size > RelayedSocket.NearBuffer)
+        if (size > before && _size <= before)
             _maxSize = _size;
     }
 

@@ -33,6 +33,9 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
 
     internal bool IsEnded => _isEnded;
 
+    /// <summary>Is called at each poll that finds the reader in the same wait as before.</summary>
+    internal Action? OnStandstill { get; set; }
+
     /// <summary>To be called before each write. It costs one comparison, but for the first call after a poll.</summary>
     public void RecordUse()
     {
@@ -79,6 +82,8 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
             Fire(new TimeoutException($"the peer's host has acknowledged nothing for {PeerSilence.Limit.TotalSeconds:0} s"));
         else if (standsStill && FindBreak() is { } error) // 2
             Fire(new SocketException((int)error));
+        else if (standsStill)
+            OnStandstill?.Invoke();
         return wasUsed || isWaiting || delivery is { IsPending: true };
     }
 

@@ -85,5 +85,20 @@ public sealed class RelayedSocketTests
         Assert.Equal(1, await pair.Near.ReceiveAsync(new byte[9], Stop));
     }
 
+    [Fact(Timeout = 60_000)]
+    public async Task ReceiveBuffer_ThatHasOverflowed_GetsRoom_AndNoOtherDoes()
+    {
+        using var pair = await ConnectAsync();
+        await pair.Peer.SendAsync(new byte[40_000], Stop);
+        await Eventually.TrueAsync(() => pair.Near.Available == 40_000);
+        var roomy = KernelBuffer.SizeOf(pair.Near);
+
+        KernelBuffer.Relieve(pair.Near, 32 * 1024);
+        Assert.Equal(roomy, KernelBuffer.SizeOf(pair.Near));
+
+        KernelBuffer.Relieve(pair.Near, KernelBuffer.Resize(pair.Near, 32 * 1024));
+        Assert.InRange(KernelBuffer.SizeOf(pair.Near)!.Value, 50_000, 96 * 1024);
+    }
+
     private static long Sysctl(string name) => long.Parse(File.ReadAllText($"/proc/sys/net/{name}").Trim().Split()[^1], CultureInfo.InvariantCulture);
 }
