@@ -339,7 +339,7 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
     internal void OnTaken(int bytes, long unread)
     {
         Traffic?.AddReceived(bytes);
-        if (_receiveWindow.Take(bytes, _windows.PacedGrant ?? int.MaxValue))
+        if (_receiveWindow.Take(bytes, _windows.PacedGrant ?? int.MaxValue) || _receiveWindow.IsOverdue(unread, Tunnel.Time))
             Tunnel.Credit.Grant(this, unread);
     }
 

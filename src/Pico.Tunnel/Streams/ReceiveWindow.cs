@@ -8,7 +8,7 @@ namespace Pico.Tunnel.Streams;
 internal readonly record struct WindowUse(long Now, long RoundTrip, long PathRoundTrip, long Unread);
 
 /// <summary>
-/// How much the peer may send on one stream before the reader takes it. Pure: no clock, no lock.
+/// How much the peer may send on one stream before the reader takes it. It has no clock and no lock.
 /// It grows when the reader takes a quarter of it within half a round trip, since the window then holds the sender back. So it settles above the
 /// bandwidth-delay product. It grows fourfold at first, and twofold beyond <see cref="TunnelOptions.ModestWindow"/>.
 /// Large windows use the minimum round trip, because queueing delay would make them grow further, and grow only if the reader has little left.
@@ -18,6 +18,9 @@ internal struct ReceiveWindow(int size)
 {
     /// <summary>A smaller window can arrive, and be read, in one piece.</summary>
     private const int Small = 256 * 1024;
+
+    /// <summary>A slow reader needs many seconds for a quarter of its window. A database with a time-out for its writes would take it for stalled.</summary>
+    private static readonly TimeSpan LongestWithoutCredit = TimeSpan.FromMilliseconds(500);
 
     private int _taken;
     private long _lastUpdate;
@@ -30,6 +33,10 @@ internal struct ReceiveWindow(int size)
     /// <see cref="Update"/> is due. Called without the gate: by the reader, and once that has completed its input also by the tunnel, which throws away.
     /// </summary>
     public bool Take(int bytes, int enough = int.MaxValue) => Interlocked.Add(ref _taken, bytes) >= Math.Min(Size / 4, enough);
+
+    /// <summary>True if <see cref="Update"/> is due all the same, because the reader is behind, and the peer has had no credit for a while.</summary>
+    public readonly bool IsOverdue(long unread, TimeProvider time) =>
+        unread > Size / 4 && _lastUpdate != 0 && time.GetElapsedTime(_lastUpdate) >= LongestWithoutCredit;
 
     /// <summary>Gives the credit for the peer (0: none). The window grows to <paramref name="limit"/> at most. Called with the tunnel's gate held.</summary>
     public int Update(WindowUse use, TunnelOptions options, ReceiveBudget budget, int limit = int.MaxValue)
