@@ -19,6 +19,7 @@ internal static class ConnectionColumns
         new("IN", c => ConsoleText.Size(c.BytesIn)) { IsNumber = true, Rank = 1 },
         new("OUT", c => ConsoleText.Size(c.BytesOut)) { IsNumber = true, Rank = 1 },
         new("CUSTOMER", c => c.Customer ?? "") { IsWide = true },
+        new("SESSION", c => c.Session ?? "") { IsWide = true },
         new("FINGERPRINT", c => c.TokenFingerprint ?? "") { IsWide = true },
         new("SUBJECT", c => AsRevokedLine(c.Subject)) { IsWhole = true },
     ];

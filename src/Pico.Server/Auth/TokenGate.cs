@@ -119,9 +119,12 @@ internal sealed class TokenGate : IAsyncDisposable
     }
 
     /// <summary>Aborts the request of <paramref name="context"/> if <paramref name="token"/> is withdrawn while it runs.</summary>
-    public void EndWhenWithdrawn(HttpContext context, VerifiedToken token)
+    /// <param name="context">The request.</param>
+    /// <param name="token">What it was admitted with.</param>
+    /// <param name="end">Called in place of the abort, if it is given.</param>
+    public void EndWhenWithdrawn(HttpContext context, VerifiedToken token, Action<TokenResult>? end = null)
     {
-        if (!CanWithdraw || Watch(_ => context.Abort()) is not { } watch)
+        if (!CanWithdraw || Watch(end ?? (_ => context.Abort())) is not { } watch)
             return;
         context.Response.RegisterForDispose(watch);
         watch.Follow(token);

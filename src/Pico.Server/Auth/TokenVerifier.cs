@@ -100,7 +100,9 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
             return Refusal(new SecurityTokenExpiredException { Expires = end.UtcDateTime }) with { Holder = read.Token };
         // The status shows a subject shortened, and a ServiceAccount's in another form.
         string[] names = [.. new[] { token.Subject, token.Id, read.Token.Subject }.Concat(read.Token.Names).Where(name => !string.IsNullOrEmpty(name))];
-        return TokenResult.Valid(read.Token with { ClockSkew = options.ClockSkew, Fingerprint = Fingerprint(token), Names = names });
+        var (issuedBy, subject, pod) = (token.Issuer ?? "", token.Subject ?? "", read.Token.Account.Length > 0 ? read.Token.Identity : "");
+        var principal = $"{issuedBy.Length} {subject.Length} {issuedBy}{subject}{pod}";
+        return TokenResult.Valid(read.Token with { ClockSkew = options.ClockSkew, Fingerprint = Fingerprint(token), Names = names, Principal = principal });
     }
 
     // The library also complains of claims when no key has fitted. So only a check of the signature alone shows that the claims can be believed.

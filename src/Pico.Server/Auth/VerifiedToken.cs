@@ -14,6 +14,9 @@ internal sealed record VerifiedToken
     /// <summary>Tells tokens apart for limits: the claim <c>jti</c>, else <c>iss</c> and <c>sub</c>, else a hash of what is signed. Never the token itself.</summary>
     public required string Identity { get; init; }
 
+    /// <summary>Who holds it: issuer, subject, and a ServiceAccount's pod. A renewed token has the same. Nodes of all versions must agree on it.</summary>
+    public string Principal { get; init; } = "";
+
     /// <summary>Its name in status and logs, which <c>revoked-file</c> takes too; empty for <see cref="Anonymous"/>.</summary>
     public string Fingerprint { get; init; } = "";
 

@@ -56,6 +56,7 @@ internal static class ClusterServices
             .AddSingleton<ClusterPort>()
             .AddSingleton<PeerLinks>()
             .AddSingleton<StreamRelay>()
+            .AddSingleton<LegRelay>()
             .AddSingleton<RuleNotices>()
 
             // A first node needs the rest when another joins it

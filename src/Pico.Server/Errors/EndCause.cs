@@ -31,6 +31,12 @@ internal enum EndCause : byte
 
     /// <summary>The service has reset a TCP or upgraded connection that was open, or its tunnel is lost.</summary>
     UpstreamReset,
+
+    /// <summary>The session goes on over another leg. That is no error.</summary>
+    Moved,
+
+    /// <summary>The node with the agent's tunnel, or the link to it, was lost under a session's leg. The session may go on over another.</summary>
+    NodeLost,
 }
 
 /// <summary>What each <see cref="EndCause"/> is called in the access log, and between nodes.</summary>
@@ -46,6 +52,8 @@ internal static class EndCauses
         EndCause.EndpointPrivate => "endpoint_private",
         EndCause.NodeStopped => "node_stopped",
         EndCause.UpstreamReset => "upstream_reset",
+        EndCause.Moved => "moved",
+        EndCause.NodeLost => "node_lost",
         _ => throw new ArgumentOutOfRangeException(nameof(cause), cause, null),
     };
 

@@ -14,6 +14,7 @@ namespace Pico.Server.Hosting;
 ///   3 the ports of clients close, after what the kernel has queued is accepted; connections end after what they do (HTTP/2: GOAWAY), idle ones in a moment
 ///   4 agents are told to go elsewhere (GO_AWAY, Draining), and the tunnels of other nodes that were resumed through this one are cut
 ///   5 what runs finishes: the connections of clients, and with them the streams of tunnels; meanwhile agents register elsewhere, and leave; idle TCP connections are closed one by one
+///     the sessions of forwarders are asked to move to other nodes
 ///   6 the other nodes are told that nothing is left here; each tunnel closes when its last stream has ended, those relayed for other nodes included
 ///   7 the other nodes are told that this one is gone, and the links to them close
 /// </code>
@@ -45,6 +46,7 @@ internal sealed partial class Drain(
             agents.GoAway(); // 4
             lifecycle.SendAgentsAway();
             var finishing = FinishAsync(isAlone, patience); // 5, 6
+            clientPorts.Sessions.HandOver(isAlone, () => cluster.Others.Any(static node => node.Peer is { IsDraining: false }));
             if (lingers && !await linger.RunAsync(finishing))
             {
                 await LeaveInHasteAsync();

@@ -1,11 +1,12 @@
 using Pico.Server.Proxy;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Legs;
 using Pico.Server.Upstreams.Metrics;
 
 namespace Pico.Server.Hosting;
 
 /// <summary>What would break if this node stopped now: TCP connections, WebSockets and running requests, relayed ones included.</summary>
-internal sealed class Sessions(RawConnections raw, ClientConnections connections, ServerMetrics metrics)
+internal sealed class Sessions(RawConnections raw, ClientConnections connections, ServerMetrics metrics, CarriedLegs legs)
 {
     // So that no session counts both as cut and as abandoned.
     private readonly Lock _counting = new();
@@ -19,6 +20,9 @@ internal sealed class Sessions(RawConnections raw, ClientConnections connections
 
     /// <summary>How many the drain has closed although they were in use.</summary>
     public int ClosedInUse => raw.ClosedInUse + connections.ClosedInUse + (_abandoned ?? 0);
+
+    /// <inheritdoc cref="CarriedLegs.HandOver"/>
+    public void HandOver(bool isAlone, Func<bool> hasSuccessor) => legs.HandOver(isAlone, hasSuccessor);
 
     /// <summary>The drain gives up, so all that are open now will be cut.</summary>
     public void RecordAbandoned()

@@ -55,6 +55,16 @@ internal sealed class RequestLimits(ProxyLimits options, LoadTable<ClientKey> cl
         return error;
     }
 
+    /// <summary>As <see cref="TryEnter"/>, for a connection that was admitted before. No limit refuses it, and it uses up no rate.</summary>
+    public RequestPermit CountIn(ILimitedEndpoint? endpoint, ConnectionClient? connection, IPAddress? forwarded, JobLimit? job)
+    {
+        var client = FindClient(connection, forwarded, out var isRented);
+        var ofJob = job is null ? null : _jobs.Value.Rent(job.Key);
+        foreach (var load in (ReadOnlySpan<Load?>)[endpoint?.Load, client?.Requests, ofJob?.Requests])
+            load?.TryEnter(most: 0);
+        return new(endpoint?.Load, client, isRented) { Job = ofJob };
+    }
+
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _jobs.IsValueCreated ? _jobs.Value.DisposeAsync() : default;
 
@@ -75,14 +85,7 @@ internal sealed class RequestLimits(ProxyLimits options, LoadTable<ClientKey> cl
     private ProxyError TryEnterClient(ILimitedEndpoint endpoint, ConnectionClient? connection, IPAddress? forwarded, out RequestPermit permit)
     {
         permit = default;
-        KeyedLoad? client = null;
-        var isRented = false;
-        if (HasClientLimits && connection is not null)
-        {
-            isRented = connection.Proxies is not null;
-            client = !isRented ? connection.Load : forwarded is null ? null : clients.Rent(new ClientKey(forwarded));
-        }
-
+        var client = FindClient(connection, forwarded, out var isRented);
         var now = time.GetTimestamp();
         var hit = client is null ? null : Hit(client.Requests, options.RequestsPerClient, Limit.RequestsPerClient, _clientRate, Limit.RatePerClient, now);
         if (hit is null)
@@ -101,6 +104,15 @@ internal sealed class RequestLimits(ProxyLimits options, LoadTable<ClientKey> cl
             client?.Return();
         metrics.Hit(hit.Value, hit is Limit.RequestsPerClient or Limit.RatePerClient ? "a client of " + endpoint.EndpointId : endpoint.EndpointId);
         return hit == Limit.RequestsPerEndpoint ? ProxyError.Overloaded : ProxyError.RateLimited;
+    }
+
+    private KeyedLoad? FindClient(ConnectionClient? connection, IPAddress? forwarded, out bool isRented)
+    {
+        isRented = false;
+        if (!HasClientLimits || connection is null)
+            return null;
+        isRented = connection.Proxies is not null;
+        return !isRented ? connection.Load : forwarded is null ? null : clients.Rent(new ClientKey(forwarded));
     }
 
     private static Limit? Hit(Load load, int most, Limit inFlight, Rate? rate, Limit perSecond, long now)

@@ -7,7 +7,7 @@ internal struct RequestPermit
     private KeyedLoad? _client;
     private readonly bool _isRented;
 
-    public RequestPermit(Load endpoint, KeyedLoad? client, bool isRented) => (_endpoint, _client, _isRented) = (endpoint, client, isRented);
+    public RequestPermit(Load? endpoint, KeyedLoad? client, bool isRented) => (_endpoint, _client, _isRented) = (endpoint, client, isRented);
 
     /// <summary>The rented load of the job that it counts for too, if any.</summary>
     public KeyedLoad? Job { private get; set; }

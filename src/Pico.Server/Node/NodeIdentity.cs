@@ -33,5 +33,5 @@ internal sealed class NodeIdentity(string configuredId, string zone, string plac
 
     /// <summary>What the node says of itself on a tunnel.</summary>
     public TunnelHello Hello() =>
-        new() { Id = Id, Name = Id, Software = Software, Zone = Zone, KnowsPolicies = true, KnowsPrivacy = true, KnowsDry = true };
+        new() { Id = Id, Name = Id, Software = Software, Zone = Zone, KnowsPolicies = true, KnowsPrivacy = true, KnowsDry = true, KnowsSessions = true };
 }

@@ -106,6 +106,9 @@ internal sealed class RequestWatch(RequestObserver observer)
         _entry.Destination = destination ?? "";
     }
 
+    /// <summary>Records that the connection is a leg of the session with <paramref name="number"/>.</summary>
+    public void IdentifySession(ulong number) => _entry?.Session = $"{number:x16}";
+
     /// <summary>Records why the client is refused.</summary>
     public void Explain(RefusalNote note)
     {

@@ -16,7 +16,8 @@ internal sealed class OpenConnections(TimeProvider time)
     /// <param name="endpointId">The endpoint that it has reached, in lower case.</param>
     /// <param name="caller">Its client.</param>
     /// <param name="readBytes">Reads, from any thread, how many bytes the client has sent and has been sent.</param>
-    public OpenConnection Add(string endpointId, in TcpCaller caller, Func<(long In, long Out)> readBytes)
+    /// <param name="session">The number of the session that it is a leg of; 0 if it is none.</param>
+    public OpenConnection Add(string endpointId, in TcpCaller caller, Func<(long In, long Out)> readBytes, ulong session = 0)
     {
         var connection = new OpenConnection(this)
         {
@@ -25,6 +26,7 @@ internal sealed class OpenConnections(TimeProvider time)
             EndpointId = endpointId,
             Caller = caller,
             ReadBytes = readBytes,
+            Session = session,
         };
         _open[connection.Number] = connection;
         return connection;
@@ -52,6 +54,9 @@ internal sealed class OpenConnection(OpenConnections list) : IDisposable
 
     /// <summary>Reads how many bytes the client has sent and has been sent.</summary>
     public required Func<(long In, long Out)> ReadBytes { get; init; }
+
+    /// <summary>The number of the session that it is a leg of; 0 if it is none.</summary>
+    public ulong Session { get; init; }
 
     /// <inheritdoc/>
     public void Dispose() => list.Remove(this);

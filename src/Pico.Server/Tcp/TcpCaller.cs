@@ -4,6 +4,7 @@ using Pico.Server.Auth;
 using Pico.Server.Limits;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Connections;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Tcp;
 
@@ -47,6 +48,9 @@ internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer
 
     /// <summary>The host and port that it has asked this node for, by SOCKS5 or HTTP CONNECT; null if it has not.</summary>
     public string? Destination { get; init; }
+
+    /// <summary>The ticket with which a forwarder asks for a leg of a session; null for all other clients.</summary>
+    public SessionTicket? Session { get; init; }
 
     /// <summary>True if it has spoken SOCKS5 at the door.</summary>
     public bool SpeaksSocks { get; init; }

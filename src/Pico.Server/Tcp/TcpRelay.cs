@@ -9,6 +9,7 @@ using Pico.Server.Observing;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Forwarded;
+using Pico.Server.Tcp.Forward;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Tunnel.Protocol;
@@ -22,6 +23,9 @@ internal readonly record struct RelayedStream(
     ConnectResult Connected, RequestPermit Permit, ProxyError Error, string Detail, EndpointUpstreams? Endpoint = null, RequestWatch? Watch = null,
     TimeSpan IdleTimeout = default, AdmittedClient Client = default, TcpCaller Caller = default)
 {
+    /// <summary>For the first leg of a session: the <see cref="SessionNote"/> that its forwarder is to keep.</summary>
+    public ReadOnlyMemory<byte> FirstToken { get; init; }
+
     /// <summary>What a client of SOCKS5 or HTTP CONNECT is told.</summary>
     public ProxyReply Reply => (Error, Connected.DestinationError) switch
     {
@@ -91,7 +95,6 @@ internal sealed partial class TcpRelay(
     public async Task RunAsync(SpliceEnd client, RelayedStream relayed, CancellationToken cancellationToken)
     {
         var (upstream, stream) = (relayed.Connected.Upstream!, relayed.Connected.Stream!);
-        var permit = relayed.Permit;
         var bytes = new SpliceBytes();
         var end = StreamError.Internal;
         using var last = relayed.Caller.Work?.LastBytes.Add(() => stream is { IsInputClosed: true, Error: StreamError.None } && !bytes.HasSecondSideEnded);
@@ -119,17 +122,22 @@ internal sealed partial class TcpRelay(
         }
         finally
         {
-            upstream.EndRequest();
-            permit.Exit();
-            _probes.Record(relayed.Endpoint!, upstream.TakesDestinations, relayed.Caller.Destination, bytes);
-            if (relayed.Watch is { } watch)
-            {
-                watch.AddIn(bytes.There);
-                watch.AddOut(bytes.Back);
-                var hasClientBroken = end != StreamError.None && bytes.HasFirstSideBroken;
-                watch.End(upstream.EndpointId, status: 0, hasClientBroken ? ProxyError.ClientGone : StreamErrors.OfEnd(end));
-            }
+            var hasClientBroken = end != StreamError.None && bytes.HasFirstSideBroken;
+            CountOut(relayed, bytes, hasClientBroken ? ProxyError.ClientGone : StreamErrors.OfEnd(end));
         }
+    }
+
+    /// <summary>Counts out and logs a connection that has ended with <paramref name="error"/>.</summary>
+    public void CountOut(RelayedStream relayed, SpliceBytes bytes, ProxyError error)
+    {
+        var (upstream, permit) = (relayed.Connected.Upstream!, relayed.Permit);
+        upstream.EndRequest();
+        permit.Exit();
+        if (relayed.Caller.Session is not { IsResume: true })
+            _probes.Record(relayed.Endpoint!, upstream.TakesDestinations, relayed.Caller.Destination, bytes);
+        relayed.Watch?.AddIn(bytes.There);
+        relayed.Watch?.AddOut(bytes.Back);
+        relayed.Watch?.End(upstream.EndpointId, status: 0, error);
     }
 
     private static string Explain(ProxyError error, string endpointId, in AdmissionFacts facts) => error switch
@@ -200,12 +208,19 @@ internal sealed partial class TcpRelay(
         watch?.BeginConnectionSpan(endpoint.EndpointId, "tcp " + endpoint.EndpointId, caller.Address);
         var destination = new Destination(endpoint, admitted.Client, AgentKeys.OfAddress(policy.Session, endpoint, caller.SureAddress));
         var client = new StreamClient(ForwardedClient.AsCaller(caller.Peer, caller.Address), caller.Destination, options.SubjectToSend(caller.Token));
+        var idleTimeout = policy.IdleTimeout ?? options.StreamIdleTimeout;
+        if (caller.Session is { } asked && new SessionNote(caller.Token, idleTimeout).Write() is { } note)
+        {
+            client = client with { Session = new() { Secret = SessionNote.Seal(asked.Secret, endpoint.EndpointId, caller, note), Room = asked.Room } };
+            admitted = admitted with { FirstToken = note };
+        }
+
         var result = await ConnectWhileWantedAsync(destination, client, caller, watch?.Context ?? default, waitOver, cancellationToken);
         endpoint.Traffic.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, status: 0, result.Error);
         if (result.IsConnected)
         {
             watch?.Connected(result.Upstream, isReused: false);
-            return admitted with { Connected = result, IdleTimeout = policy.IdleTimeout ?? options.StreamIdleTimeout };
+            return admitted with { Connected = result, IdleTimeout = idleTimeout };
         }
 
         permit.Exit();

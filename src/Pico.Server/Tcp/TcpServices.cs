@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Node;
@@ -24,6 +25,8 @@ internal static class TcpServices
         .AddSingleton<TcpRelay>()
         .AddSingleton<PortRelay>()
         .AddSingleton<ForwardAcceptor>()
+        .AddSingleton<ForwardLegs>()
+        .AddSingleton(MakeHandlers)
         .AddSingleton(static provider => provider.GetRequiredService<TcpRelay>().Connections)
         .AddSingleton<HttpEntrance>()
         .AddSingleton<IConnectionListenerFactory>(static provider => provider.GetRequiredService<HttpEntrance>().Listener)
@@ -67,5 +70,13 @@ internal static class TcpServices
     {
         var passthrough = listening.ApplicationServices.GetRequiredService<TlsPassthrough>();
         listening.Run(passthrough.OnConnectionAsync);
+    }
+
+    private static Func<TcpCaller, CancellationToken, ForwardTunnelHandler> MakeHandlers(IServiceProvider services)
+    {
+        var (relay, http) = (services.GetRequiredService<TcpRelay>(), services.GetRequiredService<HttpEntrance>());
+        var (legs, time) = (services.GetRequiredService<ForwardLegs>(), services.GetRequiredService<TimeProvider>());
+        var logger = services.GetRequiredService<ILogger<ForwardTunnelHandler>>();
+        return (caller, over) => new(relay, http, legs, time, logger, caller, over);
     }
 }

@@ -53,9 +53,24 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
         | (registration.Reach != EndpointReach.Unknown ? UpstreamTraits.Announced : 0)
         | (registration.Reach == EndpointReach.Destinations ? UpstreamTraits.TakesDestinations : 0);
 
+    /// <summary>An upstream for resumes alone, where <paramref name="tunnel"/> has not registered the endpoint. No route has it.</summary>
+    public static LocalUpstream Unregistered(TunnelRecord tunnel, string endpointId, TimeProvider time) =>
+        new(tunnel.Connection, new Registration { Id = 0, EndpointId = endpointId, Protocol = EndpointProtocol.Tcp }, time, share: tunnel.Share)
+        {
+            Record = tunnel,
+            Traits = tunnel.Token.Customer.Length > 0 ? UpstreamTraits.OfCustomer : UpstreamTraits.None,
+        };
+
     /// <inheritdoc/>
     public override ValueTask<TunnelStream> OpenAsync(StreamClient? client, ActivityContext trace, CancellationToken cancellationToken)
     {
+        if (client?.Session is { IsResume: true } ticket)
+        {
+            Tunnel.WatchForSilence();
+            var resume = new StreamOpen { EndpointId = EndpointId, Protocol = EndpointProtocol.Tcp, Destination = client.Destination };
+            return Tunnel.OpenAsync(resume with { Session = ticket with { FirstToken = default } }, cancellationToken);
+        }
+
         cap?.Check(Tunnel);
         var open = client is null ? _anonymous : _anonymous with
         {
@@ -63,6 +78,7 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
             Destination = client.Destination,
             Subject = client.Subject,
             CarriesRequests = client.CarriesRequests,
+            Session = Tunnel.Remote.KnowsSessions ? client.Session : null,
         };
         return Tunnel.OpenAsync(open, cancellationToken);
     }
@@ -73,6 +89,13 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
         Tunnel.WatchForSilence();
         var error = share?.Enter() ?? ProxyError.None;
         return error == ProxyError.None ? base.BeginRequest() : error;
+    }
+
+    /// <inheritdoc/>
+    public override void BeginResumed()
+    {
+        share?.EnterResumed();
+        base.BeginResumed();
     }
 
     /// <inheritdoc/>

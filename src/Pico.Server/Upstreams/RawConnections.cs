@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using Pico.Options;
 using Pico.Server.Node;
+using Pico.Server.Upstreams.Legs;
+using Pico.Server.Upstreams.Tunnels;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
 
@@ -104,7 +106,8 @@ internal sealed class RawConnections(TimeProvider time)
                 var turn = connection.Turn ??= elapsed + LongPause;
                 var idle = connection.Look(elapsed);
                 var (isAnswered, isLong) = (idle > TimeSpan.Zero && !connection.AwaitsAnswer, idle >= LongPause);
-                if (elapsed >= turn + (left / 2) ? isAnswered || isLong : elapsed >= turn && isAnswered && isLong)
+                var mayStillMove = connection.Leg is not null && elapsed < TunnelExpiry.TimeToReplace; // its agent may need a new tunnel first
+                if (elapsed >= turn + (left / 2) ? isAnswered || isLong : elapsed >= turn && isAnswered && isLong && !mayStillMove)
                     Close(connection, isIdle: isAnswered && isLong);
             }
         }
@@ -136,6 +139,9 @@ internal sealed class RawConnections(TimeProvider time)
 
         public bool AwaitsAnswer => bytes.AwaitsAnswer;
 
+        /// <summary>The leg of a session that it is, if any.</summary>
+        public LegJoin? Leg => (client as LegJoin.LegEnd)?.Join;
+
         /// <summary>For how long the looks have found it idle.</summary>
         public TimeSpan Look(TimeSpan now) => _idle.Look(bytes.IsWriting ? null : bytes.There + bytes.Back, now);
 
@@ -145,6 +151,12 @@ internal sealed class RawConnections(TimeProvider time)
         public void Close()
         {
             IsClosed = true;
+            if (Leg is { } leg)
+            {
+                leg.CloseForDrain();
+                return;
+            }
+
             // With this error the client still gets all that the service has sent.
             client.Abort(StreamError.ServiceReset);
             service.Abort(StreamError.Cancelled);

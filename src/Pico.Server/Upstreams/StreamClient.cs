@@ -1,4 +1,5 @@
 using System.Net;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Upstreams;
 
@@ -7,4 +8,8 @@ namespace Pico.Server.Upstreams;
 /// <param name="Destination">The host and port that it has asked for. See <see cref="UpstreamTraits.Announced"/>.</param>
 /// <param name="Subject">The subject of its token, if the agent is to log it.</param>
 /// <param name="CarriesRequests">The stream leads to a TCP endpoint, and the node sends the client's plain HTTP requests on it.</param>
-internal sealed record StreamClient(IPEndPoint? Address, string? Destination = null, string? Subject = null, bool CarriesRequests = false);
+internal sealed record StreamClient(IPEndPoint? Address, string? Destination = null, string? Subject = null, bool CarriesRequests = false)
+{
+    /// <summary>The ticket to pass on, if the stream is to be a leg of a session.</summary>
+    public SessionTicket? Session { get; init; }
+}

@@ -143,6 +143,9 @@ internal abstract class Upstream(string endpointId, EndpointProtocol protocol, T
         return ProxyError.None;
     }
 
+    /// <summary>As <see cref="BeginRequest"/>, for a session that goes on here. No limit refuses it.</summary>
+    public virtual void BeginResumed() => Interlocked.Increment(ref _outstanding);
+
     /// <summary>Counts a request out.</summary>
     public virtual void EndRequest() => Interlocked.Decrement(ref _outstanding);
 

@@ -5,6 +5,7 @@ using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Node;
 using Pico.Server.Upstreams.Access;
+using Pico.Server.Upstreams.Legs;
 using Pico.Server.Upstreams.Metrics;
 using Pico.Server.Upstreams.Policies;
 using Pico.Server.Upstreams.Tunnels;
@@ -38,6 +39,8 @@ internal static class UpstreamServices
         .AddSingleton<RegistrationKeeper>()
         .AddSingleton<OpenStreams>()
         .AddSingleton<RawConnections>()
+        .AddSingleton<CarriedLegs>()
+        .AddSingleton<ResumeConnector>()
         .AddSingleton(new ResumeTable(options.ResumeTimeout, MaxResuming) { MinTimeout = options.MinResumeTimeout })
         .AddSingleton<ResumeRouter>()
         .AddSingleton<AgentSockets>()

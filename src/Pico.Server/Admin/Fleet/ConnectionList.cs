@@ -116,6 +116,7 @@ internal sealed class ConnectionList(OpenConnections open, PeerReports peers, Cu
             Endpoint = connection.EndpointId,
             Customer = CustomerOf(connection),
             Destination = caller.Destination,
+            Session = connection.Session == 0 ? null : $"{connection.Session:x16}",
             OpenedAt = connection.OpenedAt,
             BytesIn = bytes.In,
             BytesOut = bytes.Out,

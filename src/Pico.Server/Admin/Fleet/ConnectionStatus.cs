@@ -30,6 +30,9 @@ public sealed record ConnectionStatus
     /// <summary>The host and port that the client has asked the node for, which can be any text; null if it has asked for none.</summary>
     public string? Destination { get; init; }
 
+    /// <summary>The ID of its session, which stays the same when that moves to another node; null if it is none.</summary>
+    public string? Session { get; init; }
+
     /// <summary>When it reached the endpoint.</summary>
     public required DateTimeOffset OpenedAt { get; init; }
 

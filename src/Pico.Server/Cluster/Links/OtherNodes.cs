@@ -1,4 +1,7 @@
 using System.Net;
+using Pico.Server.Cluster.Members;
+using Pico.Server.Cluster.Relaying;
+using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Tunnels;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -6,7 +9,7 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Cluster.Links;
 
 /// <summary>Finds the node of a tunnel in the cluster, and opens a stream to it.</summary>
-internal sealed class OtherNodes(ICluster cluster) : IOtherNodes
+internal sealed class OtherNodes(ICluster cluster, RouteTable routes, TimeProvider time) : IOtherNodes
 {
     /// <inheritdoc/>
     public bool IsInCluster => cluster.Gossip is not null;
@@ -23,5 +26,26 @@ internal sealed class OtherNodes(ICluster cluster) : IOtherNodes
         var peer = cluster.Others.Select(static node => node.Peer).Where(peer => peer?.Life.NodeId == nodeId).MaxBy(static peer => peer!.Life.Start);
         var open = new StreamOpen { EndpointId = LinkHandler.ResumeEndpointId, Protocol = EndpointProtocol.Tcp, ClientAddress = agent, CarriesTunnel = true };
         return peer is null ? null : await peer.Link.OpenAsync(open, cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public IEnumerable<Upstream[]> FindForResume(string endpointId, bool isAccount, bool isMove)
+    {
+        var routed = routes.TryGet(endpointId, out var endpoint) ? endpoint.Upstreams.ToArray().OfType<RemoteUpstream>().ToArray() : [];
+        var rounds =
+            from peer in cluster.Others.Select(static node => node.Peer).OfType<PeerNode>()
+            where peer.IsUsable && !(isMove && peer.IsDraining)
+            let route = Array.Find(routed, upstream => upstream.Peer == peer && Fits(upstream))
+            group route ?? Unrouted(peer) by (peer.IsDraining, HasNoRoute: route is null) into round
+            orderby round.Key
+            select round.ToArray<Upstream>();
+        foreach (var round in rounds)
+            yield return round;
+
+        bool Fits(Upstream upstream) => upstream is { Protocol: EndpointProtocol.Tcp, AgentKey: 0 } && (!isAccount || upstream.LeadsToCustomer);
+
+        // That node itself sees to it that an account reaches only a customer's agent.
+        RemoteUpstream Unrouted(PeerNode peer) =>
+            new(peer, endpointId, agentKey: 0, new(EndpointProtocol.Tcp, 1), time) { Traits = isAccount ? UpstreamTraits.OfCustomer : UpstreamTraits.None };
     }
 }

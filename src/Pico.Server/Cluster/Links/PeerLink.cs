@@ -73,6 +73,9 @@ internal sealed partial class PeerLink : ITunnelHandler
     public async ValueTask<TunnelStream> OpenAsync(StreamOpen open, CancellationToken cancellationToken)
     {
         var link = _current is { IsOpen: true } current ? current : await NextAsync().WaitAsync(cancellationToken);
+        // An older node would skip the ticket, and connect to the service a second time.
+        if (open.Session is { IsResume: true } && !link.Remote.KnowsSessions)
+            throw new StreamException(StreamError.UnknownEndpoint, $"the node {_nodeId} is too old for sessions");
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _over.Token);
         try
         {

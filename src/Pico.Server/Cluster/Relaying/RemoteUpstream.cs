@@ -85,6 +85,9 @@ internal sealed class RemoteUpstream(PeerNode peer, string endpointId, ulong age
     }
 
     /// <inheritdoc/>
+    public override void BeginResumed() => BeginRequest();
+
+    /// <inheritdoc/>
     /// <remarks>The link looks after itself; what is left out for a while here is one endpoint at that node.</remarks>
     public override bool OpenFailed(StreamError error)
     {
@@ -108,6 +111,7 @@ internal sealed class RemoteUpstream(PeerNode peer, string endpointId, ulong age
             Trace = trace,
             AgentKey = agentKey,
             OnlyOfCustomer = LeadsToCustomer,
+            Session = client?.Session,
         };
         return Peer.Link.OpenAsync(open, cancellationToken);
     }

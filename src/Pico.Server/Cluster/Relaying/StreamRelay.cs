@@ -21,7 +21,7 @@ namespace Pico.Server.Cluster.Relaying;
 /// </summary>
 internal sealed partial class StreamRelay(
     RouteTable routes, UpstreamConnector connector, RawConnections raw, OpenStreams streams, Lazy<IPeerAnswers> answers, ClusterMetrics metrics, Tracer tracer,
-    TimeProvider time, ILogger<StreamRelay> logger) : ITunnelHandler
+    LegRelay legs, TimeProvider time, ILogger<StreamRelay> logger) : ITunnelHandler
 {
     /// <summary>How many questions of other nodes are answered at once.</summary>
     public const int MaxQuestions = 16;
@@ -51,9 +51,15 @@ internal sealed partial class StreamRelay(
     {
         await using (asked)
         {
-            var span = tracer.StartRelay(open);
+            var span = open.Session is { IsResume: true } ? null : tracer.StartRelay(open);
             try
             {
+                if (open.Session is { IsResume: true })
+                {
+                    await legs.ResumeAsync(asked, open);
+                    return;
+                }
+
                 var connected = await ConnectAsync(asked, open);
                 if (!connected.IsConnected)
                 {
@@ -68,6 +74,13 @@ internal sealed partial class StreamRelay(
 
                 connected.Stream!.Traffic = metrics.Traffic;
                 Tracer.TagUpstream(span, connected.Upstream);
+                if (connected.Stream.Leg is not null)
+                {
+                    await legs.RunAsync(asked, open, connected);
+                    tracer.End(span);
+                    return;
+                }
+
                 await using (connected.Stream)
                     await JoinAsync(asked, open, connected, span);
             }
@@ -114,7 +127,7 @@ internal sealed partial class StreamRelay(
         if (endpoint.Policy.Access.Restricts && !asked.Tunnel.Remote.KnowsPolicies)
             return ValueTask.FromResult(ConnectResult.Failed(ProxyError.NoAvailableUpstreams, $"'{open.EndpointId}' has an access rule that the version of the client's node does not know."));
 
-        var client = new StreamClient(open.ClientAddress, open.Destination, open.Subject, open.CarriesRequests);
+        var client = new StreamClient(open.ClientAddress, open.Destination, open.Subject, open.CarriesRequests) { Session = open.Session };
         return connector.ConnectHereAsync(endpoint, client, asked.CancelWhenBroken(), open.AgentKey, open.OnlyOfCustomer); // 2
     }
 

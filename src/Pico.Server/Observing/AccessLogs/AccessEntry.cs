@@ -70,6 +70,9 @@ internal sealed class AccessEntry
     /// <summary>The host and port that a client of SOCKS5 or CONNECT has asked for, as it wrote them; empty for other clients.</summary>
     public string Destination { get; set; } = "";
 
+    /// <summary>The ID that the legs of one session share; empty for all else.</summary>
+    public string Session { get; set; } = "";
+
     /// <summary>The response's status; 0 where there is none.</summary>
     public int Status { get; set; }
 
@@ -136,7 +139,7 @@ internal sealed class AccessEntry
         Time = default;
         StartedAt = ConnectedAt = HeadAt = EndedAt = BytesIn = BytesOut = 0;
         Method = Target = Host = UserAgent = RequestId = TraceId = default;
-        Protocol = EndpointId = Subject = Destination = "";
+        Protocol = EndpointId = Subject = Destination = Session = "";
         Upstream = null;
         Client = null;
         Status = Tries = 0;

@@ -15,7 +15,7 @@ internal sealed class JsonAccessLine(AccessLogOptions options, string nodeId, lo
         Tries = JsonEncodedText.Encode("tries"), Upgraded = JsonEncodedText.Encode("upgraded"), Wait = JsonEncodedText.Encode("waitMs"), Head = JsonEncodedText.Encode("headMs"),
         Total = JsonEncodedText.Encode("totalMs"), BytesIn = JsonEncodedText.Encode("bytesIn"), BytesOut = JsonEncodedText.Encode("bytesOut"),
         UserAgent = JsonEncodedText.Encode("userAgent"), RequestId = JsonEncodedText.Encode("requestId"), TraceId = JsonEncodedText.Encode("traceId"),
-        Subject = JsonEncodedText.Encode("subject"), Destination = JsonEncodedText.Encode("destination");
+        Subject = JsonEncodedText.Encode("subject"), Destination = JsonEncodedText.Encode("destination"), Session = JsonEncodedText.Encode("session");
 
     private readonly Utf8JsonWriter _json = new(Stream.Null, new JsonWriterOptions { SkipValidation = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
     private readonly ArrayBufferWriter<byte> _joined = new();
@@ -33,6 +33,7 @@ internal sealed class JsonAccessLine(AccessLogOptions options, string nodeId, lo
         AddClient(entry);
         Add(Subject, entry.Subject);
         Add(Destination, entry.Destination);
+        Add(Session, entry.Session);
         Add(Method, entry.Text(entry.Method));
         Add(Host, entry.Text(entry.Host));
         Add(Path, path);

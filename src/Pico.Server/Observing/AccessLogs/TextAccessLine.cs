@@ -59,6 +59,7 @@ internal sealed class TextAccessLine(AccessLogOptions options, string nodeId, lo
 
         Add(output, " subject="u8, entry.Subject);
         Add(output, " destination="u8, entry.Destination);
+        Add(output, " session="u8, entry.Session);
         Add(output, " error="u8, entry.ErrorCode);
         Add(output, " trace="u8, entry.Text(entry.TraceId));
         Add(output, " request="u8, entry.Text(entry.RequestId));

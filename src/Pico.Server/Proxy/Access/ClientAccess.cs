@@ -30,6 +30,9 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
     /// <summary>Ends what an admitted client has open when its permission is withdrawn.</summary>
     public OpenStreams Streams => streams;
 
+    /// <inheritdoc cref="AuthGates.AsksClientsOf"/>
+    public bool AsksClientsOf(string endpointId) => gates.AsksClientsOf(endpointId);
+
     /// <summary>The facts of the port and the endpoint. The caller adds those of the client. <paramref name="port"/> is null for the proxy port.</summary>
     public AdmissionFacts FactsOf(PortOptions? port, ReadOnlySpan<char> name, EndpointUpstreams? endpoint, EndpointPolicy policy, ProxyError routingError)
     {
@@ -160,7 +163,7 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
     }
 
     /// <inheritdoc cref="TokenGate.EndWhenWithdrawn"/>
-    public void EndWhenWithdrawn(HttpContext context, VerifiedToken token) => gates.Proxy.EndWhenWithdrawn(context, token);
+    public void EndWhenWithdrawn(HttpContext context, VerifiedToken token, Action<TokenResult>? end = null) => gates.Proxy.EndWhenWithdrawn(context, token, end);
 
     private TokenResult Refused(TokenFailure failure, string reason) => gates.Proxy.Count(TokenResult.Refused(failure, reason));
 }

@@ -8,7 +8,6 @@ using Pico.Server.Node;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.General;
-using Pico.Server.Tcp.Door;
 using Pico.Server.Upstreams.Tunnels;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -22,10 +21,11 @@ namespace Pico.Server.Tcp.Forward;
 ///   GET /pico/v1/forward ─1▶ token ─2▶ upgrade to WebSocket ─3▶ HELLO ─4▶ streams: OPEN(endpoint, TCP) ─▶ service
 /// </code>
 /// The request lasts as long as the client's tunnel. When the token expires the client is told to go, and can open nothing more; what it has open lives on.
-/// When the token is revoked, the request is aborted, and with it the tunnel.
+/// When the token is revoked, the tunnel ends at once.
 /// </summary>
 internal sealed partial class ForwardAcceptor(
-    ClientAccess access, TcpRelay relay, HttpEntrance http, NodeIdentity node, NodeLifecycle lifecycle, TimeProvider time, ILoggerFactory loggers)
+    ClientAccess access, Func<TcpCaller, CancellationToken, ForwardTunnelHandler> newHandler, NodeIdentity node, NodeLifecycle lifecycle, TimeProvider time,
+    ILoggerFactory loggers)
 {
     private readonly ILogger _logger = loggers.CreateLogger<ForwardAcceptor>();
     private readonly ConcurrentDictionary<TunnelConnection, byte> _tunnels = new();
@@ -42,14 +42,14 @@ internal sealed partial class ForwardAcceptor(
             return;
         }
 
-        access.EndWhenWithdrawn(context, admitted.Token);
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        var handler = newHandler(CallerOf(context, admitted.Token), over.Token);
+        access.EndWhenWithdrawn(context, admitted.Token, withdrawal => Dismiss(context, handler, withdrawal));
         var transport = await TunnelUpgrade.AcceptAsync(context); // 2
         if (transport is null)
             return;
 
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         context.Features.Get<ConnectionWork>()?.Begin(isLong: true);
-        var handler = new ForwardTunnelHandler(relay, http, CallerOf(context, admitted.Token), loggers.CreateLogger<ForwardTunnelHandler>(), over.Token);
         var hello = node.Hello() with { TakesDestinations = true };
         try
         {
@@ -89,6 +89,15 @@ internal sealed partial class ForwardAcceptor(
             await tunnel.WhenIdleAsync(patience);
             await tunnel.CloseAsync(TunnelError.Draining, Draining);
         }));
+    }
+
+    // To a session, an aborted connection looks like a lost node, and it would wait for another.
+    private static void Dismiss(HttpContext context, ForwardTunnelHandler handler, TokenResult withdrawal)
+    {
+        if (handler.WithSessions is { } tunnel)
+            _ = tunnel.CloseAsync(TunnelError.Unauthorized, withdrawal.Reason).AsTask();
+        else
+            context.Abort();
     }
 
     private static TcpCaller CallerOf(HttpContext context, VerifiedToken token)

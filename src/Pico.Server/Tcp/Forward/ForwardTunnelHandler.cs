@@ -13,8 +13,15 @@ namespace Pico.Server.Tcp.Forward;
 /// of its services or served by <see cref="HttpEntrance"/>, if the client's token permits that. <paramref name="over"/> fires when the tunnel is.
 /// </summary>
 internal sealed partial class ForwardTunnelHandler(
-    TcpRelay relay, HttpEntrance http, TcpCaller caller, ILogger<ForwardTunnelHandler> logger, CancellationToken over) : ITunnelHandler
+    TcpRelay relay, HttpEntrance http, ForwardLegs legs, TimeProvider time, ILogger<ForwardTunnelHandler> logger, TcpCaller caller, CancellationToken over)
+    : ITunnelHandler
 {
+    private FailedResumes? _failures;
+    private volatile TunnelConnection? _withSessions;
+
+    /// <summary>The tunnel, once its client has asked for a session; else null.</summary>
+    public TunnelConnection? WithSessions => _withSessions;
+
     /// <inheritdoc/>
     public void OnOpen(TunnelStream stream, StreamOpen open) => stream.Tunnel.RunWhenCaughtUp(() => _ = ServeAsync(stream, open));
 
@@ -48,7 +55,15 @@ internal sealed partial class ForwardTunnelHandler(
                     return;
                 }
 
-                var asking = caller with { Destination = open.Destination is "" ? null : open.Destination };
+                var asking = caller with { Destination = open.Destination is "" ? null : open.Destination, Session = open.Session };
+                if (open.Session is not null)
+                    _withSessions = stream.Tunnel;
+                if (open.Session is { IsResume: true })
+                {
+                    await legs.ResumeAsync(stream, open.EndpointId, asking, LazyInitializer.EnsureInitialized(ref _failures, () => new(time)));
+                    return;
+                }
+
                 if (asking.Destination is null && http.TryAdmit(open.EndpointId, asking) is { } admitted)
                 {
                     stream.Accept();
@@ -63,6 +78,12 @@ internal sealed partial class ForwardTunnelHandler(
                 {
                     var ofDestination = relayed.Connected.DestinationError;
                     stream.Refuse(ofDestination != StreamError.None ? ofDestination : StreamErrors.Of(relayed.Error), relayed.Detail);
+                    return;
+                }
+
+                if (relayed.Connected.Stream!.Leg is not null)
+                {
+                    await legs.RunFirstAsync(stream, relayed);
                     return;
                 }
 

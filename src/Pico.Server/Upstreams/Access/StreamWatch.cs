@@ -1,3 +1,4 @@
+using Pico.Server.Auth;
 using Pico.Server.Errors;
 
 namespace Pico.Server.Upstreams.Access;
@@ -20,6 +21,9 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
 
     /// <summary>The client; null for a relayed stream, whose client only the other node knows. Set it before the watch follows anything.</summary>
     public AdmittedClient? Client { get; set; }
+
+    /// <summary>For a later leg of a session: the token that it began with. Its revocation and its cut-off hold as well.</summary>
+    public VerifiedToken? FirstToken { get; init; }
 
     /// <summary>The node for which the stream is relayed; null if the client is this node's.</summary>
     public string? RelayedFor { get; init; }
@@ -56,7 +60,8 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
 
             if (upstream is not null && Client is { } client && EndFor(streams.FindLateWithdrawal(client, upstream)) is not null)
                 return false;
-            WaitForCutOff(Client?.Token?.CutOffAt);
+            var (present, first) = (Client?.Token?.CutOffAt, FirstToken?.CutOffAt);
+            WaitForCutOff(present is null || first < present ? first : present);
             return !_isOver;
         }
     }
@@ -129,6 +134,8 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
     {
         if (Client?.Token is { } token && streams.FindWithdrawal(token) is { } withdrawal)
             return withdrawal;
+        if (FirstToken is not null && streams.FindWithdrawal(FirstToken) is { } ofFirst)
+            return ofFirst;
         if (Client is { IsAccount: true } && _upstream is { LeadsToCustomer: false })
             return Withdrawal.OtherAgent;
         var terms = _endpoint!.Terms;

@@ -24,6 +24,7 @@ internal sealed class ServerMetrics
     private readonly Counter<long> _streamsRefused;
     private readonly Counter<long> _ejections;
     private readonly Counter<long> _recoveries;
+    private readonly Counter<long> _resumes;
     private long _inFlight;
     private long _retries;
     private long _streamsOpened;
@@ -44,6 +45,7 @@ internal sealed class ServerMetrics
         meter.CreateObservableGauge("pico.endpoint.upstreams", MeasureUpstreams, "{upstream}", "Upstreams of endpoints requested on this node.");
         meter.CreateObservableCounter("pico.streams.opened", () => Volatile.Read(ref _streamsOpened), "{stream}", "Streams opened to services.");
         _streamsRefused = meter.CreateCounter<long>("pico.streams.refused", "{stream}", "Failed attempts to open a stream.");
+        _resumes = meter.CreateCounter<long>("pico.session.resumes", "{attempt}", "Attempts of forward clients to go on with a session at this node.");
         _ejections = meter.CreateCounter<long>("pico.upstream.ejections", "{upstream}", "Upstreams temporarily ejected after failed opens.");
         _recoveries = meter.CreateCounter<long>("pico.upstream.recoveries", "{upstream}", "Ejected upstreams that recovered.");
     }
@@ -72,6 +74,9 @@ internal sealed class ServerMetrics
 
     /// <summary>A client's connection to a TCP endpoint has its stream, or was refused it.</summary>
     public void TcpConnected(string endpointId, ProxyError error) => _endpoints.Of(endpointId).Connection(error);
+
+    /// <summary>A forwarder's try to go on with a session is answered.</summary>
+    public void Resumed(ResumeOutcome outcome) => _resumes.Add(1, MetricLabel.Of("result", outcome));
 
     /// <summary>Where streams to the services of an endpoint count their bytes.</summary>
     public StreamTraffic TrafficOf(string endpointId) => _endpoints.Of(endpointId).Traffic;

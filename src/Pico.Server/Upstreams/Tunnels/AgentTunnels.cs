@@ -7,6 +7,7 @@ namespace Pico.Server.Upstreams.Tunnels;
 internal sealed class AgentTunnels
 {
     private readonly ConcurrentDictionary<TunnelRecord, byte> _tunnels = new();
+    private readonly ConcurrentDictionary<string, TunnelRecord[]> _byAgent = new(StringComparer.Ordinal); // written under _ending
     private int _count;
     private long _opened;
     private readonly Lock _ending = new(); // a tunnel leaves and its bytes stay at one moment
@@ -46,12 +47,17 @@ internal sealed class AgentTunnels
         }
     }
 
+    /// <summary>The tunnels whose HELLO has <paramref name="agentId"/>, the newest first. An agent chooses its own ID.</summary>
+    public IReadOnlyList<TunnelRecord> OfAgent(string agentId) => _byAgent.GetValueOrDefault(agentId, []);
+
     /// <summary>Adds a tunnel.</summary>
     public void Add(TunnelRecord tunnel)
     {
         tunnel.Number = Interlocked.Increment(ref _opened);
         if (_tunnels.TryAdd(tunnel, 0))
             Interlocked.Increment(ref _count);
+        lock (_ending)
+            _byAgent[tunnel.Connection.Remote.Id] = [tunnel, .. OfAgent(tunnel.Connection.Remote.Id)];
         Added?.Invoke(tunnel);
     }
 
@@ -65,6 +71,11 @@ internal sealed class AgentTunnels
 
             Interlocked.Decrement(ref _count);
             _ended = _ended.With(tunnel.Connection);
+            var agentId = tunnel.Connection.Remote.Id;
+            if (OfAgent(agentId).Where(other => other != tunnel).ToArray() is [_, ..] others)
+                _byAgent[agentId] = others;
+            else
+                _byAgent.TryRemove(agentId, out _);
         }
 
         Removed?.Invoke(tunnel);

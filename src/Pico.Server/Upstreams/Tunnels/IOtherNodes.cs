@@ -19,4 +19,10 @@ internal interface IOtherNodes
     /// Opens a stream for an agent that resumes a tunnel of <paramref name="nodeId"/>. Null if no such node is up. Throws <see cref="StreamException"/>.
     /// </summary>
     ValueTask<TunnelStream?> OpenResumeAsync(string nodeId, IPEndPoint? agent, CancellationToken cancellationToken);
+
+    /// <summary>The nodes to ask for the agent of a session, in rounds: those with a route to the endpoint, the others, and those that drain.</summary>
+    /// <param name="endpointId">The session's endpoint, in lower case.</param>
+    /// <param name="isAccount">The client is a ServiceAccount.</param>
+    /// <param name="isMove">The session still has a leg, so no draining node will do.</param>
+    IEnumerable<Upstream[]> FindForResume(string endpointId, bool isAccount, bool isMove);
 }

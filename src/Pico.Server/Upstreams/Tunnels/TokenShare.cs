@@ -36,6 +36,9 @@ internal sealed class TokenShare
         return ProxyError.RateLimited;
     }
 
+    /// <summary>Counts in a session that goes on through this tunnel, whatever the limits say.</summary>
+    public void EnterResumed() => _load.TryEnter(most: 0);
+
     /// <summary>Counts a request out.</summary>
     public void Exit() => _load.Exit();
 }

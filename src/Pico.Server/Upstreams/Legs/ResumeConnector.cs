@@ -1,0 +1,139 @@
+using Pico.Server.Auth.Ownership;
+using Pico.Server.Errors;
+using Pico.Server.Node;
+using Pico.Server.Upstreams.Access;
+using Pico.Server.Upstreams.Tunnels;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Server.Upstreams.Legs;
+
+/// <summary>The stream on which an agent has gone on with a session, or the code to refuse the resume with.</summary>
+/// <param name="Connected">The stream and its upstream. The caller owes what it owes for any <see cref="ConnectResult"/>.</param>
+/// <param name="Refusal"><see cref="StreamError.None"/> if there is a stream.</param>
+internal readonly record struct ResumeResult(ConnectResult Connected, StreamError Refusal)
+{
+    /// <summary>No way leads to the agent just now. That is also all that a stranger learns.</summary>
+    public static ResumeResult NoAgent => Refused(StreamError.UnknownEndpoint);
+
+    /// <summary>The result for <paramref name="refusal"/>.</summary>
+    public static ResumeResult Refused(StreamError refusal) => new(ConnectResult.Failed(ProxyError.NoAvailableUpstreams, ""), refusal);
+}
+
+/// <summary>
+/// Gets a stream to the one agent that has a session. That needs no route or registration, which an open connection outlives.
+/// <code>
+///   the agent's tunnels here, the newest first ─▶ nodes with a route ─▶ other nodes ─▶ draining nodes
+/// </code>
+/// A round begins when the one before has failed or has had its <see cref="HeadStart"/>, and the agent's first answer counts. It takes a try only once, so
+/// asking in several ways is safe. Nobody is ejected and no restart is awaited, since the forwarder tries again.
+/// </summary>
+internal sealed class ResumeConnector(AgentTunnels tunnels, EndpointOwnership ownership, OpenStreams streams, NodeLifecycle lifecycle, TimeProvider time)
+{
+    private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Only for a forwarder that does not give its try up.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    /// <summary>Asks the agent of the ticket in <paramref name="client"/>. Never throws. The caller still has to judge the stream.</summary>
+    /// <param name="endpointId">The session's endpoint, in lower case.</param>
+    /// <param name="client">What the OPEN says.</param>
+    /// <param name="admitted">The client, as rules judge it.</param>
+    /// <param name="others">The nodes to ask as well; null for a resume that another node has relayed.</param>
+    /// <param name="cancellationToken">The try is given up.</param>
+    public async Task<ResumeResult> ConnectAsync(
+        string endpointId, StreamClient client, AdmittedClient admitted, IOtherNodes? others, CancellationToken cancellationToken)
+    {
+        var ticket = client.Session!;
+        if (ticket.IsMove && lifecycle.IsDraining)
+            return ResumeResult.Refused(StreamError.Draining);
+
+        var here = FindHere(ticket.Agent, endpointId).Select(static upstream => (Upstream[])[upstream]);
+        var elsewhere = others?.FindForResume(endpointId, admitted.IsAccount, ticket.IsMove) ?? [];
+        var result = await AskAsync(lifecycle.IsDraining ? elsewhere.Concat(here) : here.Concat(elsewhere), client, cancellationToken);
+        result.Connected.Upstream?.BeginResumed();
+        return result.Refusal == StreamError.UnknownSession && IsStranger(admitted, endpointId) ? ResumeResult.NoAgent : result;
+    }
+
+    private static async Task<ResumeResult?> OpenAsync(Upstream upstream, StreamClient client, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var stream = await upstream.OpenAsync(client, trace: default, cancellationToken);
+            if (stream.Leg is not null)
+                return new(ConnectResult.Opened(upstream, stream), StreamError.None);
+            stream.Abort(StreamError.ProtocolError); // a plain ACCEPT is another connection, which must get no byte of this one
+            await stream.DisposeAsync();
+            return null;
+        }
+        catch (StreamException refusal) when (IsVerdict(refusal.Error))
+        {
+            return ResumeResult.Refused(refusal.Error);
+        }
+        catch (Exception exception) when (exception is StreamException or OperationCanceledException)
+        {
+            return null;
+        }
+    }
+
+    private static bool IsVerdict(StreamError error) =>
+        error is StreamError.UnknownSession or StreamError.SessionBehind or StreamError.AccessWithdrawn or StreamError.CustomerSuspended;
+
+    /// <summary>The first answer of an agent. Null when all <paramref name="opens"/> have failed, or when <paramref name="enough"/> completes.</summary>
+    private static async Task<ResumeResult?> NextAnswerAsync(List<Task<ResumeResult?>> opens, Task? enough)
+    {
+        while (opens.Count > 0)
+        {
+            var next = Task.WhenAny(opens);
+            if (enough is not null && await Task.WhenAny(next, enough) == enough)
+                return null;
+            var ended = await next;
+            opens.Remove(ended);
+            if (await ended is { } answer)
+                return answer;
+        }
+
+        return null;
+    }
+
+    private static async Task DiscardAsync(Task<ResumeResult?> open)
+    {
+        if (await open is { Connected.Stream: { } stream })
+            await stream.DisposeAsync();
+    }
+
+    private async Task<ResumeResult> AskAsync(IEnumerable<Upstream[]> rounds, StreamClient client, CancellationToken cancellationToken)
+    {
+        using var timeout = new CancellationTokenSource(Patience, time);
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        var opens = new List<Task<ResumeResult?>>();
+        try
+        {
+            foreach (var round in rounds)
+            {
+                opens.AddRange(round.Select(upstream => OpenAsync(upstream, client, over.Token)));
+                if (await NextAnswerAsync(opens, Task.Delay(HeadStart, time, over.Token)) is { } answer)
+                    return answer;
+            }
+
+            return await NextAnswerAsync(opens, enough: null) ?? ResumeResult.NoAgent;
+        }
+        finally
+        {
+            await over.CancelAsync();
+            foreach (var open in opens)
+                _ = DiscardAsync(open);
+        }
+    }
+
+    private IEnumerable<Upstream> FindHere(string agentId, string endpointId) =>
+        from tunnel in tunnels.OfAgent(agentId)
+        where tunnel.Connection is { IsOpen: true, IsSilent: false, Remote.KnowsSessions: true }
+        where ownership.Judge(tunnel.Token, endpointId, EndpointProtocol.Tcp) is null
+        select tunnel.Upstreams.Select(static pair => pair.Value).FirstOrDefault(upstream => upstream.EndpointId == endpointId)
+            ?? LocalUpstream.Unregistered(tunnel, endpointId, time);
+
+    private bool IsStranger(AdmittedClient client, string endpointId) =>
+        streams.TermsOf(endpointId) is var terms
+        && (terms.IsClosed || client.FindRefusal(endpointId, terms.Rule, isPrivate: terms.Entry is { IsPublic: false }) != AccessRefusal.None);
+}
