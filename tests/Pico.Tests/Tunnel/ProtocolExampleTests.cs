@@ -16,7 +16,7 @@ public sealed class ProtocolExampleTests
         expected = [.. expected, .. Frame(FrameType.Register, 1, payload[..register])];
 
         var document = File.ReadAllText(Path.Combine(Repository.Root, "docs", "protocol.md"));
-        var written = document[document.IndexOf("## 8. An example", StringComparison.Ordinal)..]
+        var written = document[document.IndexOf("## 9. An example", StringComparison.Ordinal)..]
             .Split('\n')
             .Where(line => line.StartsWith("    ", StringComparison.Ordinal))
             .SelectMany(line => line[4..Math.Min(line.Length, 44)].Split(' ', StringSplitOptions.RemoveEmptyEntries))
