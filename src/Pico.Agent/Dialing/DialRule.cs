@@ -39,6 +39,7 @@ internal enum Setback
 /// The one rule for the pause before a dial, of an agent's slots and resumes, and of <c>forward</c>. It has no clock, lock or log.
 /// A bound doubles with each setback in a row. The pause is a random share of it, so that a fleet's dials spread.
 /// </summary>
+/// <remarks>The agent cannot tell a request from an HTTP connection that a node keeps for the next one, so such a connection makes it hurry too.</remarks>
 /// <param name="MinDelay">The configured least bound.</param>
 /// <param name="MaxDelay">The configured bound on the pauses after a failure. A rejected credential and a misplaced tunnel wait longer.</param>
 internal sealed record DialRule(TimeSpan MinDelay, TimeSpan MaxDelay)

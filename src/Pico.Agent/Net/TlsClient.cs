@@ -11,6 +11,10 @@ using Pico.Tunnel.Tls;
 namespace Pico.Agent.Net;
 
 /// <summary>The client's side of TLS. All files are read when they are needed, so that they may be replaced at any time.</summary>
+/// <remarks>
+/// A dial that reaches the same node again resumes the TLS session, which saves the node a signature. On Linux, that needs a host name, and not an IP
+/// address.
+/// </remarks>
 internal static class TlsClient
 {
     private static readonly ParsedFiles<Authorities> Parsed = new();

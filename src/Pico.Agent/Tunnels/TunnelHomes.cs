@@ -4,6 +4,7 @@ namespace Pico.Agent.Tunnels;
 /// Gives each tunnel of an agent a home among the configured servers, in the order of their list. So an agent with the URLs of two clusters serves both.
 /// Servers beyond the number of tunnels are spares. A server is named by its place in the list. Any thread.
 /// </summary>
+/// <remarks>A tunnel whose home is dead uses the other servers, and goes home within 75 s after it is back.</remarks>
 /// <param name="servers">How many servers are configured.</param>
 /// <param name="tunnels">How many tunnels the agent keeps.</param>
 internal sealed class TunnelHomes(int servers, int tunnels)

@@ -18,6 +18,10 @@ namespace Pico.Server.Cluster;
 ///     └─ the port cannot be had: alone for good
 /// </code>
 /// </summary>
+/// <remarks>
+/// Without <c>cluster.join</c>, a restarted node can be ready before it knows the routes: if it has no key, or if it was down for over a minute, so that
+/// nobody calls it any more. If the first node that knocks has another key, both serve alone, and both are ready.
+/// </remarks>
 internal sealed partial class FirstNode(
     ClusterOptions options, GossipKeys keys, JoinGuard guard, NodeLifecycle lifecycle, Lazy<(ClusterNode Node, ITunnelPlacement Placement)> cluster, TimeProvider time, ILogger<FirstNode> logger) : ICluster, ITunnelPlacement
 {

@@ -6,20 +6,25 @@ using Pico.Benchmarks.Verbs;
 namespace Pico.Benchmarks.Reports;
 
 /// <summary>
-/// The figures in <c>docs/benchmarks.md</c>. Each benchmark's stand between <c>&lt;!-- NAME --&gt;</c> and <c>&lt;!-- /NAME --&gt;</c>.
-/// People write the rest of the page.
+/// The figures in <c>docs/benchmarks.md</c> and in the benchmarks' README. Each benchmark's stand between <c>&lt;!-- NAME --&gt;</c> and
+/// <c>&lt;!-- /NAME --&gt;</c>, on one of the two pages. People write the rest.
 /// </summary>
 internal static class PageSections
 {
-    /// <summary>Replaces a section with <paramref name="content"/>, and notes the command, the day and the machine below it.</summary>
+    private static readonly string[] Pages = ["docs/benchmarks.md", "tests/Pico.Benchmarks/README.md"];
+
+    /// <summary>Replaces a section with <paramref name="content"/>, and notes the command, the version, the day and the machine below it.</summary>
     public static void Write(Workspace workspace, string name, string content, ParseResult parsed, TimeProvider time)
     {
-        var path = Path.Combine(workspace.Root, "docs", "benchmarks.md");
+        var path = Pages.Select(file => Path.Combine(workspace.Root, file))
+            .FirstOrDefault(file => File.ReadAllText(file).Contains($"<!-- {name} -->", StringComparison.Ordinal))
+            ?? throw new BenchmarkException($"Neither {string.Join(" nor ", Pages)} has the line <!-- {name} -->.");
         var page = File.ReadAllText(path);
         var (start, end) = (page.IndexOf($"<!-- {name} -->", StringComparison.Ordinal), page.IndexOf($"<!-- /{name} -->", StringComparison.Ordinal));
-        if (start < 0 || end < start)
+        if (end < start)
             throw new BenchmarkException($"{path} has no section between <!-- {name} --> and <!-- /{name} -->.");
-        var source = $"`{Command(parsed)}`, {time.GetUtcNow().ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)}, {Processor()}.";
+        var version = typeof(PageSections).Assembly.GetName().Version?.ToString(3);
+        var source = $"`{Command(parsed)}`, Pico {version}, {time.GetUtcNow().ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)}, {Processor()}.";
         File.WriteAllText(path, $"{page[..start]}<!-- {name} -->\n{content.Trim()}\n\n{source}\n{page[end..]}");
         Console.WriteLine($"wrote {name} in {path}");
     }

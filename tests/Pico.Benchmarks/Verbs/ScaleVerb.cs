@@ -13,7 +13,7 @@ internal static class ScaleVerb
     private static readonly Option<string[]> Only = CommonOptions.Names("--only", "Parts", ScalePart.All.SelectMany(part => part.Cases.Prepend(part.Name)));
     private static readonly Option<bool> Quick = new("--quick") { Description = "Small numbers, to see that it works." };
     private static readonly Option<int?> Agents = new("--agents") { Description = "How many agents the parts `return` and `fleet` have." };
-    private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write the parts' sections of docs/benchmarks.md, as a run without options does." };
+    private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write the parts' sections of the benchmarks' pages, as a run without options does." };
 
     public static Command Create()
     {

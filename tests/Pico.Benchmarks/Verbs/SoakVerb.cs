@@ -16,7 +16,7 @@ internal static class SoakVerb
     private static readonly string[] Columns = ["what", "at the start", "in the last tenth", "at most", ""];
 
     private static readonly Option<int> Minutes = new("--minutes") { Description = "How long it runs; 2 at least.", DefaultValueFactory = _ => 60 };
-    private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write its section of docs/benchmarks.md." };
+    private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write its section of the benchmarks' README." };
 
     public static Command Create()
     {

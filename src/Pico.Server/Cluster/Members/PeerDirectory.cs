@@ -7,6 +7,7 @@ using Pico.Server.Node;
 namespace Pico.Server.Cluster.Members;
 
 /// <summary>The other nodes that are up. Changed by the gossip's thread, read by anyone.</summary>
+/// <remarks>A new node is <c>starting</c> here until its certificate has arrived by gossip.</remarks>
 internal sealed class PeerDirectory(NodeIdentity node, LifeRegistry lives)
 {
     private readonly ConcurrentDictionary<NodeLife, PeerNode> _peers = new();

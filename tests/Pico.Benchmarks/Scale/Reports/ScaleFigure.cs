@@ -46,7 +46,7 @@ internal sealed record ScaleFigure(string What, string Value, string Goal = "")
 /// <param name="Figures">Its table.</param>
 internal sealed record ScaleResult(string Ran, IReadOnlyList<ScaleFigure> Figures)
 {
-    /// <summary>Its few figures for <c>docs/benchmarks.md</c>, in Markdown; null if the page has no section for it.</summary>
+    /// <summary>Its few figures for the pages of benchmarks, in Markdown; null if they have no section for it.</summary>
     public string? Summary { get; init; }
 
     /// <summary>A result whose summary is its table without the goals, and a <paramref name="note"/> below it.</summary>

@@ -4,6 +4,7 @@ namespace Pico.Server.Proxy.General.H2c;
 /// The HTTP/2 client of one upstream. It is closed when the upstream and its last request have left it: .NET fails a request whose client is closed
 /// before the head is sent.
 /// </summary>
+/// <remarks>The client stays with its upstream. So a request tries one upstream at a time, and gives each the full connect time-out.</remarks>
 internal sealed class H2cClient(HttpMessageInvoker invoker, TimeProvider time)
 {
     private int _users = 1; // the upstream, until it is withdrawn
