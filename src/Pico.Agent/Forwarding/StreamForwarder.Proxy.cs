@@ -60,7 +60,8 @@ internal sealed partial class StreamForwarder
         return await PumpAsync(stream, endpoint, service, delivered: null, entry); // (5)
     }
 
-    private async Task<(ServiceConnection? Service, Outcome Failure)> ConnectToTargetAsync(TunnelStream stream, Endpoint endpoint, string target, StreamLease lease)
+    private async Task<(ServiceConnection? Service, Outcome Failure)> ConnectToTargetAsync(
+        TunnelStream stream, Endpoint endpoint, string target, StreamLease lease)
     {
         var destination = Destination.Parse(target);
         var (service, failure) = destination is not null

@@ -49,7 +49,8 @@ internal abstract class TcpServiceConnection : ServiceConnection
 
     protected RelayedSocket Relayed { get; }
 
-    public sealed override SocketWatch StartWatch(SocketWatcher watcher, Action<Exception> onBroken) => Relayed.Watch = new SocketWatch(watcher, Socket, onBroken);
+    public sealed override SocketWatch StartWatch(SocketWatcher watcher, Action<Exception> onBroken) =>
+        Relayed.Watch = new SocketWatch(watcher, Socket, onBroken);
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     public sealed override async ValueTask SendAsync(ReadOnlySequence<byte> data)

@@ -79,7 +79,9 @@ public sealed class RelayedSocket(Socket socket)
         _isFinished = true;
     }
 
-    /// <summary>As <see cref="Finish"/>, where a transport may still be sending what was written to it. Ends when the socket is closed, at the latest.</summary>
+    /// <summary>
+    /// As <see cref="Finish"/>, where a transport may still be sending what was written to it. Ends when the socket is closed, at the latest.
+    /// </summary>
     public async Task FinishAfterSendsAsync()
     {
         try

@@ -83,7 +83,9 @@ public sealed class SocketBudget(long total, long growth, Action<int> onReset, T
         Record(bytes);
     }
 
-    /// <summary>Lets a receive buffer grow towards <paramref name="wanted"/>, but to no more than one of so many <paramref name="parts"/> of what is free.</summary>
+    /// <summary>
+    /// Lets a receive buffer grow towards <paramref name="wanted"/>, but to no more than one of so many <paramref name="parts"/> of what is free.
+    /// </summary>
     internal void Grow(SocketShare share, int wanted, int parts) // 1
     {
         lock (_lock)

@@ -102,7 +102,9 @@ public sealed class SocketShare : IDisposable
     /// <summary>The kernel has taken them.</summary>
     public void EndSend() => _isSending = false;
 
-    /// <summary>The reader has received <paramref name="bytes"/>. If it takes half of the buffer within two round trips, the buffer holds the sender back.</summary>
+    /// <summary>
+    /// The reader has received <paramref name="bytes"/>. If it takes half of the buffer within two round trips, the buffer holds the sender back.
+    /// </summary>
     public void RecordReceived(int bytes)
     {
         var now = _budget.Time.GetTimestamp();

@@ -43,7 +43,9 @@ public sealed class WaitingClient : IAsyncDisposable
     /// <summary>Fires when the client has left.</summary>
     public CancellationToken Token { get; }
 
-    /// <summary>True if it has left. Ask also after a wait that succeeded: the watch has taken the reset, and the next read would show an orderly end.</summary>
+    /// <summary>
+    /// True if it has left. Ask also after a wait that succeeded: the watch has taken the reset, and the next read would show an orderly end.
+    /// </summary>
     public bool HasLeft { get; private set; }
 
     /// <summary>A <see cref="ClientPeek"/> at <paramref name="input"/>.</summary>
