@@ -7,6 +7,10 @@ namespace Pico.Server.Hosting;
 /// What <see cref="ServerOptions.SessionGracePeriod"/> adds to a <see cref="Drain"/>. A client's connection ends at this node and cannot move. So the node,
 /// which has left service by now, stays while a session is in use. It closes those that are idle, since a pool would keep them for ever.
 /// </summary>
+/// <remarks>
+/// Pico does not know the protocol inside a TCP connection. One on which the client sent the last bytes counts as waiting for an answer, however long it is
+/// silent. So even one connection holds a node for minutes. The horizontal autoscaler does not count a node that lingers.
+/// </remarks>
 internal sealed partial class Linger(Sessions sessions, NodeLifecycle lifecycle, ServerOptions options, TimeProvider time, ILogger<Linger> logger)
 {
     /// <summary>A session that carries nothing for this long, and waits for no answer, is taken for a pool's.</summary>

@@ -4,6 +4,10 @@ namespace Pico.Server.Node;
 /// When a node's drain must be over: after the time that its options give, or shortly before its pod's deadline if that is earlier.
 /// The node may hear of that deadline before or during the drain, and the deadline may be moved closer. Any thread.
 /// </summary>
+/// <remarks>
+/// Kubernetes counts a shorter grace period from the pod's first deletion, so a node that has lingered for longer ends at once. The node hears of the
+/// deadline by watching its pod, which needs <c>cluster.kubernetes</c>.
+/// </remarks>
 internal sealed class DrainDeadline(TimeProvider time) : IDisposable
 {
     /// <summary>The kubelet kills the process at the pod's deadline. The node needs this long to leave the cluster and to log what it has cut.</summary>

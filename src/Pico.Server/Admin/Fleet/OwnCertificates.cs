@@ -10,6 +10,7 @@ using Pico.Server.Upstreams.Restarts;
 namespace Pico.Server.Admin.Fleet;
 
 /// <summary>When the certificates end that clients and agents get on their way to this node. Any thread.</summary>
+/// <remarks>The nodes can miss a renewal. So the alerts take the end of such a certificate for certain only if many tunnels have gone too.</remarks>
 internal sealed class OwnCertificates(TimeProvider time)
 {
     /// <summary>In an agent's upgrade: when the certificate that it saw ends, in Unix seconds.</summary>

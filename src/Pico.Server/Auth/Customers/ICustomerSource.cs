@@ -3,6 +3,7 @@ using Pico.Options.Customers;
 namespace Pico.Server.Auth.Customers;
 
 /// <summary>Hands the customers' records to a server from outside, as Kubernetes does.</summary>
+/// <remarks>A node keeps no copy of the records over a restart, since an old copy could admit what was withdrawn since.</remarks>
 public interface ICustomerSource
 {
     /// <summary>Follows the records until <paramref name="stop"/>. Troubles never end it: the last list then stays in force.</summary>
