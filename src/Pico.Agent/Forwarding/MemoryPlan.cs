@@ -10,6 +10,7 @@ namespace Pico.Agent.Forwarding;
 /// The parts are fixed, because credit that was granted cannot be taken back when more streams come.
 /// The kernel's buffers count against the same limit. They share <see cref="Sockets"/> with what the streams really hold.
 /// </summary>
+/// <remarks>Without a memory limit, an agent counts no streams, and refuses new ones only while it uses two thirds of the machine's memory.</remarks>
 /// <param name="Heap">The bytes that the heap may have.</param>
 /// <param name="IsLimited">True if that is a limit of this process, and not the machine's memory.</param>
 internal sealed record MemoryPlan(long Heap, bool IsLimited)

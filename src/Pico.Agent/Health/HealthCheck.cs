@@ -15,6 +15,7 @@ namespace Pico.Agent.Health;
 internal sealed record HealthFailure(string Text, TlsFault? Tls = null);
 
 /// <summary>One check of a service: a connect, or a <c>GET</c> if a path is given. Only 2xx is good: a dead service may still redirect.</summary>
+/// <remarks>Some services, such as nginx, refuse a client certificate only when they get a request. Only a check with a path notices that.</remarks>
 internal static class HealthCheck
 {
     // "HTTP/1.1 200"

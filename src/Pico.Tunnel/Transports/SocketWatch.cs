@@ -9,6 +9,11 @@ namespace Pico.Tunnel.Transports;
 /// The owner reports its writes and these waits. The kernel is asked only for a while after them, so an idle connection costs nothing.
 /// Where the kernel does not tell, the watch never fires.
 /// </summary>
+/// <remarks>
+/// A client's reset reaches a service that does not read within 10 s, and a service's reset such a client within 40 s. So a client that pauses can lose the
+/// last bytes before the reset. Behind <c>forward</c> or another node, such a reset can take ten minutes. If the host of a peer that has stopped reading
+/// dies, that shows within seven minutes.
+/// </remarks>
 /// <param name="watcher">Polls it.</param>
 /// <param name="socket">The connection.</param>
 /// <param name="onBroken">Has to end the connection and its stream. Called at most once, on the thread pool, with the cause.</param>

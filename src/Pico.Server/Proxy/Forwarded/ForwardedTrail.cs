@@ -14,6 +14,7 @@ namespace Pico.Server.Proxy.Forwarded;
 ///                         If it sent only one of the families (X-Forwarded-*, Forwarded) the other is not begun: it would name the proxy as the client.
 /// </code>
 /// </summary>
+/// <remarks>Pico adds no <c>Via</c>, because that changes how services behave: nginx, for example, stops compressing.</remarks>
 internal sealed class ForwardedTrail(ForwardedHop hop)
 {
     private static readonly SearchValues<byte> TokenChars =

@@ -12,6 +12,7 @@ namespace Pico.Server.Proxy.Rewriting;
 ///   address  the client's address is hashed to an agent
 /// </code>
 /// </summary>
+/// <remarks>A session survives the replacement of all nodes. In return, a client can choose among the agents that it has used before.</remarks>
 internal sealed class ClientSession(SessionRule rule, EndpointUpstreams endpoint, IPAddress? client)
 {
     private const char Mark = '~';

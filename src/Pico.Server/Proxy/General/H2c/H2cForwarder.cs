@@ -21,6 +21,11 @@ namespace Pico.Server.Proxy.General.H2c;
 ///        └──── another ───────────────────────────┘          (or the service refused the request)
 /// </code>
 /// </summary>
+/// <remarks>
+/// Limits of .NET's client, which no option lifts: a malformed response, or a head over 1 MiB, closes the connection, and its unanswered requests get 502.
+/// Bytes above 0x7F in a target arrive percent-encoded, and an HTTP/1.1 client must encode them itself. A long call keeps its connection when that is
+/// replaced, so many long calls can hold one each.
+/// </remarks>
 internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients, UpstreamConnector connector, ServerMetrics metrics, ProxyOptions options, TimeProvider time)
 {
     /// <summary>Only HTTP/2 knows it; the connection goes through the tunnel whatever stands here.</summary>
