@@ -17,6 +17,9 @@ internal static class ForwardSidecar
     // Each probe makes the container runtime start a process, which costs more than all else that an idle sidecar does.
     private const int LivenessPeriodSeconds = 90;
 
+    // The ports close when the hook ends. So only the kubelet is to cut it short, at the end of the pod's grace period.
+    private const string LongestDrain = "7d";
+
     private static readonly string[] OwnSettings = ["agent-port", "run-as-user", "cpu-request", "cpu-limit", "memory-request", "memory-limit"];
 
     /// <summary>The annotations that count in a pod without an agent. Each other one gets a message in <paramref name="problems"/>.</summary>
@@ -63,7 +66,7 @@ internal static class ForwardSidecar
         }
 
         // The kubelet starts plain containers in their order, each after the hook of the one before.
-        sidecar.Lifecycle = new() { PostStart = new() { Exec = Command("probe") }, PreStop = new() { Exec = Command("drain") } };
+        sidecar.Lifecycle = new() { PostStart = new() { Exec = Command("probe") }, PreStop = new() { Exec = Command("drain", "--timeout", LongestDrain) } };
         patch.AddItem(["spec", "containers"], sidecar, index: 0);
 
         V1ExecAction Command(params string[] words) => new() { Command = [SidecarContainer.Program, .. words, "--bind-addr", address] };

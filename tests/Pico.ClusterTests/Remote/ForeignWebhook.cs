@@ -20,7 +20,8 @@ internal sealed class ForeignWebhook(AccountScene scene) : IAsyncDisposable
         var authority = await CertificateAuthority.MakeAsync(folder, "authority");
         var files = await authority.IssueAsync($"webhook.{place}.svc");
         var (certificate, key) = (await File.ReadAllTextAsync(files.Certificate), await File.ReadAllTextAsync(files.Key));
-        await scene.StartPodAsync("webhook", annotations: "", account: "webhook", script: $"CERTIFICATE='{certificate}' KEY='{key}' exec node /peers/webhook.js");
+        var script = $"CERTIFICATE='{certificate}' KEY='{key}' exec node /peers/webhook.js";
+        await scene.StartPodAsync("webhook", annotations: "", account: "webhook", script);
         await scene.Kubectl.RunAsync("label", "pod/webhook", "app=webhook", "--namespace", place);
         await scene.Kubectl.RunAsync("expose", "pod/webhook", "--port=443", "--target-port=8443", "--namespace", place);
         var bundle = Convert.ToBase64String(await File.ReadAllBytesAsync(authority.File));

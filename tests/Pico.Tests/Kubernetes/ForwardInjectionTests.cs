@@ -97,7 +97,8 @@ public sealed class ForwardInjectionTests
 
         Assert.Equal(["pico-forward", "app", "pico-agent"], pod.Spec.Containers.Select(c => c.Name));
         var hooks = pod.Spec.Containers[0].Lifecycle;
-        Assert.Equal(("probe", "drain"), (hooks.PostStart.Exec.Command[1], hooks.PreStop.Exec.Command[1]));
+        Assert.Equal("probe", hooks.PostStart.Exec.Command[1]);
+        Assert.Equal(["drain", "--timeout", "7d"], hooks.PreStop.Exec.Command.Skip(1).Take(3));
         Assert.NotNull(pod.Spec.Containers[1].Lifecycle.PreStop.HttpGet);
         Assert.Equal("app", pod.GetAnnotation("kubectl.kubernetes.io/default-container"));
     }

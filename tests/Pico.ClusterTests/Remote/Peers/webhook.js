@@ -14,6 +14,7 @@ require('node:https').createServer({ cert: process.env.CERTIFICATE, key: process
   const { apiVersion, kind, request: { uid, object: pod } } = await json(request);
   const isAfter = request.url.startsWith('/after');
   const patch = isAfter === (pod.metadata.name === 'before') ? [] : change(pod, isAfter);
+  const answer = { uid, allowed: true, patchType: 'JSONPatch', patch: Buffer.from(JSON.stringify(patch)).toString('base64') };
   response.setHeader('content-type', 'application/json');
-  response.end(JSON.stringify({ apiVersion, kind, response: { uid, allowed: true, patchType: 'JSONPatch', patch: Buffer.from(JSON.stringify(patch)).toString('base64') } }));
+  response.end(JSON.stringify({ apiVersion, kind, response: answer }));
 }).listen(8443);
