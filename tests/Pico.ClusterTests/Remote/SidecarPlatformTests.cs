@@ -11,8 +11,9 @@ public sealed class SidecarPlatformTests(PicoRelease pico)
     private const int Grace = 3 * 60 * 60;
     private const string Query = "psql -h localhost -U postgres -Atc 'select 42'";
 
-    // It works on after SIGTERM, but does not hold up the namespace for hours if the test fails.
-    private const string Serve = "exec node -e 'require(`http`).createServer((_, response) => response.end()).listen(9090); "
+    // It works on after SIGTERM until it is asked for /end, but does not hold up the namespace for hours if the test fails.
+    private const string Serve = "exec node -e 'require(`http`).createServer((request, response) => "
+        + "request.url === `/end` ? process.exit() : response.end()).listen(9090); "
         + "process.on(`SIGTERM`, () => { console.log(`finishing`); setTimeout(process.exit, 120000) })'";
 
     [Fact]
@@ -27,9 +28,8 @@ public sealed class SidecarPlatformTests(PicoRelease pico)
 
         await jobs.ApplyAsync("{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 9090}]}}");
         await jobs.ApplyAsync(Manifests.ServiceEndpoint("web", jobs.Endpoint("service"), "web", "9090") + "\n  replicas: 1");
-        await Task.WhenAll(
-            scene.StartPodAsync("before", Annotations("before"), script: Serve),
-            scene.StartPodAsync("after", Annotations("after"), script: Serve, graceSeconds: Grace));
+        await scene.StartPodAsync("before", Annotations("before"), script: Serve);
+        await scene.StartPodAsync("after", Annotations("after"), script: Serve, graceSeconds: Grace);
         await kubectl.RunAsync("label", "pod/before", "app=web", "--namespace", jobs.Name);
 
         foreach (var name in (string[])["before", "after", "service"])
@@ -47,7 +47,7 @@ public sealed class SidecarPlatformTests(PicoRelease pico)
         Assert.Equal("42", (await scene.TryAsync("after", Query)).Succeeded().Text.Trim());
         // The kubelet has renewed the token while more than a fifth of it was left.
         Assert.InRange(TokenSeconds((await kubectl.FindAsync(jobs.Name, "pod/after"))!) / 5, Grace, 2 * Grace);
-        await kubectl.RunAsync("delete", "pod/after", "--namespace", jobs.Name, "--now", "--wait=false");
+        await scene.TryAsync("after", "curl --noproxy '*' http://localhost:9090/end");
 
         var events = await kubectl.ListAsync(jobs.Name, "events --field-selector type=Warning");
         Assert.Empty(events.Where(e => (string?)e["involvedObject"]!["kind"] == "Deployment").Select(e => $"{e["message"]}"));
