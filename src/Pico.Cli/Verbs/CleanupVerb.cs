@@ -14,8 +14,9 @@ internal static class CleanupVerb
             Name = "cleanup",
             Summary = "Delete the objects that the Kubernetes controller created.",
             Details =
-                "Deletes the controller's Deployments, ServiceAccounts, ConfigMaps, Secrets and Lease. These have the label "
-                + "app.kubernetes.io/managed-by=pico-controller. Other releases' objects and all PicoEndpoints stay. "
+                "Deletes the controller's Deployments, ServiceAccounts, ConfigMaps, Secrets and Lease, "
+                + "and the Services and NetworkPolicies of customers and remote endpoints. These have the label "
+                + "app.kubernetes.io/managed-by=pico-controller. Other releases' objects and all PicoEndpoints and PicoCustomers stay. "
                 + "Stop the controller first, or name its Deployment; otherwise it creates them again. helm uninstall runs this command.",
             Examples =
             [

@@ -19,7 +19,8 @@ internal static class ProxyDefinitions
     public static OptionSet<ProxyOptions> All { get; } = new OptionSet<ProxyOptions>()
         .Add(
             "proxy.bind-addr", OptionTypes.Address, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Where clients connect: HTTP/1.1, HTTP/2, WebSocket, gRPC, and pico forward. With proxy.auth also SOCKS5 and CONNECT.")
+            "Where clients connect: HTTP/1.1, HTTP/2, WebSocket, gRPC, and pico forward. With proxy.auth also SOCKS5 and CONNECT; "
+            + "ServiceAccounts need only proxy.client-audience for CONNECT.")
         .Add(
             "proxy.ports", OptionTypes.Map<PortOptions>("endpoint=address,…", PortSpecs.Rule, PortSpecs.Parse, PortSpecs.Format), o => o.Ports, (o, v) => o.Ports = v,
             "Ports that each lead to one TCP or HTTP endpoint. Settings: tls, alpn, proxy-protocol, tokens, open, protocol.")
