@@ -50,6 +50,7 @@ build-quick:
 	@$(DOTNET_BUILD) tests/Quick.slnf --configuration $(CONFIGURATION)
 
 ## lock: writes the lock files again, after a change of a package, a project reference, the runtime or Pico's version
+# Only CI and releases obey these files, and no other build changes them.
 lock:
 	@dotnet restore --force-evaluate --verbosity quiet -p:RestorePackagesWithLockFile=true -p:RestoreLockedMode=false
 
@@ -123,6 +124,7 @@ lint: tools-lint
 	@PATH=$$PATH:artifacts/tools/actionlint/bin actionlint
 
 ## publish: what is shipped, into artifacts/publish/agent and artifacts/publish/server; one native file each
+# For arm64 on x64, first run `sudo release/tools`, and then add RID=linux-arm64.
 publish: publish-agent publish-server
 
 publish-agent:
