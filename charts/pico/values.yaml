@@ -13,7 +13,8 @@ commonAnnotations: {}
 # always: for tools that only render but understand Helm's hooks, such as Argo CD.
 hooks: auto
 # -- PreferDualStack or RequireDualStack gives the Services, those of your customers too, an IPv4 and an IPv6 address. SingleStack takes the second one back.
-# Empty: Kubernetes gives a new Service one address.
+# Empty: Kubernetes gives a new Service one address, and those that exist keep their policy.
+# If the cluster refuses the policy, each resource says AdmissionRefused, and its Service stays as it is.
 ipFamilyPolicy: ""
 
 # -- false leaves runAsUser, runAsGroup and fsGroup to the platform, as OpenShift requires.
@@ -49,13 +50,14 @@ server:
   # -- How many servers. Not used while the autoscaler is on.
   replicas: 3
   # -- Options of `pico server` (docs/configuration.md), by level: {proxy: {base-domain: example.com}}. What the chart sets itself is merged over them.
+  # If an option opens another port, create a Service for it yourself.
   config: {}
   log:
     level: info
     format: json
   # -- How long requests and streams in flight may take to finish when a server stops.
   gracePeriod: 60s
-  # -- How long an old server lingers for TCP connections, WebSockets and downloads that are in use, such as 10m; at most 24h. A roll is no slower for it, but
+  # -- How long an old server lingers for TCP connections, WebSockets and downloads that are in use, such as 5m; at most 24h. A roll is no slower for it, but
   # the drain of a node waits for the pod, and clouds limit that (docs/rolls.md). Empty: sessions end within the grace period.
   sessionGracePeriod: ""
   # -- How long a stopping server still accepts connections, until load balancers have noticed; up to three times as long while clients still come. Part of the grace period.
@@ -150,6 +152,7 @@ server:
   affinity: {}
   nodeSelector: {}
   # -- A server keeps nothing, so one on a node that Kubernetes holds to be dead is replaced after half a minute instead of five.
+  # That also moves a replacement that Kubernetes has scheduled on the dead node.
   tolerations:
     - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
     - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
@@ -241,7 +244,7 @@ controller:
   # Remote endpoints and customers need the release's own namespace in the list.
   watchNamespaces: []
   # -- Annotate running pods, so that their agents follow the application's readiness, and take a changed configuration within seconds. It needs to patch pods.
-  # With false, agents register whether the application is ready or not, and a change takes about a minute.
+  # With false, agents register whether the application is ready or not, and a change takes up to two minutes.
   refreshPods: true
   # -- What endpoints' URLs look like in a PicoEndpoint's status, such as https://{endpoint}.example.com. Default: none is shown.
   urlTemplate: ""
@@ -299,6 +302,7 @@ injector:
   timeoutSeconds: 5
   # -- What happens to a pod that asks for a sidecar while no controller answers. Ignore: it starts without one, and gets an Event later.
   # Fail: it is refused, and its workload tries again. Pods that ask for none, and Pico's own, are never refused. Fail needs Kubernetes 1.28.
+  # With helm template, pass your cluster's --kube-version.
   # It also refuses the pods of a second release, unless namespaceSelector or controller.watchNamespaces leaves their namespaces out.
   failurePolicy: Ignore
   # -- Annotations of the MutatingWebhookConfiguration alone (ci/aks-values.yaml).

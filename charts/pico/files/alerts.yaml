@@ -316,7 +316,7 @@ groups:
           summary: 'No controller leads'
           description: 'Changes to PicoEndpoints have no effect. Traffic continues.'
           cause: 'No controller can write the Lease.'
-          remedy: 'Read the controller''s log. Check the API server and the [permissions](chart.md#permissions).'
+          remedy: 'Read the controller''s log. Check the API server and the [permissions](permissions.md).'
           runbook_url: 'runbook.md#picocontrollernoleader'
       - alert: PicoReconcilesFail
         expr: >-

@@ -12,6 +12,9 @@ namespace Pico.Kubernetes.Checking;
 /// Asks agents at their own port whether they are registered and reach their services, and keeps the answers in <see cref="ClusterView.Reports"/>.
 /// A pod's readiness cannot tell this: an agent stays ready, so that it never takes its application out of service.
 /// </summary>
+/// <remarks>
+/// Once a TCP service has been reached, it is tried again only when a client fails or the pods change, because MySQL blocks hosts that keep probing it.
+/// </remarks>
 internal sealed partial class AgentChecker(ClusterView view, TimeProvider time, ILogger logger) : IDisposable
 {
     private const int AtOnce = 32;

@@ -13,6 +13,11 @@ namespace Pico.Kubernetes.Discovery;
 /// Maps endpoint IDs to the namespaces that claim them through PicoEndpoints, for authorization. As in the controller, the oldest valid claim wins.
 /// Keeps the last known state while the API server is unavailable. Thread-safe.
 /// </summary>
+/// <remarks>
+/// A server that does not trust this cluster's ServiceAccounts follows only remote endpoints. If it may not list those, it stops waiting after 30 s, and
+/// then neither protects their IDs nor opens their ports. An invalid resource with <c>access</c> closes its ID, unless an older resource or another
+/// namespace owns that.
+/// </remarks>
 public sealed partial class EndpointClaims
 {
     private const string Everywhere = "*";

@@ -7,6 +7,10 @@ namespace Pico.Kubernetes.Injecting;
 /// Chooses an agent's requests and limits so that its pod still passes admission, and a Guaranteed pod stays Guaranteed. The agent is never left out:
 /// a pod without room for it is refused, so that a rollout waits and the working pods stay.
 /// </summary>
+/// <remarks>
+/// If every container has a CPU limit, the agent gets the largest. In a Guaranteed pod or under a quota on <c>limits.cpu</c>, it gets 250m at most. An
+/// annotated limit comes before both. In a Guaranteed pod, even annotated requests rise to the limits.
+/// </remarks>
 internal static class AgentResources
 {
     private const decimal Mebibyte = 1024 * 1024;

@@ -7,6 +7,9 @@ namespace Pico.Kubernetes.Injecting;
 /// Recognises the proxies of Istio and Linkerd. They take the connections that enter a pod, also those of the kubelet. A proxy may refuse these,
 /// and one that is a plain container does not run yet while the agent starts.
 /// </summary>
+/// <remarks>
+/// In a mesh, an agent has no probes if its image has another tag than the servers', or comes from an annotation: it may lack the command for them.
+/// </remarks>
 internal static class ServiceMesh
 {
     private static readonly (string Container, string SkippedPorts)[] Proxies =

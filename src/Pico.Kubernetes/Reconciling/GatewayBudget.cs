@@ -8,6 +8,9 @@ namespace Pico.Kubernetes.Reconciling;
 /// <summary>
 /// The PodDisruptionBudget of an agent Deployment: a drain evicts one agent at a time. The Deployment owns it, so Kubernetes deletes both together.
 /// </summary>
+/// <remarks>
+/// Budgets are not watched, so it can take ten minutes until this one gives way to a new budget of the user's.
+/// </remarks>
 internal sealed partial class GatewayBudget(KubeClient client, ILogger logger)
 {
     /// <summary>Applies it, unless a budget of the user's has its name or selects the agents. Kubernetes evicts no pod that two budgets select.</summary>

@@ -9,6 +9,9 @@ namespace Pico.Kubernetes.Reconciling;
 /// since it gives each resource a new UID, and drops the owner references or keeps the old ones. Without a living owner, an object needs the release's
 /// label and the exact name that it would be given. So another release's objects and users' copies are never left over.
 /// </summary>
+/// <remarks>
+/// A copy that was made before version 0.4.0 looks like a restored object, so its owner must remove the labels <c>pico.dev/*</c> from it.
+/// </remarks>
 /// <param name="release">The own release.</param>
 /// <param name="endpoints">The PicoEndpoints of the objects' namespace.</param>
 internal sealed class LeftoverRules(string release, IEnumerable<PicoEndpoint> endpoints)

@@ -6,6 +6,9 @@ using Pico.Kubernetes.Resources.Client;
 namespace Pico.Kubernetes.Reconciling;
 
 /// <summary>Writes the controller's annotations on pods with a sidecar. A changed annotation makes the kubelet refresh the pod's volumes at once.</summary>
+/// <remarks>
+/// A new agent that gets no verdict within 30 s registers anyway. A copy by <c>kubectl debug</c> gets requests only if it keeps the pod's labels.
+/// </remarks>
 internal sealed partial class PodAnnotator(KubeClient client, ClusterView view, ILogger logger)
 {
     /// <summary>

@@ -10,6 +10,10 @@ namespace Pico.Server.Auth;
 /// (2) Each other spelling whose meaning is plain narrows that, and causes a warning. Serializers change the case of names, and people copy
 /// <c>pico.endpoints</c> from a manual as one name. (3) What looks like a restriction, and is none, causes a warning too.
 /// </summary>
+/// <remarks>
+/// Other spellings are: another letter case, a name with _ or -, <c>pico.endpoints</c> as one name, the container <c>piko</c>, and <c>endpoint</c>. They
+/// never satisfy <c>require-endpoints</c>.
+/// </remarks>
 internal static class ClaimReader
 {
     /// <summary>9999-12-31T23:59:59Z, the last second that there is a date for.</summary>

@@ -4,7 +4,7 @@ using Pico.Tests;
 
 namespace Pico.ClusterTests.Charts;
 
-/// <summary>What each ServiceAccount may do is what docs/chart.md says, verb by verb.</summary>
+/// <summary>What each ServiceAccount may do is what docs/permissions.md says, verb by verb.</summary>
 public sealed partial class PermissionTests
 {
     // The pull secret in the docs and in ci/tls-values.yaml. It is not copied by default.
@@ -93,7 +93,7 @@ public sealed partial class PermissionTests
     {
         var documented = new Dictionary<string, List<Permission>>(StringComparer.Ordinal);
         List<Permission>? table = null;
-        foreach (var line in File.ReadLines(Path.Combine(Repository.Root, "docs", "chart.md")))
+        foreach (var line in File.ReadLines(Path.Combine(Repository.Root, "docs", "permissions.md")))
         {
             if (line.StartsWith('#'))
                 table = Account().Match(line) is { Success: true } account ? documented[account.Groups[1].Value] = [] : null;
@@ -108,12 +108,12 @@ public sealed partial class PermissionTests
     private static IEnumerable<Permission> ReadRow(string line)
     {
         var row = Row().Match(line);
-        Assert.True(row.Success, $"docs/chart.md: this row is not as the others: {line}");
+        Assert.True(row.Success, $"docs/permissions.md: this row is not as the others: {line}");
         return row.Groups["verbs"].Value.Split(", ").Select(verb =>
             new Permission(row.Groups["where"].Value, row.Groups["group"].Value, row.Groups["resource"].Value, row.Groups["name"].Value, verb));
     }
 
-    [GeneratedRegex("^### `(.+)`$")]
+    [GeneratedRegex("^## `(.+)`$")]
     private static partial Regex Account();
 
     [GeneratedRegex(@"^\| (?<where>watched|own|cluster) \| `(?<resource>[a-z0-9/]+)`( \((?<group>[a-z0-9.]+|URL)\))?( named `(?<name>[a-z-]+)`)? \| (?<verbs>[a-z]+(, [a-z]+)*) \| .+ \|$")]
