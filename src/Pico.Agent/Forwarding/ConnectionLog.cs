@@ -13,6 +13,9 @@ namespace Pico.Agent.Forwarding;
 /// It drops no line, since a flood of connections could then hide one. While too many lines wait, the agent takes no connection.
 /// The log is whole, or it says that it is not: <see cref="Problem"/> while the agent runs, and <see cref="Unwritten"/> at its end.
 /// </summary>
+/// <remarks>
+/// A connection that is refused because too many lines wait gets no line. An agent that stops with unwritten lines exits with 1.
+/// </remarks>
 internal sealed partial class ConnectionLog : IAsyncDisposable
 {
     /// <summary>With so many lines waiting, no connection begins. Those that are open still add their lines.</summary>

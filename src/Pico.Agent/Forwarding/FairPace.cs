@@ -22,6 +22,10 @@ internal class PacedFlow
 /// (2) Of those that wait, the flow goes first that will have had the least with its piece (self-clocked fair queueing).
 /// (3) A flow that was quiet has a lead of one piece, so a keystroke overtakes all transfers.
 /// </summary>
+/// <remarks>
+/// The headers count, so about 95 % of the rate is data. Calls to an HTTP/2 service share one flow, and so can wait behind each other. A new stream can bring
+/// up to 16 KiB before the pace slows it. The agent's own messages are not paced, so a low rate does not break the tunnel.
+/// </remarks>
 /// <typeparam name="T">The flows.</typeparam>
 /// <param name="bitsPerSecond">The rate on the line, with the headers of the packets.</param>
 internal sealed class FairPace<T>(long bitsPerSecond)

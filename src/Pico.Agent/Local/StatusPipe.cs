@@ -8,6 +8,9 @@ using Pico.Options;
 namespace Pico.Agent.Local;
 
 /// <summary>What the status socket is on Windows: a named pipe for the agent's own account and for administrators. Server 2016 has no Unix sockets.</summary>
+/// <remarks>
+/// While the agent is stopped, another user can take the name. The agent then does not start, and <c>status</c> shows what that user answers.
+/// </remarks>
 [SupportedOSPlatform("windows")]
 internal sealed class StatusPipe : IDisposable
 {

@@ -8,6 +8,10 @@ namespace Pico.Agent.Net;
 /// Windows's TLS runs in another process, and cannot use a key that is only in this one's memory. So a client's key goes into the account's
 /// key store: once for each certificate, and not at each connect. It is deleted from there when the process ends.
 /// </summary>
+/// <remarks>
+/// A process that is killed leaves its copy behind. Windows may also add the file's intermediate certificates to its store "Intermediate Certification
+/// Authorities". That gives them no trust, and <c>uninstall</c> leaves them there.
+/// </remarks>
 [SupportedOSPlatform("windows")]
 internal static class SchannelKeys
 {

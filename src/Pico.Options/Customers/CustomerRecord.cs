@@ -4,6 +4,9 @@ using Pico.Options.Endpoints;
 namespace Pico.Options.Customers;
 
 /// <summary>One customer, as a PicoCustomer or a document of the customers file describes it. <see cref="CustomerRules"/> reads it.</summary>
+/// <remarks>
+/// A customer that tries to register another's ID gets the same answer as for an unknown ID, so it learns nothing of other customers.
+/// </remarks>
 /// <param name="Name">The customer, a DNS label in lower case.</param>
 /// <param name="Credentials">The secrets that admit its agents.</param>
 /// <param name="Endpoints">What its agents may register.</param>

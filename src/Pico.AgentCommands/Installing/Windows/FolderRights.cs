@@ -5,6 +5,9 @@ using System.Security.Principal;
 namespace Pico.AgentCommands.Installing.Windows;
 
 /// <summary>Sets and reads the access control lists. By default every user can read below <c>%ProgramData%</c>, and make files there.</summary>
+/// <remarks>
+/// In Git Bash and Cygwin, new files belong to the administrator's own account, so they are refused. So is a moved file, which keeps its earlier rights.
+/// </remarks>
 [SupportedOSPlatform("windows")]
 internal sealed class FolderRights(string service) : IFolderRights
 {

@@ -12,6 +12,12 @@ namespace Pico.AgentCommands.Installing.Windows;
 /// What Windows's service manager starts: <c>pico-agent.exe service NAME</c>. It runs the verb <c>agent</c> with the installed file.
 /// A stop takes the place of SIGTERM, and log files that of the journal.
 /// </summary>
+/// <remarks>
+/// The service reads neither proxy variables nor <c>PICO_</c> variables. Windows has no SIGHUP: the agent notices a changed endpoints file by itself, and
+/// other changes need a new <c>install</c>.
+/// On Windows the agent keeps no reserve of sockets, does not give pooled memory back, and lacks Linux's shortcuts for socket events. It cannot keep its send
+/// queue short, and <c>status</c> has no figures of the line. A refused connect takes 2 s there, even on loopback.
+/// </remarks>
 [SupportedOSPlatform("windows")]
 public sealed class ServiceHost : IDisposable
 {

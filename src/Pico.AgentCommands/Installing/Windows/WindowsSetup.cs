@@ -6,6 +6,10 @@ using Pico.Options.Files;
 namespace Pico.AgentCommands.Installing.Windows;
 
 /// <summary>The service of one agent on Windows. Nothing is written into its folder before the folder's rights have been read back.</summary>
+/// <remarks>
+/// If the installed program uninstalls itself, that one file stays until the next boot. Windows may keep a profile for the virtual account.
+/// A service that is already stopping takes no control. So <c>stop</c> kills it, and its open connections get no line in the log.
+/// </remarks>
 /// <param name="agent">The agent.</param>
 /// <param name="rights">What protects its folder.</param>
 /// <param name="program">The file that becomes its program.</param>

@@ -7,6 +7,12 @@ namespace Pico.Server.Proxy.Access;
 /// Says that HTTP requests have passed the door or <c>forward</c>. They go to this endpoint whatever they name, and each is judged by this token.
 /// It is a feature of a connection that leads to an HTTP endpoint, or of one plain request with a login.
 /// </summary>
+/// <remarks>
+/// The endpoint's settings and limits hold for each request, and a job's limits count the requests, not their connections. The request's <c>Authorization</c>
+/// goes to the service unchanged. Inside CONNECT, SOCKS5 and <c>forward</c>, no <c>X-Forwarded-…</c> header is believed.
+/// The client asks for <c>http://</c> also if the agent uses TLS, so such a service's redirects are changed to match.
+/// When the token expires, running requests finish, later ones get 401, and the connection closes. A token with a cut-off gets no clock skew.
+/// </remarks>
 /// <param name="EndpointId">The endpoint, in lower case.</param>
 /// <param name="Token">The client's token, which names the endpoint in full.</param>
 /// <param name="Destination">For a plain request, the host and port of its URL. Only such a request can go to a TCP endpoint.</param>

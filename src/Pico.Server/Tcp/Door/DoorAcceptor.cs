@@ -22,6 +22,13 @@ namespace Pico.Server.Tcp.Door;
 /// A connection belongs to the endpoint of its login for its whole life. What the client sends later is parsed only for an HTTP endpoint
 /// (<see cref="HttpEntrance"/>).
 /// </summary>
+/// <remarks>
+/// Login and request must arrive within <c>proxy.request-head-timeout</c>. Refusals are logged once in 10 s, and each one at the level debug. In the access
+/// log, a refused login has no endpoint, and a subject only if the token's signature is good.
+/// A destination that refuses the connection gives SOCKS5's reply 5. One without a route or an answer gives reply 4, and so does a failed resolver if a rule
+/// of <c>allow</c> names the destination without <c>*</c>. The own port of a proxy endpoint gives the same answers about destinations and limits, but resets
+/// or refuses a client for which it has no agent, or which <c>access</c> does not admit.
+/// </remarks>
 internal sealed partial class DoorAcceptor(
     TcpRelay relay, HttpEntrance http, ClientAccess access, ProxyOptions options, NodeLifecycle lifecycle, TimeProvider time,
     ILogger<DoorAcceptor> logger) : IDoor

@@ -20,6 +20,11 @@ namespace Pico.Server.Upstreams.Access;
 /// </code>
 /// Each stream is judged as its admission would be now, so a change that only widens ends nothing. A change costs what its endpoint has open.
 /// </summary>
+/// <remarks>
+/// Which node must have read a change: the tunnel's node for a deleted record, a withdrawn secret, a removed entry, or an entry that loses <c>public</c>; the
+/// client's node for a revoked account; either node for a suspension, a removed client, or a narrower <c>access</c>. A new client is admitted once both have
+/// read it. A PicoEndpoint that becomes invalid ends nothing.
+/// </remarks>
 internal sealed partial class OpenStreams
 {
     private readonly ConcurrentDictionary<string, WatchedEndpoint> _endpoints = new(StringComparer.OrdinalIgnoreCase);
