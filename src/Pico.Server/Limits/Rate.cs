@@ -8,6 +8,7 @@ namespace Pico.Server.Limits;
 ///        now           paidUntil   each take moves it on by 1/rate; refused when it is a second ahead
 /// </code>
 /// A party at rest (paidUntil ≤ now) is like one that was never seen, so forgetting it loses nothing.
+/// The limiters of .NET would take a lock, or allocate memory for each request.
 /// </summary>
 internal sealed class Rate
 {

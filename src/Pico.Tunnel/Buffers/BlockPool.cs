@@ -12,6 +12,7 @@ namespace Pico.Tunnel.Buffers;
 ///     └──── _cold (addresses without memory)
 /// </code>
 /// </summary>
+/// <remarks>Kestrel's blocks are so small that they would need many more receive calls.</remarks>
 public sealed class BlockPool : MemoryPool<byte>
 {
     private readonly Lock _lock = new();

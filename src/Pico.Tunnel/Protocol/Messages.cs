@@ -138,6 +138,7 @@ public sealed record StreamOpen
     public ulong AgentKey { get; init; }
 
     /// <summary>On peer links: the stream may go only to an agent that has logged in with a customer's secret.</summary>
+    /// <remarks>The opener's routes may be late, and must not lead a ServiceAccount to another agent.</remarks>
     public bool OnlyOfCustomer { get; init; }
 
     /// <summary>The host, a colon and the port that the client has asked a node for; null if it has asked for none. The host can be any text.</summary>

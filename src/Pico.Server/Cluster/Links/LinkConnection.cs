@@ -7,7 +7,7 @@ using Pico.Tunnel.Tls;
 
 namespace Pico.Server.Cluster.Links;
 
-/// <summary>The TCP connection under a peer link.</summary>
+/// <summary>The TCP connection under a peer link. It is a plain socket, because with Kestrel every byte would pass two more pipes.</summary>
 internal static class LinkConnection
 {
     /// <summary>Connects to <paramref name="address"/>.</summary>

@@ -9,6 +9,7 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Cluster.Relaying;
 
 /// <summary>What another node has of one endpoint, or of one of its agents: a stream is opened there, over the peer link, and joined there with one to the service.</summary>
+/// <remarks>A node has one for each route of the others, so it stays one small object until a request first uses it.</remarks>
 internal sealed class RemoteUpstream(PeerNode peer, string endpointId, ulong agentKey, RouteValue route, TimeProvider time) : Upstream(endpointId, route.Protocol, time)
 {
     private int _weight = route.Count;
