@@ -302,8 +302,8 @@ injector:
   timeoutSeconds: 5
   # -- What happens to a pod that asks for a sidecar while no controller answers. Ignore: it starts without one, and gets an Event later.
   # Fail: it is refused, and its workload tries again. Pods that ask for none, and Pico's own, are never refused. Fail needs Kubernetes 1.28.
-  # With helm template, pass your cluster's --kube-version.
   # It also refuses the pods of a second release, unless namespaceSelector or controller.watchNamespaces leaves their namespaces out.
+  # For Fail with helm template, pass your cluster's --kube-version.
   failurePolicy: Ignore
   # -- Annotations of the MutatingWebhookConfiguration alone (ci/aks-values.yaml).
   annotations: {}

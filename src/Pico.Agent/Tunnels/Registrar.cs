@@ -15,6 +15,7 @@ namespace Pico.Agent.Tunnels;
 internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable table, TimeProvider time, ILogger logger)
 {
     // A refusal can be brief, as when a PicoEndpoint and its pod are created together, or permanent.
+    // Each pause gets up to half as much again by chance, so a refused endpoint is tried at least every 45 s.
     private static readonly TimeSpan FirstRetry = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LastRetry = TimeSpan.FromSeconds(30);
 

@@ -13,6 +13,7 @@ namespace Pico.Kubernetes.Customers;
 /// <summary>
 /// Keeps a remote PicoEndpoint for each entry of a record that has a port. It changes only those with the customer's label.
 /// The record owns its PicoEndpoints, so Kubernetes deletes them with it, also if no controller runs.
+/// If a restore lacks the record, they and their Services stay, and reach nobody until the record is restored too.
 /// </summary>
 internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
 {

@@ -28,6 +28,7 @@ public sealed partial class EndpointClaims
     // A RoleBinding can come a moment late, and an API server that has just started may refuse everybody.
     private static readonly TimeSpan WaitForPermission = TimeSpan.FromSeconds(30);
 
+    // A resource's access still applies for this long after it is deleted, or its ID changes.
     // Agents serve until the kubelet has brought them the change: two minutes at most. An old one knows no rule of its own.
     private static readonly TimeSpan AccessOutlivesClaim = TimeSpan.FromMinutes(3);
 

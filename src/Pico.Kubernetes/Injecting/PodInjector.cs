@@ -182,6 +182,7 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
         settings.Options.ContainsKey("grace-period") ? TerminationSeconds(pod) : GraceSeconds(pod, settings);
 
     // A drain that holds back the application's SIGTERM uses up the application's time, so it gets a quarter of that at most.
+    // Any other drain ends 5 s before the pod's grace period does.
     private static long GraceSeconds(V1PodSpec pod, SidecarSettings settings)
     {
         double termination = TerminationSeconds(pod);

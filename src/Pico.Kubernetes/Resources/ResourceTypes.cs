@@ -3,7 +3,7 @@ using Pico.Kubernetes.Customers;
 
 namespace Pico.Kubernetes.Resources;
 
-/// <summary>Every kind that Pico reads or writes; docs/chart.md says which permission each needs.</summary>
+/// <summary>Every kind that Pico reads or writes; docs/permissions.md says which permission each needs.</summary>
 internal static class ResourceTypes
 {
     public static readonly ResourceType<PicoEndpoint> PicoEndpoints = new("pico.dev", "v1alpha1", "picoendpoints", "PicoEndpoint");

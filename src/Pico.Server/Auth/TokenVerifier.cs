@@ -9,6 +9,7 @@ namespace Pico.Server.Auth;
 
 /// <summary>
 /// Verifies tokens: signature by a key that fits the token's algorithm and key ID, times, issuer, audience, and the form of the claim <c>pico</c>.
+/// A token with the algorithm <c>none</c> is refused, and a key that a token carries itself is ignored.
 /// </summary>
 /// <param name="options">What is asked of a token.</param>
 /// <param name="keys">The keys that verify its signature.</param>
