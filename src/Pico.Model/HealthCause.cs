@@ -1,6 +1,10 @@
 namespace Pico.Model;
 
 /// <summary>Why something is not well. Every reader of the status puts this closed list into its own words.</summary>
+/// <remarks>
+/// A PicoCustomer's reason is the cause's name, with these exceptions. <c>StillConnected</c> is <c>Suspended</c>, <c>Registering</c> is <c>Pending</c>, and
+/// <c>InvalidRecord</c> is <c>Invalid</c>. <c>RecordChanged</c>, <c>Departed</c> and <c>NeverSeen</c> are <c>NotConnected</c>. <c>RequestsFail</c> has none.
+/// </remarks>
 public enum HealthCause
 {
     /// <summary>Nothing is wrong.</summary>

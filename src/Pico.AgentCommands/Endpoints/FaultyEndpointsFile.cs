@@ -6,6 +6,7 @@ namespace Pico.AgentCommands.Endpoints;
 /// What an endpoints file with a mistake means for a running agent: all that narrows access holds, so that no slip cancels a withdrawal.
 /// Nothing is added, moved or eased, since the mistake may be a limit in the wrong place. It is pure.
 /// </summary>
+/// <remarks>An entry with a mistake stays as it was. It is withdrawn if its address has changed, or if one of its limits cannot be read.</remarks>
 internal static class FaultyEndpointsFile
 {
     /// <summary>What is left of the <paramref name="served"/> endpoints under <paramref name="text"/>.</summary>

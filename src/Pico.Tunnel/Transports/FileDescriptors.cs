@@ -7,6 +7,7 @@ namespace Pico.Tunnel.Transports;
 /// Keeps a reserve of the process's file descriptors. The kernel always gives the lowest free number, so the number of a new socket tells that all below it are taken.
 /// Nothing has to be counted: a socket whose number lies in the reserve of others is closed at once. Only on Linux; elsewhere nothing is refused.
 /// </summary>
+/// <remarks>Local port numbers have no such reserve, so an agent's connections to a service can use them up.</remarks>
 public static class FileDescriptors
 {
     private const int OpenFiles = 7; // RLIMIT_NOFILE

@@ -6,6 +6,10 @@ using Pico.Server.Errors;
 namespace Pico.Server.Observing.AccessLogs;
 
 /// <summary>Entries as JSON. What is not known is left out.</summary>
+/// <remarks>
+/// <c>tries</c> appears only if the request took more than one, and <c>upgraded</c> only after an upgrade. <c>requestHeaders</c> and <c>responseHeaders</c>
+/// have the headers that the options name. The bytes leave out the bodies of Pico's own errors.
+/// </remarks>
 internal sealed class JsonAccessLine(AccessLogOptions options, string nodeId, long frequency) : AccessLine(options, nodeId, frequency)
 {
     private static readonly JsonEncodedText Time = JsonEncodedText.Encode("time"), Node = JsonEncodedText.Encode("node"), Endpoint = JsonEncodedText.Encode("endpoint"),

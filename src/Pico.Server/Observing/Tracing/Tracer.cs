@@ -14,6 +14,8 @@ namespace Pico.Server.Observing.Tracing;
 /// <remarks>
 /// Unless a sampler is named, those traces are recorded that clients record, and of the others the first of each second: a node with little to do has all of its
 /// requests in traces, and a busy one pays next to nothing for those that are not.
+/// The span <c>relay ID</c> covers the opening of a stream for another node, and <c>tcp ID</c> a TCP connection. The attribute <c>pico.upstream.reused</c>
+/// says that a request took a stream that was already open.
 /// </remarks>
 internal sealed class Tracer(NodeIdentity node, TimeProvider time, TracingOptions options) : IDisposable
 {

@@ -66,6 +66,7 @@ internal sealed partial class HttpEntrance(
         return Listener.RunAsync(connection); // 2
 
         // The kernel counts anyway, so requests pay nothing for it. A closed socket tells nothing any more.
+        // Only Linux tells, and its count includes the login and TLS.
         (long, long) Count() =>
             TcpState.TryGetAcknowledged(socket, out var sent, out _) && TcpState.CountBytes(socket) is { } all ? last = (all - sent, sent) : last;
     }
