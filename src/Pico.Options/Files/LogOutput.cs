@@ -7,6 +7,9 @@ namespace Pico.Options.Files;
 /// When it was moved away or cut off (log rotation) it is opened again. Each write looks first, since the old file may be compressed and deleted at once.
 /// SIGHUP makes it open the file again in any case. One writer.
 /// </summary>
+/// <remarks>
+/// logrotate needs no script for it: <c>create</c>, <c>compress</c> and <c>delaycompress</c> do. The last saves a line that is written during the rotation.
+/// </remarks>
 public sealed class LogOutput(string output, TimeProvider time) : IDisposable
 {
     /// <summary>What stands for standard output.</summary>
