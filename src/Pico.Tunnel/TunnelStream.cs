@@ -346,7 +346,8 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
     /// <summary>With the gate held: the credit to send to the peer, 0 for none.</summary>
     internal int UpdateReceiveWindow(WindowUse use, ReceiveBudget budget)
     {
-        var credit = _receiveWindow.Update(use, _windows, budget, Leg?.MaxWindow ?? int.MaxValue);
+        var isSlow = _receiveWindow.IsOverdue(use.Unread, Tunnel.Time);
+        var credit = _receiveWindow.Update(use with { IsSlow = isSlow }, _windows, budget, Leg?.MaxWindow ?? int.MaxValue);
         Volatile.Write(ref _granted, _granted + credit);
         return credit;
     }

@@ -19,8 +19,8 @@ public sealed class RelayedSocket(Socket socket)
     /// <summary>Two of a tunnel's largest pieces. With less, a fast transfer would wake its writer much more often.</summary>
     internal const int MaxUnsent = 256 * 1024;
 
-    /// <summary>The receive buffer for a peer that is near. It fits the usual <c>rmem_max</c>, and carries most of a gigabit.</summary>
-    internal const int NearBuffer = 384 * 1024;
+    /// <summary>The receive buffer for a peer that is near. It fits the usual <c>rmem_max</c>, and carries 500 Mbit/s or more.</summary>
+    internal const int NearBuffer = 256 * 1024;
 
     internal static readonly TimeSpan NearRoundTrip = TimeSpan.FromMilliseconds(2);
 

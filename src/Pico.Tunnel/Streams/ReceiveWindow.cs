@@ -5,7 +5,8 @@ namespace Pico.Tunnel.Streams;
 /// <param name="RoundTrip">What a round trip takes lately, queues included; 0 is not known yet.</param>
 /// <param name="PathRoundTrip">What it takes without them.</param>
 /// <param name="Unread">What the reader left.</param>
-internal readonly record struct WindowUse(long Now, long RoundTrip, long PathRoundTrip, long Unread);
+/// <param name="IsSlow">The credit is <see cref="ReceiveWindow.IsOverdue"/>.</param>
+internal readonly record struct WindowUse(long Now, long RoundTrip, long PathRoundTrip, long Unread, bool IsSlow = false);
 
 /// <summary>
 /// How much the peer may send on one stream before the reader takes it. It has no clock and no lock.
@@ -50,8 +51,9 @@ internal struct ReceiveWindow(int size)
         if (options.PacedGrant is not null)
             return credit + FollowPace(credit, elapsed, use, options, budget);
         // By half of the credit: a reader that stood still once, and has a full window before it, loses little of it.
+        // The sender then sees half of the reader's pace. For a slow reader that would last a minute, so its window shrinks gently.
         if (Size > options.ModestWindow && use.Unread > Size / 2)
-            return credit - Shrink(credit / 2, options.ModestWindow, options, budget);
+            return credit - Shrink(credit / (use.IsSlow ? 16 : 2), options.ModestWindow, options, budget);
         // A stream that has returned its credit, or began when there was little, is in use again.
         if (Size < options.InitialWindow && !budget.IsShort)
             return credit + Grow(options.InitialWindow - Size, options, budget);

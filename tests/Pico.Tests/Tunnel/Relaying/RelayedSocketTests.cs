@@ -68,7 +68,7 @@ public sealed class RelayedSocketTests
         pair.Peer.Shutdown(SocketShutdown.Send);
         await reading;
 
-        Assert.InRange(KernelBuffer.SizeOf(pair.Near)!.Value, 256 * 1024, RelayedSocket.NearBuffer);
+        Assert.InRange(KernelBuffer.SizeOf(pair.Near)!.Value, RelayedSocket.NearBuffer / 2, RelayedSocket.NearBuffer);
     }
 
     [Fact(Timeout = 60_000)]

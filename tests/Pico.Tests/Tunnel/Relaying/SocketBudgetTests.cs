@@ -25,7 +25,7 @@ public sealed class SocketBudgetTests : IDisposable
             slow.RecordReceived(4096);
         }
 
-        Assert.InRange(fast.Size, 256 * 1024, RelayedSocket.NearBuffer);
+        Assert.InRange(fast.Size, RelayedSocket.NearBuffer / 2, RelayedSocket.NearBuffer);
         Assert.Equal(slow.LeastSize, slow.Size);
     }
 
@@ -42,7 +42,7 @@ public sealed class SocketBudgetTests : IDisposable
         _clock.Advance(TimeSpan.FromSeconds(10));
         var late = ReadFast(await AddAsync(budget));
 
-        Assert.InRange(late.Size, 256 * 1024, RelayedSocket.NearBuffer);
+        Assert.InRange(late.Size, RelayedSocket.NearBuffer / 2, RelayedSocket.NearBuffer);
         Assert.NotEqual(0, pool[0].Growth); // its buffer may be full
         Assert.All(pool.Skip(1), share => Assert.Equal(0, share.Growth));
     }
