@@ -1,0 +1,75 @@
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
+
+namespace Pico.Tests.Tunnel.Sessions;
+
+/// <summary>Seeded properties of a session's log and of its wire.</summary>
+public sealed class SessionBytesTests(ITestOutputHelper output)
+{
+    [Fact]
+    public void Log_AfterAnyAppendsAndTrims_HasExactlyItsNewestBytes()
+    {
+        var (random, log, kept) = (NewRandom(), new SessionLog(), new List<byte>());
+        for (var step = 0; step < 3000; step++)
+        {
+            var bytes = new byte[random.Next(random.Next(4) == 0 ? 80_000 : 1_500)];
+            random.NextBytes(bytes);
+            log.Append(bytes);
+            kept.AddRange(bytes);
+            var dropped = random.Next(3) == 0 ? kept.Count : random.Next(kept.Count + 1);
+            log.Trim(log.Start + dropped);
+            kept.RemoveRange(0, dropped);
+            if (random.Next(10) == 0)
+            {
+                log.Shrink();
+                kept.RemoveRange(0, Math.Max(0, kept.Count - SessionLog.FreeBytes));
+                Assert.Equal(0, log.Held);
+            }
+
+            var (skipped, read) = (random.Next(kept.Count + 1), new byte[kept.Count + 1]);
+            Assert.Equal(kept[skipped..].ToArray(), read[..log.Read(log.Start + skipped, read)]);
+        }
+
+        log.Trim(long.MaxValue);
+        Assert.Equal((0, 0), (log.Length, log.Held));
+    }
+
+    [Fact]
+    public void Ticket_IsReadAsWritten_AndAnyDamageIsAProtocolViolationOrAnotherTicket()
+    {
+        var (random, buffer) = (NewRandom(), new byte[SessionCodec.MaxTicket]);
+        for (var round = 0; round < 2000; round++)
+        {
+            var note = new byte[random.Next(SessionCodec.MaxFirstToken + 1)];
+            random.NextBytes(note);
+            var ticket = new SessionTicket
+            {
+                Secret = new UInt128((ulong)random.NextInt64(), (ulong)random.NextInt64()),
+                Number = (ulong)random.NextInt64(),
+                Agent = new string('a', random.Next(MessageCodec.MaxName + 1)),
+                FirstToken = note,
+                Attempt = (uint)random.Next(3),
+                IsMove = random.Next(2) == 0,
+                Taken = random.NextInt64(),
+                From = random.NextInt64(),
+                Room = random.Next(),
+            };
+            var written = buffer[..SessionCodec.WriteTicket(buffer, ticket)];
+
+            var read = SessionCodec.ReadTicket(written);
+            Assert.Equal(note, read.FirstToken.ToArray());
+            Assert.Equal(ticket, read with { FirstToken = ticket.FirstToken });
+
+            written[random.Next(written.Length)] = (byte)random.Next(256);
+            var failure = Record.Exception(() => read = SessionCodec.ReadTicket(written.AsSpan(0, random.Next(written.Length + 1))));
+            Assert.True(failure is ProtocolViolationException || (failure is null && read is { Taken: >= 0, From: >= 0, Room: >= 0 }), failure?.ToString());
+        }
+    }
+
+    private Random NewRandom()
+    {
+        var seed = Random.Shared.Next();
+        output.WriteLine($"seed {seed}");
+        return new Random(seed);
+    }
+}

@@ -1,0 +1,98 @@
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
+
+namespace Pico.Tests.Tunnel.Sessions;
+
+/// <summary>What the ends of a session do when a leg is lost, in simulated time.</summary>
+public sealed class SessionLossTests
+{
+    private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
+
+    [Theory]
+    [InlineData(StreamError.PathLost, 60)]
+    [InlineData(StreamError.EndLost, 5)]
+    public async Task Agent_WhoseLegIsReset_WaitsAsLongAsTheCodeSays(StreamError code, int seconds)
+    {
+        await using var pair = await SessionPair.CreateAsync(new Wire());
+        pair.Forwarder.Legs.Current.Abort(code);
+        await SessionPair.WaitAsync(pair.Agent, static legs => legs.IsWaiting);
+
+        pair.Time.Advance(TimeSpan.FromSeconds(seconds) - Moment);
+        Assert.True(pair.Agent.Legs.IsWaiting);
+        pair.Time.Advance(Moment);
+
+        var broken = await Assert.ThrowsAsync<StreamException>(() => SessionPair.ReadAsync(pair.Agent));
+        Assert.Contains($"within {seconds} s", broken.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(StreamError.AccessWithdrawn)]
+    [InlineData(StreamError.CustomerSuspended)]
+    [InlineData(StreamError.ServiceReset)]
+    public async Task Reset_WithAFinalCode_EndsTheSession_AndNoResumeRevivesIt(StreamError code)
+    {
+        await using var pair = await SessionPair.CreateAsync(new Wire());
+        pair.Forwarder.Legs.Current.Abort(code);
+
+        Assert.Equal(code, (await Assert.ThrowsAsync<StreamException>(() => SessionPair.ReadAsync(pair.Agent))).Error);
+        Assert.Equal(StreamError.UnknownSession, await pair.ResumeAsync(new Wire()));
+    }
+
+    [Fact]
+    public async Task LastBytesAndEnd_ThatALostLegHasSwallowed_StillArrive()
+    {
+        var wire = new Wire();
+        await using var pair = await SessionPair.CreateAsync(wire);
+        wire.Silence();
+        await pair.Forwarder.WriteAsync("COMMIT"u8.ToArray());
+        pair.Forwarder.CompleteOutput();
+        wire.Cut();
+        await SessionPair.WaitAsync(pair.Forwarder, static legs => legs.IsWaiting);
+
+        Assert.Equal(StreamError.None, await pair.ResumeAsync(new Wire()));
+        Assert.Equal("COMMIT"u8.ToArray(), await SessionPair.ReadAsync(pair.Agent));
+    }
+
+    [Fact]
+    public async Task ResetOfTheClient_WhileThereIsNoLeg_ReachesTheAgentOnTheNext()
+    {
+        var wire = new Wire();
+        await using var pair = await SessionPair.CreateAsync(wire);
+        wire.Cut();
+        await SessionPair.WaitAsync(pair.Forwarder, static legs => legs.IsWaiting);
+        pair.Forwarder.Abort(StreamError.ServiceReset);
+
+        Assert.True(pair.Forwarder.Legs.NeedsLeg);
+        await pair.ResumeAsync(new Wire());
+        Assert.Equal(StreamError.ServiceReset, (await Assert.ThrowsAsync<StreamException>(() => SessionPair.ReadAsync(pair.Agent))).Error);
+    }
+
+    [Fact]
+    public async Task Move_WhileALogLacksBytes_IsRefused_AndSucceedsWhenTheReaderHasCaughtUp()
+    {
+        await using var pair = await SessionPair.CreateAsync(new Wire(), budget: 0);
+        var dump = new byte[3 * SessionLog.FreeBytes];
+        await pair.Agent.WriteAsync(dump);
+        Assert.Equal(1, pair.AgentKeeper.UnprotectedCount);
+
+        Assert.Equal(StreamError.SessionBehind, await pair.ResumeAsync(new Wire()));
+        Assert.Equal(dump, await SessionPair.ReadAsync(pair.Forwarder, dump.Length));
+        Assert.Equal(StreamError.None, await pair.ResumeAsync(new Wire()));
+        await pair.Agent.WriteAsync("next"u8.ToArray());
+        Assert.Equal("next"u8.ToArray(), await SessionPair.ReadAsync(pair.Forwarder, count: 4));
+    }
+
+    [Theory]
+    [InlineData(TunnelError.TransportLost, 0, 60)]
+    [InlineData(TunnelError.PingTimeout, 26, 34)]
+    [InlineData(TunnelError.PingTimeout, 120, null)]
+    [InlineData(TunnelError.Unauthorized, 0, null)]
+    [InlineData(TunnelError.TokenExpired, 0, null)]
+    public void Wait_AfterTheOwnTunnelHasEnded_CountsFromTheLastSignOfLife(TunnelError end, int silence, int? seconds) =>
+        Assert.Equal(seconds, (int?)SessionWait.After(StreamError.TunnelLost, end, TimeSpan.FromSeconds(silence), isConfirmed: true, isFirst: true)?.TotalSeconds);
+
+    [Fact]
+    public void Wait_ForAForwarderThatMayNotKnowOfTheSession_IsNone() =>
+        Assert.Null(SessionWait.After(StreamError.PathLost, tunnelEnd: null, TimeSpan.Zero, isConfirmed: false, isFirst: true));
+}
