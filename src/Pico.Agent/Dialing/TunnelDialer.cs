@@ -25,8 +25,8 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
     private readonly Uri[] _servers = [.. servers.Select(Normalize)];
     private readonly ConcurrentDictionary<string, ResolvedName> _names = []; // of the servers and their proxies
     private readonly int[] _dials = [.. servers.Select(static _ => Random.Shared.Next(ushort.MaxValue))]; // that began at each server
+    private readonly MessageLimit _messageLimit = new();
     private int _turn;
-    private volatile int _maxMessageSize;
 
     /// <inheritdoc/>
     public SegmentSize Segments { get; } = new(time);
@@ -142,10 +142,7 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
             var connection = await connector.OpenAsync(socket, target.Server, target.Proxy, OnAnswer, either.Token);
             stream = connection.Stream;
             await WebSocketUpgrade.UpgradeAsync(stream, target.Server, path, credential.Token, either.Token, connection.CertificateEnd, connector.Tls);
-            var transport = new WebSocketTransport(stream, isClient: true, connection.Remote) { Line = connection.Line };
-            transport.LimitMessages(_maxMessageSize);
-            transport.Limited = size => _maxMessageSize = size;
-            return transport;
+            return new WebSocketTransport(stream, isClient: true, connection.Remote) { Line = connection.Line, Limit = _messageLimit };
         }
         catch (Exception e)
         {

@@ -34,7 +34,6 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
     private MaskSource _masks; // the sender's, i.e. of who holds _sending
     private int _answering;    // 1 while a pong is on its way
     private int _aborted;      // 1 when there is nothing to abort any more
-    private volatile int _maxMessageSize;
     private volatile string? _closeReason;
 
     // The receiver's.
@@ -53,19 +52,17 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
     public override string? CloseReason => _closeReason;
 
     /// <inheritdoc/>
-    public override int MaxMessageSize => _maxMessageSize;
+    public override int MaxMessageSize => Limit.Size;
 
-    /// <summary>Gets each new <see cref="MaxMessageSize"/>, for the next connections to the same peer.</summary>
-    public Action<int>? Limited { get; set; }
+    /// <summary>Holds <see cref="MaxMessageSize"/>. Set it before HELLO, to share it with the other connections to the same peer.</summary>
+    public MessageLimit Limit { get; set; } = new();
 
     /// <inheritdoc/>
     public override void LimitMessages(int size)
     {
         var piece = Math.Clamp(size, LeastPiece, LargestPiece);
-        if (size == 0 || (_maxMessageSize != 0 && _maxMessageSize <= piece))
-            return;
-        _maxMessageSize = piece;
-        Limited?.Invoke(piece);
+        if (size != 0 && (Limit.Size == 0 || piece < Limit.Size))
+            Limit.Size = piece;
     }
 
     /// <inheritdoc/>
@@ -116,7 +113,7 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
 
     /// <inheritdoc/>
     public override ValueTask SendAsync(Memory<byte> batch) =>
-        _maxMessageSize is > 0 and var size && batch.Length - Headroom > size ? SendPiecesAsync(batch[Headroom..], size) : SendAsync(WebSocketOpcode.Binary, batch);
+        Limit.Size is > 0 and var size && batch.Length - Headroom > size ? SendPiecesAsync(batch[Headroom..], size) : SendAsync(WebSocketOpcode.Binary, batch);
 
     /// <inheritdoc/>
     public override async ValueTask CloseAsync(TimeSpan deadline)
@@ -242,8 +239,8 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
         var reason = text.Length == 0 ? "" : $" \"{string.Concat(text.Select(static c => char.IsControl(c) ? ' ' : c))}\"";
         if (code == MessageTooBig) // 5
         {
-            LimitMessages(_maxMessageSize == 0 ? LargestPiece : _maxMessageSize / 4);
-            reason += $", so the next messages have at most {_maxMessageSize} bytes";
+            LimitMessages(Limit.Size == 0 ? LargestPiece : Limit.Size / 4);
+            reason += $", so the next messages have at most {Limit.Size} bytes";
         }
 
         // Pico itself closes with the normal code and no text.

@@ -77,6 +77,26 @@ public sealed class MessageLimitTests
         Assert.Equal((8000, 8000), (client.MaxMessageSize, server.MaxMessageSize));
     }
 
+    [Fact]
+    public async Task Limit_ThatOneConnectionHasMet_HoldsForTheOpenOnesOfItsPeer_AndNoOthers()
+    {
+        var limits = new MessageLimits();
+        await using var first = Follow("agent-1");
+        await using var second = Follow("agent-1");
+        await using var stranger = Follow("agent-2");
+
+        first.LimitMessages(8000);
+
+        Assert.Equal((8000, 0), (second.MaxMessageSize, stranger.MaxMessageSize));
+
+        WebSocketTransport Follow(string peerId)
+        {
+            var transport = new WebSocketTransport(Stream.Null, isClient: false, "agent");
+            limits.Follow(transport, peerId);
+            return transport;
+        }
+    }
+
     private static async Task<(Stream Near, Stream Far)> ConnectAsync()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);

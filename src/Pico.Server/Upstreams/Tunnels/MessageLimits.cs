@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Pico.Server.Upstreams.Restarts;
 using Pico.Tunnel.Transports;
 
@@ -12,14 +11,14 @@ internal sealed class MessageLimits
 {
     private const int MaxPeers = 10_000;
 
-    private readonly RecentMap<StrongBox<int>> _sizes = new(MaxPeers);
+    private readonly RecentMap<MessageLimit> _limits = new(MaxPeers);
 
-    /// <summary>Gives <paramref name="transport"/> the limit that is known for its peer, and records a lower one. Call it before HELLO is answered.</summary>
+    /// <summary>Gives <paramref name="transport"/> the limit that its peer's connections share. Call it before HELLO is answered.</summary>
     /// <param name="transport">The peer's connection.</param>
     /// <param name="peerId">The identity in its HELLO.</param>
     public void Follow(WebSocketTransport transport, string peerId)
     {
-        transport.LimitMessages(_sizes.Find(peerId)?.Value ?? 0);
-        transport.Limited = size => _sizes.Set(peerId, new(size));
+        transport.Limit = _limits.Find(peerId) ?? transport.Limit;
+        _limits.Set(peerId, transport.Limit);
     }
 }
