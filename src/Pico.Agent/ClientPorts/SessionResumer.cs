@@ -27,6 +27,9 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
     /// <summary>A node that drains asks all of its sessions at once. Their moves begin a millisecond apart, but within this many.</summary>
     private const int LongestSpread = 2000;
 
+    /// <summary>While a move is under way, the log drops nothing, so a transfer on the old leg may have to wait.</summary>
+    private static readonly TimeSpan LongestMove = TimeSpan.FromSeconds(10);
+
     private int _requests;
 
     /// <summary>The session may need a leg. Returns at once.</summary>
@@ -86,6 +89,9 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
 
             var cause = Cause.Of(failure).TrimEnd('.');
             LogFailed(name.Number, open.EndpointId, cause);
+            var isBehind = failure is StreamException { Error: StreamError.SessionBehind };
+            if (isBehind || IsVerdict(failure))
+                turns.Restart(); // there is a way, and each session has to get its own answer
             if (IsFinal(failure)) // 2
             {
                 if (!isMove)
@@ -93,13 +99,11 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
                 return false;
             }
 
-            // 3. That a session is behind says nothing of the others.
-            var isOwnFault = failure is StreamException { Error: StreamError.SessionBehind };
-            if (!isOwnFault)
+            if (!isBehind) // 3
                 turns.RecordFailure();
             using var paused = CancellationTokenSource.CreateLinkedTokenSource(over);
-            var pausing = isOwnFault
-                ? Task.Delay(DialRule.Default.Pause(Setback.NotTaken, count, elapsed: default, isHurried: true, Random.Shared.NextDouble()), sessions.Time, paused.Token)
+            var pausing = isBehind
+                ? Task.Delay(DialRule.Default.Pause(Setback.NotKnown, count, elapsed: default, isHurried: true, Random.Shared.NextDouble()), sessions.Time, paused.Token)
                 : turns.Plan(isHurried: static () => true).WaitAsync(paused.Token);
             // A move that loses its leg meanwhile must not wait for the turns of other moves.
             for (var changed = legs.Changed; !pausing.IsCompleted && legs.IsWaiting != isMove; changed = legs.Changed)
@@ -121,7 +125,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
             await sessions.Tunnel.GetAsync(TimeSpan.MaxValue, over);
             if (!legs.NeedsLeg)
                 return null;
-            var leg = await sessions.Tunnel.OpenAsync(open with { Session = legs.Ask(name) }, TimeSpan.MaxValue, over);
+            var leg = await OpenAsync(legs.Ask(name), over);
             if (leg.Leg?.Ticket is not { } answer || !SessionSecret.AreEqual(answer.Secret, proof))
             {
                 await leg.DisposeAsync();
@@ -143,9 +147,25 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
         }
     }
 
+    private async Task<TunnelStream> OpenAsync(SessionTicket ticket, CancellationToken over)
+    {
+        using var timeout = new CancellationTokenSource(ticket.IsMove ? LongestMove : Timeout.InfiniteTimeSpan, sessions.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, over);
+        try
+        {
+            return await sessions.Tunnel.OpenAsync(open with { Session = ticket }, TimeSpan.MaxValue, either.Token);
+        }
+        catch (OperationCanceledException) when (!over.IsCancellationRequested)
+        {
+            throw new StreamException(StreamError.Cancelled, "its agent has not answered in time");
+        }
+    }
+
+    private static bool IsVerdict(IOException failure) =>
+        failure is StreamException { Error: StreamError.UnknownSession or StreamError.AccessWithdrawn or StreamError.CustomerSuspended };
+
     private static bool IsFinal(IOException failure) =>
-        failure is StreamException { Error: StreamError.UnknownSession or StreamError.AccessWithdrawn or StreamError.CustomerSuspended }
-            or TunnelException { Error: TunnelError.Unauthorized or TunnelError.TokenExpired or TunnelError.VersionMismatch };
+        IsVerdict(failure) || failure is TunnelException { Error: TunnelError.Unauthorized or TunnelError.TokenExpired or TunnelError.VersionMismatch };
 
     [LoggerMessage(3624, LogLevel.Debug, "The session {Session:x16} to {Endpoint} goes on through {Server}")]
     private partial void LogResumed(ulong session, string endpoint, string server);

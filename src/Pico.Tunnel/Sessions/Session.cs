@@ -67,13 +67,13 @@ public sealed class Session : IByteStream
     /// <inheritdoc/>
     public StreamTraffic? Traffic { get; set; }
 
-    /// <summary>True if both directions have ended in order at this end. The last acknowledgement may still be lost.</summary>
+    /// <summary>True if both directions have ended in order, and the peer has taken all bytes. The acknowledgement of the end may still be lost.</summary>
     public bool HasEndedInOrder
     {
         get
         {
             lock (_lock)
-                return _state is { HasEnded: true, HasTakenEnd: true };
+                return _state.HaveBothEnded && _state.Acknowledged >= _state.Written;
         }
     }
 
@@ -188,7 +188,10 @@ public sealed class Session : IByteStream
     /// <summary>After an orderly end, it completes when the peer has taken everything, or cannot any more. Anything else is reset.</summary>
     public async ValueTask DisposeAsync()
     {
-        if (HasEndedInOrder)
+        bool haveBothEnded;
+        lock (_lock)
+            haveBothEnded = _state.HaveBothEnded;
+        if (haveBothEnded)
             await Legs.FinishAsync();
         Legs.Close();
         _keeper.Remove(this);

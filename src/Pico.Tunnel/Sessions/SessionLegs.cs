@@ -181,7 +181,9 @@ public sealed class SessionLegs
             if (leg != _leg || IsWaiting || IsOver || _state.IsComplete)
                 return;
             PeerReason = leg.PeerReason;
-            if (SessionWait.After(error, tunnel.End?.Error, tunnel.Silence, _isConfirmed || leg.HasReceived || !IsAgent, _isFirst) is { } wait)
+            // A node asks a forwarder to leave when its token expires, but does not close its tunnel for that.
+            var end = !IsAgent && tunnel.End?.Error == TunnelError.TokenExpired ? TunnelError.TransportLost : tunnel.End?.Error;
+            if (SessionWait.After(error, end, tunnel.Silence, _isConfirmed || leg.HasReceived || !IsAgent, _isFirst) is { } wait)
             {
                 _sender.RecordLoss();
                 _deadline = _time.CreateTimer(_ => Expire(leg, wait), null, wait, Timeout.InfiniteTimeSpan);

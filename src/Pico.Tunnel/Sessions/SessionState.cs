@@ -37,8 +37,11 @@ internal sealed class SessionState
     /// <summary>True while the forwarder has sent nothing on its first leg. Until it does, the agent would not wait for it.</summary>
     public bool OwesConfirmation { get; set; }
 
+    /// <summary>True if this end has ended, and has taken the peer's end.</summary>
+    public bool HaveBothEnded => HasTakenEnd && HasEnded;
+
     /// <summary>True if both ends have taken everything.</summary>
-    public bool IsComplete => HasTakenEnd && HasEnded && Acknowledged > Written;
+    public bool IsComplete => HaveBothEnded && Acknowledged > Written;
 
     /// <summary>True if the peer lacks something that can wait for the next tick.</summary>
     public bool HasUntold => OwesConfirmation || _told != Position;
