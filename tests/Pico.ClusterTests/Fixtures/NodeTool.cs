@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Fixtures;
@@ -24,5 +25,9 @@ internal sealed class NodeTool
     /// <summary>It is back; its kubelet has yet to say so.</summary>
     public Task RestoreAsync(string node) => RunAsync("restore", node);
 
-    private async Task RunAsync(string what, string node) => (await Command.RunAsync(_program, what, node)).Succeeded();
+    /// <summary>The first container of <paramref name="pod"/> gets SIGKILL, by <c>crash NAME CONTAINER-ID</c>.</summary>
+    public Task CrashAsync(JsonNode pod) =>
+        RunAsync("crash", $"{pod["spec"]!["nodeName"]}", $"{pod["status"]!["containerStatuses"]![0]!["containerID"]}".Split("://")[1]);
+
+    private async Task RunAsync(params string[] arguments) => (await Command.RunAsync(_program, arguments)).Succeeded();
 }

@@ -39,6 +39,9 @@ internal sealed class AccountScene(PicoRelease pico) : IAsyncDisposable
     /// <summary>The account that acme's record lists.</summary>
     public string Account => $"{Jobs.Name}/acme-sync";
 
+    /// <summary>The machine whose node port the agents dial.</summary>
+    public string AgentsNode { get; private set; } = "";
+
     /// <summary>Call it once Pico is installed.</summary>
     public async Task StartAsync()
     {
@@ -52,7 +55,9 @@ internal sealed class AccountScene(PicoRelease pico) : IAsyncDisposable
             metadata: {name: test-agents}
             spec: {type: NodePort, selector: {app.kubernetes.io/component: server}, ports: [{port: 8001}]}
             """);
-        var node = (await Kubectl.ListAsync(Home, PicoRelease.ServerPods)).First(PicoRelease.IsReady)["status"]!["hostIP"];
+        var server = (await Kubectl.ListAsync(Home, PicoRelease.ServerPods)).First(PicoRelease.IsReady);
+        var node = server["status"]!["hostIP"];
+        AgentsNode = $"{server["spec"]!["nodeName"]}";
         _upstream = $"ws://{node}:{(await Kubectl.FindAsync(Home, "service/test-agents"))!["spec"]!["ports"]![0]!["nodePort"]}";
     }
 
@@ -133,12 +138,15 @@ internal sealed class AccountScene(PicoRelease pico) : IAsyncDisposable
     /// <summary>Runs a script in a pod; the caller judges the exit code.</summary>
     public Task<CommandResult> TryAsync(string pod, string script, TestNamespace? place = null) => Kubectl.TryAsync(Exec(pod, script, place));
 
+    /// <summary>Starts a script in a pod.</summary>
+    public BackgroundProcess Start(string pod, string script) => Kubectl.Start(Exec(pod, script));
+
     /// <summary>Opens a transaction at acme's database. The process prints "ended" when the connection is lost.</summary>
     public async Task<BackgroundProcess> BeginTransactionAsync(string pod)
     {
         var name = Guid.NewGuid().ToString("N");
         var script = $"psql 'postgres://postgres@localhost?application_name={name}' -c begin -c 'select pg_sleep(1800)'; echo ended";
-        var session = Kubectl.Start(Exec(pod, script));
+        var session = Start(pod, script);
         var count = $"select count(*) from pg_stat_activity where application_name = '{name}' and query like '%pg_sleep%'";
         await session.WaitUntilAsync("the transaction is open", async _ => await Customer.QueryAsync(count) == "1", Patience);
         return session;
