@@ -16,6 +16,7 @@ public static class AgentVersions
         (new(0, 3, 0), "reporting when the certificate of an ingress ends"),
         (new(0, 3, 0), "the door, and failing over between the agents of a proxy:// endpoint"),
         (new(0, 3, 0), "trying its services when it starts"),
+        (new(0, 5, 0), "keeping connections of forward when a server is lost"),
     ];
 
     /// <summary>The version of this program, which the servers of one installation share outside a roll.</summary>

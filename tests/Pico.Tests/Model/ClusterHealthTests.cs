@@ -50,6 +50,7 @@ public sealed class ClusterHealthTests
     [Theory]
     [InlineData("pico/0.1.0", "resuming a tunnel")]
     [InlineData("pico/0.2.0-rc.1", "It lacks: ending the sessions")]
+    [InlineData("pico/0.4.0", "It lacks: keeping connections of forward")]
     [InlineData("pico/99.0.0", null)]
     [InlineData("other/0.1.0", null)]
     [InlineData("pico/", null)]
