@@ -103,7 +103,14 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         string[] names = [.. new[] { token.Subject, token.Id, read.Token.Subject }.Concat(read.Token.Names).Where(name => !string.IsNullOrEmpty(name))];
         var (issuedBy, subject, pod) = (token.Issuer ?? "", token.Subject ?? "", read.Token.Account.Length > 0 ? read.Token.Identity : "");
         var principal = $"{issuedBy.Length} {subject.Length} {issuedBy}{subject}{pod}";
-        return TokenResult.Valid(read.Token with { ClockSkew = options.ClockSkew, Fingerprint = Fingerprint(token), Names = names, Principal = principal });
+        return TokenResult.Valid(read.Token with
+        {
+            Expires = read.Token.Expires > VerifiedToken.LatestExpiry ? VerifiedToken.LatestExpiry : read.Token.Expires,
+            ClockSkew = options.ClockSkew,
+            Fingerprint = Fingerprint(token),
+            Names = names,
+            Principal = principal,
+        });
     }
 
     // The library also complains of claims when no key has fitted. So only a check of the signature alone shows that the claims can be believed.
@@ -145,7 +152,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         var now = time.GetUtcNow().UtcDateTime;
         if (expires is { } end && now - options.ClockSkew >= end)
             return new SecurityTokenExpiredException { Expires = end };
-        return notBefore is { } begin && now + options.ClockSkew < begin ? new SecurityTokenNotYetValidException { NotBefore = begin } : null;
+        return notBefore is { } begin && begin - now > options.ClockSkew ? new SecurityTokenNotYetValidException { NotBefore = begin } : null;
     }
 
     private TokenResult Refusal(Exception? exception) => exception switch

@@ -5,6 +5,9 @@ namespace Pico.Server.Auth;
 /// <summary>What a token that was verified permits.</summary>
 internal sealed record VerifiedToken
 {
+    /// <summary>The bound of <see cref="Expires"/>. Some issuers write the last date that there is for "never", and nothing can be added to that.</summary>
+    public static readonly DateTimeOffset LatestExpiry = new(9999, 12, 31, 0, 0, 0, TimeSpan.Zero);
+
     /// <summary>Everything, for ever: where no token is asked for.</summary>
     public static VerifiedToken Anonymous { get; } = new() { Identity = "anonymous", Endpoints = EndpointPatterns.All };
 

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Server.Auth;
+using Pico.Server.Proxy.Access;
 using Pico.Tests.Agent;
 
 namespace Pico.Tests.Server.Auth;
@@ -266,11 +267,30 @@ public sealed class TokenVerifierTests
     [InlineData("""{"exp":99999999999,"pico":[]}""", "pico")]
     public async Task Verify_ClaimOfTheWrongType_IsRefusedByName(string payload, string claim)
     {
-        var text = $"{Encode("""{"alg":"HS256","typ":"JWT"}""")}.{Encode(payload)}";
-        var signature = HMACSHA256.HashData(Encoding.UTF8.GetBytes(TokenMint.Secret), Encoding.ASCII.GetBytes(text));
-        var result = await VerifyAsync($"{text}.{Base64Url.EncodeToString(signature)}");
+        var result = await VerifyAsync(Sign(payload));
         Assert.Equal(TokenFailure.Malformed, result.Failure);
         Assert.Contains($"'{claim}'", result.Reason, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("""{"exp":253402300799}""")]
+    [InlineData("""{"Exp":253402300799}""")]
+    public async Task Verify_ExpiryAtTheLastDate_PassesTheCacheAndTheDoor(string payload)
+    {
+        var result = await VerifyAsync(Sign(payload));
+        Assert.True(result.IsValid, result.Reason);
+        var cache = new TokenCache(TimeSpan.FromMinutes(10), _time);
+
+        cache.Add("token"u8, result.Token, keysVersion: 1);
+
+        Assert.Same(result.Token, cache.Find("token"u8, keysVersion: 1));
+        Assert.Equal(9999, new DoorPass("orders", result.Token).RefusedFrom?.Year);
+    }
+
+    private static string Sign(string payload)
+    {
+        var text = $"{Encode("""{"alg":"HS256","typ":"JWT"}""")}.{Encode(payload)}";
+        return $"{text}.{Base64Url.EncodeToString(HMACSHA256.HashData(Encoding.UTF8.GetBytes(TokenMint.Secret), Encoding.ASCII.GetBytes(text)))}";
     }
 
     private static string Encode(string json) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(json));
