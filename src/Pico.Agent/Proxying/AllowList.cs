@@ -75,13 +75,17 @@ internal sealed class AllowList : IEquatable<AllowList>
         _rules.Where(rule => rule.IsOneAddress && isMeant(rule.Network!.Value.BaseAddress)).Select(rule => rule.ToString());
 
     /// <summary>True if <paramref name="other"/> lacks one of these rules, and has no wider one in its place.</summary>
-    public bool IsNarrowedBy(AllowList? other) => other is null || RulesBeyond(other).Any();
+    public bool IsNarrowedBy(AllowList? other) =>
+        other is null || !Array.TrueForAll(_rules, rule => Array.Exists(other._rules, wider => wider.Covers(rule)));
 
-    /// <summary>The rules that no rule of <paramref name="other"/> covers. No network covers an address at <paramref name="ownPort"/>.</summary>
+    /// <summary>
+    /// The rules that may lead where no rule of <paramref name="other"/> does. No network covers an address at <paramref name="ownPort"/>.
+    /// A name with a final dot and one without do not cover each other: <c>db.shop</c> may mean a Service, and <c>db.shop.</c> a stranger's domain.
+    /// </summary>
     public IEnumerable<AllowRule> RulesBeyond(AllowList other, int ownPort = 0) =>
         from rule in _rules
         let mayBeOwnPort = rule.IsOneAddress && rule.Ports.Contains(ownPort)
-        where !Array.Exists(other._rules, wider => wider.Covers(rule) && (wider.IsOneAddress || !mayBeOwnPort))
+        where !Array.Exists(other._rules, wider => wider.Covers(rule) && wider.IsAbsolute == rule.IsAbsolute && (wider.IsOneAddress || !mayBeOwnPort))
         select rule;
 
     /// <inheritdoc/>
