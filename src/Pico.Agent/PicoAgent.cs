@@ -76,7 +76,6 @@ public sealed partial class PicoAgent : IAsyncDisposable
         };
         _credentials = options.Credentials ?? new CredentialSource(options.Token, options.TokenFile, time, _logger);
         var dialer = new TunnelDialer(options.Servers, TunnelPath, connector, _credentials, time);
-        (_credentials as CredentialSource)?.TrialDialer = dialer;
         _readiness = new Readiness(time);
         _destinations = new DestinationConnector(() => LocalAddress?.Port, time);
         _connections = options.ConnectionLog.Length > 0 ? new ConnectionLog(options.ConnectionLog, time, _logger) : null;
@@ -86,6 +85,8 @@ public sealed partial class PicoAgent : IAsyncDisposable
             Sessions = new SessionTable(agentId, new SessionKeeper(tunnelOptions, time)),
         };
         _tunnels = new TunnelSet(options, dialer, _table, _forwarder, _readiness, time, _logger) { AgentId = agentId, TunnelOptions = tunnelOptions };
+        if (_credentials is CredentialSource source)
+            source.Examiner = new TokenExaminer(dialer, options.Name, () => FindEndpointsAtStake(source.Current), time);
         _health = new HealthMonitor(_table, time, _logger);
         var pages = new Lazy<AgentPages>(() => new AgentPages(options, _table, _tunnels, _traffic, _readiness, time, DrainAsync)
         {
@@ -201,6 +202,13 @@ public sealed partial class PicoAgent : IAsyncDisposable
     {
         lock (_updating) // a source may tell of two changes at once: the later one is to stay
             _table.Update(_options.Endpoints.Concat(_options.Source?.Endpoints ?? []).DistinctBy(e => e.Id));
+    }
+
+    // Neither sign is enough alone: one node may reject a token that others take, and in an outage no token has a tunnel.
+    private EndpointSpec[] FindEndpointsAtStake(Credential inUse)
+    {
+        var isUseless = inUse.IsRefused && !Array.Exists(_tunnels.Connected, static session => session.Registrar.Accepted.Count > 0);
+        return isUseless ? [] : [.. _table.Endpoints.Values.Select(static endpoint => endpoint.Spec)];
     }
 
     private void BeginDrain()

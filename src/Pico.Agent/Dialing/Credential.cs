@@ -6,6 +6,7 @@ internal sealed class Credential(string token)
     private readonly TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _rejected = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isAccepted;
+    private volatile bool _isRefused;
 
     /// <summary>The token; empty where there is none.</summary>
     public string Token { get; } = token;
@@ -22,11 +23,18 @@ internal sealed class Credential(string token)
     /// <summary>True once a server has accepted the token.</summary>
     public bool IsAccepted => _isAccepted;
 
+    /// <summary>True if the last server that has judged the token has rejected it.</summary>
+    public bool IsRefused => _isRefused;
+
     /// <summary>A server has accepted the token. Idempotent.</summary>
-    public void Accept() => _isAccepted = true;
+    public void Accept() => (_isAccepted, _isRefused) = (true, false);
 
     /// <summary>A server has rejected the token. Idempotent.</summary>
-    public void Reject() => _rejected.TrySetResult();
+    public void Reject()
+    {
+        _isRefused = true;
+        _rejected.TrySetResult();
+    }
 
     /// <summary>The source has another token. Idempotent.</summary>
     public void Replace() => _replaced.TrySetResult();

@@ -6,7 +6,7 @@ namespace Pico.Agent.Dialing;
 
 /// <summary>
 /// The credential for the server: a token that was given, or a file that is read at every connect and, by <see cref="WatchAsync"/>,
-/// every few seconds and on SIGHUP. With a <see cref="TrialDialer"/>, a token that works is given up only for one that a server has accepted.
+/// every few seconds and on SIGHUP. With an <see cref="Examiner"/>, a token that works is given up only for one that has passed its trial.
 /// </summary>
 internal sealed partial class CredentialSource(string token, string file, TimeProvider time, ILogger logger) : ICredentialSource
 {
@@ -29,8 +29,8 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
     /// <summary>The credential that is in use.</summary>
     public Credential Current => _current;
 
-    /// <summary>Dials to try a changed token (<see cref="TokenTrial"/>). Without it, a changed token is in use at once.</summary>
-    public ITunnelDialer? TrialDialer { get; set; }
+    /// <summary>Tries a changed token (<see cref="TokenTrial"/>). Without it, a changed token is in use at once.</summary>
+    public TokenExaminer? Examiner { get; set; }
 
     /// <summary>Says that the file's token is refused, and an earlier one is in use; null otherwise.</summary>
     public string? Problem => _trial?.Problem;
@@ -63,10 +63,10 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
 
             var changed = _trial?.Candidate ?? new Credential(read);
             var hasExpired = former.Expires <= time.GetUtcNow();
-            if (TrialDialer is { } dialer && former.IsAccepted && !hasExpired && !changed.IsAccepted)
+            if (Examiner is { } examiner && former.IsAccepted && !hasExpired && _trial is not { HasPassed: true })
             {
                 if (_trial is null)
-                    _ = FollowAsync(_trial = new TokenTrial(changed, file, dialer, time, logger));
+                    _ = FollowAsync(_trial = new TokenTrial(changed, file, examiner, time, logger));
                 return former;
             }
 
@@ -102,7 +102,7 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
     {
         await trial.RunAsync(_stop);
         // Reading puts it in use, unless the file has changed again.
-        if (trial.Candidate.IsAccepted)
+        if (trial.HasPassed)
             await ((Task)ReadAsync(_stop)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

@@ -124,11 +124,8 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         await WebSocketUpgrade.UpgradeAsync(_stream!, server, PicoAgent.TunnelPath, credential.Token, Begin(CheckStep.WebSocket), tls: options.ServerTls);
 
         // Some firewalls pass the upgrade and then drop what follows, so the step lasts until the node has answered.
-        var id = Guid.NewGuid().ToString("N");
-        var hello = new TunnelHello { Id = id, Name = options.Name, Software = UserAgent.Value, AcceptsDuplicate = true, IsDry = true };
         var transport = new WebSocketTransport(_stream!, isClient: true, server.Authority);
-        var tunnel = await TunnelConnection.ConnectAsync(
-            transport, hello, new DryHandler(), TunnelOptions.Default, time, NullLogger.Instance, Begin(CheckStep.WebSocket));
+        var tunnel = await DryTunnel.OpenAsync(transport, options.Name, time, Begin(CheckStep.WebSocket));
         report.Pass(_step, $"node {tunnel.Remote.Id} answers ({tunnel.Remote.Software})");
         report.Pass(CheckStep.Credential, credential.Token.Length > 0 ? "the server accepts it" : "the server asks for none");
         return tunnel;
@@ -143,8 +140,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
             return;
         }
 
-        var cancellationToken = Begin(CheckStep.Permission, timeouts: 2);
-        var refusals = await Task.WhenAll(endpoints.Select((spec, index) => tunnel.RegisterAsync(spec.ToRegistration((uint)index + 1), cancellationToken)));
+        var refusals = await DryTunnel.AskAsync(tunnel, endpoints, Begin(CheckStep.Permission, timeouts: 2));
         for (var i = 0; i < endpoints.Length; i++)
         {
             if (refusals[i] is { } refusal)
@@ -180,23 +176,4 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         && (tls.TrustsSystem || !SentChain.IsAmong(issuer, chain.ChainPolicy.CustomTrustStore))
             ? issuer.Subject
             : null;
-
-    /// <summary>Takes nothing from the node.</summary>
-    private sealed class DryHandler : ITunnelHandler
-    {
-        public void OnOpen(TunnelStream stream, StreamOpen open) => stream.Refuse(StreamError.UnknownEndpoint, "this tunnel only checks");
-
-        public void OnRegister(TunnelConnection tunnel, Registration registration) =>
-            tunnel.AnswerRegistration(registration.Id, "an agent takes no registrations");
-
-        public void OnDeregister(TunnelConnection tunnel, uint registrationId)
-        {
-            // The node has registered nothing.
-        }
-
-        public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message)
-        {
-            // The check ends by itself in a moment.
-        }
-    }
 }

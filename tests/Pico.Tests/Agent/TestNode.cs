@@ -47,6 +47,9 @@ internal sealed class TestNode : IAsyncDisposable
     /// <summary>Why to refuse a registration, or null.</summary>
     public Func<Registration, string?> Judge { get; set; } = _ => null;
 
+    /// <summary>Whether it says that it knows dry tunnels.</summary>
+    public bool KnowsDry { get; set; }
+
     /// <summary>The heads of the requests, as they came.</summary>
     public Channel<string> Requests { get; } = Channel.CreateUnbounded<string>();
 
@@ -102,8 +105,9 @@ internal sealed class TestNode : IAsyncDisposable
             var handler = new TestHandler { Judge = Judge };
             var transport = new FrameworkWebSocketTransport(
                 WebSocket.CreateFromStream(stream, new WebSocketCreationOptions { IsServer = true, KeepAliveInterval = TimeSpan.Zero }));
+            var hello = new TunnelHello { Id = Id, Name = Id, KnowsDry = KnowsDry };
             var tunnel = await TunnelConnection.AcceptAsync(
-                transport, new TunnelHello { Id = Id, Name = Id }, NoteAndAdmit, handler, TunnelOptions.Default, TimeProvider.System, NullLogger.Instance, CancellationToken.None);
+                transport, hello, NoteAndAdmit, handler, TunnelOptions.Default, TimeProvider.System, NullLogger.Instance, CancellationToken.None);
             tunnel.Start();
             Tunnels.Writer.TryWrite((tunnel, handler));
         }

@@ -125,6 +125,35 @@ public sealed class TokenRotationTests : IDisposable
     }
 
     [Fact]
+    public async Task TokenThatPermitsNoEndpoint_LeavesTheOldOneInUse_UntilThatIsRejected()
+    {
+        await using var node = new TestNode { KnowsDry = true };
+        using var service = new TestService { Serve = TestService.EchoAsync };
+        var (first, foreign) = (Jwt("first", TimeSpan.FromHours(1)), Jwt("foreign", TimeSpan.FromHours(2)));
+        await using var agent = new RunningAgent(Options(node, _folder.Write("token", first), service), _logger, _time);
+        var (old, handler) = await node.NextTunnelAsync(Soon);
+        await agent.Agent.WhenReady.WaitAsync(Soon);
+        var registration = await handler.Registered.Reader.ReadAsync(Soon);
+        await node.Requests.Reader.ReadAsync(Soon);
+
+        node.Judge = _ => "Not yours.";
+        await ChangeAsync(node, foreign);
+        await _logger.WaitForAsync("may register none", TimeSpan.FromMinutes(1));
+
+        await (await old.OpenAsync(new StreamOpen { RegistrationId = registration.Id, Protocol = registration.Protocol }, Soon)).DisposeAsync();
+        Assert.DoesNotContain(_logger.Messages, m => m.Message.Contains("replacing the tunnels", StringComparison.Ordinal));
+
+        node.Refuses = head => head.Contains(first, StringComparison.Ordinal);
+        await old.CloseAsync(TunnelError.Unauthorized, "revoked");
+        await _logger.WaitForAsync("The credential is rejected", TimeSpan.FromMinutes(1));
+        await Eventually.TrueAsync(() =>
+        {
+            _time.Advance(TimeSpan.FromSeconds(1));
+            return _logger.Messages.Any(m => m.Message.Contains("replacing the tunnels", StringComparison.Ordinal));
+        });
+    }
+
+    [Fact]
     public async Task Source_WarnsOfATokenThatExpires_AndSaysOnceThatAFileIsBroken()
     {
         var file = _folder.Write("token", Jwt("first", TimeSpan.FromSeconds(90)));
@@ -197,6 +226,7 @@ public sealed class TokenRotationTests : IDisposable
     {
         var before = _time.Delays;
         await ChangeAsync(node, token);
+        Assert.True((await node.NextTunnelAsync(Soon)).Tunnel.Remote.IsDry);
         await _logger.WaitForAsync("replacing the tunnels", TimeSpan.FromMinutes(1));
         // A delay of zero arms no timer.
         await Eventually.TrueAsync(() => _time.Delays.Except(before).Any(IsSpread) || node.Requests.Reader.Count > 0);

@@ -14,16 +14,20 @@ public sealed class TokenTrialTests : IAsyncDisposable
     private readonly TestClock _time = new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
     private readonly RecordingLogger _logger = new();
     private readonly TestFolder _folder = new();
-    private readonly TestNode _node = new();
+    private readonly TestNode _node = new() { KnowsDry = true };
     private readonly CancellationTokenSource _soon = new(TimeSpan.FromMinutes(1), TimeProvider.System);
     private readonly CredentialSource _source;
     private readonly TunnelDialer _dialer;
+    private readonly TestService _service = new();
+    private EndpointSpec[] _endpoints;
 
     public TokenTrialTests()
     {
         _source = new CredentialSource("", _folder.File("token"), _time, _logger);
         var connector = new ServerConnector(TlsSettings.Default, new HttpProxySettings { Url = "none" }, TimeSpan.FromMinutes(1), TimeProvider.System);
-        _source.TrialDialer = _dialer = new TunnelDialer([_node.Url], "/", connector, _source, TimeProvider.System);
+        _dialer = new TunnelDialer([_node.Url], "/", connector, _source, TimeProvider.System);
+        _endpoints = [_service.Spec() with { Id = "orders" }, _service.Spec() with { Id = "db" }];
+        _source.Examiner = new TokenExaminer(_dialer, "agent", () => _endpoints, TimeProvider.System);
     }
 
     private CancellationToken Soon => _soon.Token;
@@ -31,6 +35,7 @@ public sealed class TokenTrialTests : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _node.DisposeAsync();
+        _service.Dispose();
         _folder.Dispose();
         _logger.Dispose();
         _soon.Dispose();
@@ -51,6 +56,49 @@ public sealed class TokenTrialTests : IAsyncDisposable
         Assert.Equal((second, null), (_source.Current.Token, _source.Problem));
         Assert.Single(_logger.Messages, m => m.Message.Contains("is rejected", StringComparison.Ordinal));
         Assert.DoesNotContain(_logger.Messages, m => m.Message.Contains(second, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Token_ThatIsValidButPermitsNoEndpoint_IsReported_AndTakesOverOnceItPermitsOne()
+    {
+        var first = await BeginAsync("first");
+        _node.Judge = _ => "Not yours.";
+
+        await ChangeAsync("second");
+        var pause = await _time.WhenTimerAsync(TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
+
+        Assert.Same(first, await _source.ReadAsync(Soon));
+        Assert.Contains("may register none of this agent's endpoints (orders: Not yours)", _source.Problem, StringComparison.Ordinal);
+        Assert.True((await _node.Hellos.Reader.ReadAsync(Soon)).IsDry);
+        _node.Judge = registration => registration.EndpointId == "db" ? null : "Not yours.";
+        _time.Advance(pause);
+        await first.Replaced.WaitAsync(Soon);
+    }
+
+    [Fact]
+    public async Task Server_ThatKnowsNoDryTunnels_GetsNoRegistration_AndAValidTokenTakesOver()
+    {
+        var first = await BeginAsync("first");
+        _node.KnowsDry = false;
+
+        await ChangeAsync("second");
+
+        await first.Replaced.WaitAsync(Soon);
+        var (tunnel, handler) = await _node.NextTunnelAsync(Soon);
+        await tunnel.Completion.WaitAsync(Soon);
+        Assert.False(handler.Registered.Reader.TryRead(out _));
+    }
+
+    [Fact]
+    public async Task Agent_WithoutEndpoints_TakesAValidToken()
+    {
+        var first = await BeginAsync("first");
+        _endpoints = [];
+
+        await ChangeAsync("second");
+
+        await first.Replaced.WaitAsync(Soon);
+        Assert.Equal("second", _source.Current.Token);
     }
 
     [Fact]

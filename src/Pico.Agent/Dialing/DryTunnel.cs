@@ -1,0 +1,41 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Agent.Endpoints;
+using Pico.Options.Net;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Agent.Dialing;
+
+/// <summary>A tunnel that only asks: its node judges the registrations, and sends no traffic.</summary>
+internal static class DryTunnel
+{
+    /// <summary>Handshakes as the agent <paramref name="name"/>. The caller starts the tunnel. Throws <see cref="TunnelException"/>.</summary>
+    public static Task<TunnelConnection> OpenAsync(TunnelTransport transport, string name, TimeProvider time, CancellationToken cancellationToken)
+    {
+        var hello = new TunnelHello { Id = Guid.NewGuid().ToString("N"), Name = name, Software = UserAgent.Value, AcceptsDuplicate = true, IsDry = true };
+        return TunnelConnection.ConnectAsync(transport, hello, new DryHandler(), TunnelOptions.Default, time, NullLogger.Instance, cancellationToken);
+    }
+
+    /// <summary>For each endpoint, why it is refused, or null. Only for a node that <see cref="TunnelHello.KnowsDry"/>: another would send traffic.</summary>
+    public static Task<string?[]> AskAsync(TunnelConnection tunnel, EndpointSpec[] endpoints, CancellationToken cancellationToken) =>
+        Task.WhenAll(endpoints.Select((spec, index) => tunnel.RegisterAsync(spec.ToRegistration((uint)index + 1), cancellationToken)));
+
+    /// <summary>Takes nothing from the node.</summary>
+    private sealed class DryHandler : ITunnelHandler
+    {
+        public void OnOpen(TunnelStream stream, StreamOpen open) => stream.Refuse(StreamError.UnknownEndpoint, "this tunnel only checks");
+
+        public void OnRegister(TunnelConnection tunnel, Registration registration) =>
+            tunnel.AnswerRegistration(registration.Id, "an agent takes no registrations");
+
+        public void OnDeregister(TunnelConnection tunnel, uint registrationId)
+        {
+            // The node has registered nothing.
+        }
+
+        public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message)
+        {
+            // The check ends by itself in a moment.
+        }
+    }
+}

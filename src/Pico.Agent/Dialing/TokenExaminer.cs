@@ -1,0 +1,47 @@
+using Pico.Agent.Endpoints;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Agent.Dialing;
+
+/// <summary>Asks a server whether a token can take the place of the one in use. A valid token may still be another customer's.</summary>
+/// <param name="dialer">Makes the connections.</param>
+/// <param name="name">The agent's name.</param>
+/// <param name="endpointsAtStake">The endpoints that a wrong token would take offline now.</param>
+/// <param name="time">The clock.</param>
+internal sealed class TokenExaminer(ITunnelDialer dialer, string name, Func<EndpointSpec[]> endpointsAtStake, TimeProvider time)
+{
+    /// <summary>
+    /// Null if the token may register one of the endpoints, if none is at stake, or if the node's version cannot tell. Otherwise the reason.
+    /// Throws <see cref="TunnelException"/> if the token is not valid, or if no node answers.
+    /// </summary>
+    public async Task<string?> FindObjectionAsync(Credential candidate, CancellationToken cancellationToken)
+    {
+        var dialed = await dialer.DialAsync(candidate, DialMode.Patient, among: null, cancellationToken);
+        var endpoints = endpointsAtStake();
+        if (endpoints.Length == 0)
+        {
+            await dialed.Transport.DisposeAsync();
+            return null;
+        }
+
+        try
+        {
+            await using var tunnel = await DryTunnel.OpenAsync(dialed.Transport, name, time, cancellationToken);
+            tunnel.Start();
+            if (!tunnel.Remote.KnowsDry)
+                return null;
+
+            // The node ends a dry tunnel after a minute, and the keep-alive ends a dead one.
+            var refusals = await DryTunnel.AskAsync(tunnel, endpoints, cancellationToken);
+            return Array.Exists(refusals, static refusal => refusal is null)
+                ? null
+                : $"it may register none of this agent's endpoints ({endpoints[0].Id}: {refusals[0]!.TrimEnd('.')})";
+        }
+        catch (TunnelException e) when (e.Error == TunnelError.TooManyTunnels)
+        {
+            // This may last, and the agent could not replace its tunnels either.
+            return e.Message.TrimEnd('.');
+        }
+    }
+}
