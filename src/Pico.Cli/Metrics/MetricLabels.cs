@@ -12,6 +12,7 @@ internal static class MetricLabels
         ["pico.endpoint.bytes"] = ["endpoint", "direction"],
         ["pico.endpoint.in_flight"] = ["endpoint"],
         ["pico.endpoint.upstreams"] = ["endpoint", "state"],
+        ["pico.session.resumes"] = ["result"],
         ["pico.streams.refused"] = ["error"],
         ["pico.upstream.ejections"] = ["endpoint", "error"],
         ["pico.upstream.recoveries"] = ["endpoint"],

@@ -42,10 +42,16 @@ internal sealed class RawConnections(TimeProvider time)
     {
         var connection = new Connection(client, service, bytes);
         _open.TryAdd(connection, 0);
-        var end = await StreamSplice.RunAsync(client, service, idleTimeout, bytes, time, cancellationToken);
-        _open.TryRemove(connection, out _);
-        _closed.Raise();
-        return connection.IsClosed ? StreamError.Draining : end;
+        try
+        {
+            var end = await StreamSplice.RunAsync(client, service, idleTimeout, bytes, time, cancellationToken);
+            return connection.IsClosed ? StreamError.Draining : end;
+        }
+        finally
+        {
+            _open.TryRemove(connection, out _);
+            _closed.Raise();
+        }
     }
 
     /// <summary>As <see cref="StreamSplice.RunAsync"/>, for another node's HTTP stream. <paramref name="isLong"/>: a WebSocket or event stream.</summary>

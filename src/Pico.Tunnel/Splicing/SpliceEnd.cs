@@ -23,6 +23,9 @@ public abstract class SpliceEnd
     /// <summary>Completes when <paramref name="writing"/> has ended, or earlier when the peer has taken nothing for too long, if this side can tell.</summary>
     public virtual Task WhenTakenAsync(Task writing) => writing;
 
+    /// <summary>True if only credit shows that the peer reads, so that <see cref="WhenTakenAsync"/> cannot tell.</summary>
+    public virtual bool IsTunnelStream => false;
+
     /// <summary>Notices a break of this side's TCP connection that no read or write reports. Null if this side is no TCP connection.</summary>
     public virtual SocketWatch? Watch => null;
 

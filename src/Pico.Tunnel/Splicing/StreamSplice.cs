@@ -150,7 +150,7 @@ public sealed class StreamSplice
     /// <summary>Without an idle time-out, a client that takes nothing would else keep its connection for ever, though nobody serves it any more.</summary>
     private async Task EndStandstillAsync()
     {
-        await (_a is TunnelStreamEnd ? WhenWritesStopAsync() : _a.WhenTakenAsync(_back));
+        await (_a.IsTunnelStream ? WhenWritesStopAsync() : _a.WhenTakenAsync(_back));
         if (!_back.IsCompleted)
             Fail(StreamError.IdleTimeout);
     }

@@ -8,6 +8,9 @@ namespace Pico.Tunnel.Splicing;
 public sealed class TunnelStreamEnd(TunnelStream stream) : SpliceEnd
 {
     /// <inheritdoc/>
+    public override bool IsTunnelStream => true;
+
+    /// <inheritdoc/>
     public override PipeReader Input => stream.Input;
 
     /// <inheritdoc/>

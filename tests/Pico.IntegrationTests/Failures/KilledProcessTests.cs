@@ -28,9 +28,14 @@ public sealed class KilledProcessTests
             $"db/tcp://127.0.0.1:{service.Port},web/127.0.0.1:{service.Port}", ["--proxy.ports-file", folder.Write("ports.yaml", $"db: 127.0.0.1:{port}")]);
         await using var forward = await ForwardProcess.StartAsync(pico.Proxy, "db");
         const string Get = "GET / HTTP/1.1\r\nHost: web.example.com\r\n";
-        (int Port, string Request)[] ways = killed == "forward"
-            ? [(forward.Port, Get)]
-            : [(forward.Port, Get), (port, Get), (pico.Proxy.Port, Get + Upgrade), (pico.Proxy.Port, "GET / HTTP/1.0\r\nHost: web.example.com\r\n")];
+        (int Port, string Request)[] atServer =
+            [(port, Get), (pico.Proxy.Port, Get + Upgrade), (pico.Proxy.Port, "GET / HTTP/1.0\r\nHost: web.example.com\r\n")];
+        (int Port, string Request)[] ways = killed switch
+        {
+            "forward" => [(forward.Port, Get)],
+            "server" => atServer, // a session of forward is not cut, but waits for another server
+            _ => [(forward.Port, Get), .. atServer],
+        };
         var clients = await Task.WhenAll(ways.Select(way => BeginAsync(way.Port, way.Request)));
 
         (killed == "server" ? pico.Server.Process : killed == "agent" ? pico.Agent.Process : forward.Process).Signal(Sigkill);

@@ -21,7 +21,8 @@ internal sealed class TunnelPair : IAsyncDisposable
     public static StreamOpen Tcp { get; } = new() { Protocol = EndpointProtocol.Tcp, RegistrationId = 1 };
 
     public static async Task<TunnelPair> CreateAsync(
-        TunnelOptions? options = null, TimeProvider? time = null, (TunnelTransport Client, TunnelTransport Server)? transports = null, bool start = true, bool isMoving = false)
+        TunnelOptions? options = null, TimeProvider? time = null, (TunnelTransport Client, TunnelTransport Server)? transports = null, bool start = true, bool isMoving = false,
+        bool knowsSessions = false)
     {
         var (clientEnd, serverEnd) = transports ?? MemoryTransport.CreatePair();
         options ??= TunnelOptions.Default;
@@ -30,8 +31,8 @@ internal sealed class TunnelPair : IAsyncDisposable
         var serverHandler = new TestHandler();
         var accept = TunnelConnection.AcceptAsync(
             serverEnd, new TunnelHello { Id = "node-1", Name = "node-1" }, _ => null, serverHandler, options, time, NullLogger.Instance, CancellationToken.None);
-        var client = await TunnelConnection.ConnectAsync(
-            clientEnd, new TunnelHello { Id = "agent-1", Name = "agent", IsMoving = isMoving }, clientHandler, options, time, NullLogger.Instance, CancellationToken.None);
+        var hello = new TunnelHello { Id = "agent-1", Name = "agent", IsMoving = isMoving, KnowsSessions = knowsSessions };
+        var client = await TunnelConnection.ConnectAsync(clientEnd, hello, clientHandler, options, time, NullLogger.Instance, CancellationToken.None);
         var server = await accept;
         if (start)
         {

@@ -81,10 +81,10 @@ internal sealed class AccessEntry
     /// <summary>The decision of Pico's that has caused <see cref="Error"/>, if that does not tell it.</summary>
     public EndCause Cause { get; set; }
 
-    /// <summary>The code that the log shows; empty if nothing failed.</summary>
+    /// <summary>The code that the log shows; empty if nothing failed or moved.</summary>
     public string ErrorCode => (Error, Cause) switch
     {
-        (ProxyError.None, _) => "",
+        (ProxyError.None, not EndCause.Moved) => "",
         (ProxyError.UpstreamUnreachable, EndCause.None) when IsUpgraded => EndCauses.Code(EndCause.UpstreamReset),
         (_, EndCause.None) => ProxyErrors.Code(Error),
         _ => EndCauses.Code(Cause),

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using Pico.Server.Errors;
 
 namespace Pico.Server.Observing.AccessLogs;
 
@@ -45,8 +44,7 @@ internal sealed class JsonAccessLine(AccessLogOptions options, string nodeId, lo
         Add(Protocol, entry.Protocol);
         if (entry.Status != 0)
             _json.WriteNumber(Status, entry.Status);
-        if (entry.Error != ProxyError.None)
-            _json.WriteString(Error, entry.ErrorCode);
+        Add(Error, entry.ErrorCode);
         if (entry.Upstream is { } upstream)
         {
             Add(Upstream, upstream.AgentName);

@@ -163,7 +163,8 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
     }
 
     /// <inheritdoc cref="TokenGate.EndWhenWithdrawn"/>
-    public void EndWhenWithdrawn(HttpContext context, VerifiedToken token, Action<TokenResult>? end = null) => gates.Proxy.EndWhenWithdrawn(context, token, end);
+    public void EndWhenWithdrawn(HttpContext context, VerifiedToken token, Action<TokenResult>? end = null) =>
+        gates.Proxy.EndWhenWithdrawn(context, token, end);
 
     private TokenResult Refused(TokenFailure failure, string reason) => gates.Proxy.Count(TokenResult.Refused(failure, reason));
 }

@@ -89,6 +89,8 @@ internal sealed class ForwardLegs(
         { Code: StreamError.Moved } => (ProxyError.None, EndCause.Moved),
         { Cause: not EndCause.None and var cause } => (ProxyError.UpstreamUnreachable, cause),
         _ when leg.HasEndedByFarewell() => default,
+        { Code: StreamError.PathLost, IsClients: var isClients } when isClients || leg.Upstream.Proximity == Proximity.Here =>
+            (ProxyError.UpstreamUnreachable, EndCause.NodeStopped),
         { IsClients: true } => (ProxyError.ClientGone, EndCause.None),
         { Code: StreamError.PathLost or StreamError.PathSilent } => (ProxyError.UpstreamUnreachable, EndCause.NodeLost),
         { Code: StreamError.ServiceReset or StreamError.EndLost } => (ProxyError.UpstreamUnreachable, EndCause.UpstreamReset),
@@ -158,14 +160,17 @@ internal sealed class ForwardLegs(
         var (bytes, number) = (leg.Bytes, leg.Answer.Number);
         relayed.Watch?.IdentifySession(number);
         using var last = relayed.Caller.Work?.LastBytes.Add(() => leg.HasLastBytes);
-        await using (relayed.Connected.Stream)
+        try
         {
+            await using var service = relayed.Connected.Stream;
             using var listed = relay.Connections.Add(leg.Upstream.EndpointId, relayed.Caller, () => (bytes.There, bytes.Back), number);
             await carried.RunAsync(leg, relayed.FirstToken, relayed.IdleTimeout);
         }
-
-        var (error, cause) = Explain(leg);
-        relayed.Watch?.Explain(cause);
-        relay.CountOut(relayed, bytes, error);
+        finally
+        {
+            var (error, cause) = Explain(leg);
+            relayed.Watch?.Explain(cause);
+            relay.CountOut(relayed, bytes, error);
+        }
     }
 }

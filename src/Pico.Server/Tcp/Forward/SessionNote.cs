@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Pico.Server.Auth;
-using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Tcp.Forward;
 
@@ -17,6 +16,9 @@ internal sealed record SessionNote(VerifiedToken? Token, TimeSpan IdleTimeout)
     private const int MaxLength = 1024;
 
     private const byte Version = 1;
+
+    /// <summary>What a splice's timer can take. An agent may accept any note, so the hash does not vouch for that.</summary>
+    private static readonly TimeSpan MaxIdleTimeout = TimeSpan.FromDays(196);
 
     /// <summary>Reads what <see cref="Write"/> wrote; null if it is something else.</summary>
     public static SessionNote? Read(ReadOnlyMemory<byte> written)
@@ -38,7 +40,7 @@ internal sealed record SessionNote(VerifiedToken? Token, TimeSpan IdleTimeout)
                 Names = [.. names],
                 CutOffAt = cutOff == 0 ? null : new DateTimeOffset(cutOff, TimeSpan.Zero),
             };
-            return new(fingerprint.Length == 0 ? null : token, idleTimeout);
+            return idleTimeout < TimeSpan.Zero || idleTimeout > MaxIdleTimeout ? null : new(fingerprint.Length == 0 ? null : token, idleTimeout);
         }
         catch (Exception exception) when (exception is IOException or FormatException or ArgumentOutOfRangeException)
         {
@@ -64,7 +66,7 @@ internal sealed record SessionNote(VerifiedToken? Token, TimeSpan IdleTimeout)
         return BinaryPrimitives.ReadUInt128BigEndian(SHA256.HashData(input.ToArray()));
     }
 
-    /// <summary>The bytes for <see cref="SessionTicket.FirstToken"/>. Null if the token's names are too long: a session could then outlive its revocation.</summary>
+    /// <summary>The bytes for the ticket. Null if the token's names do not fit: their revocation would miss the session.</summary>
     public byte[]? Write()
     {
         using var output = new MemoryStream();

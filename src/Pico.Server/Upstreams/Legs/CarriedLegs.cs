@@ -27,7 +27,7 @@ internal sealed class CarriedLegs
     /// <summary>Tells a draining node whether there is another that does not drain.</summary>
     public Func<bool> HasSuccessor { get; private set; } = static () => false;
 
-    /// <summary>Accepts the leg, and passes its bytes until it is over. <see cref="LegJoin.Break"/> then says how it has ended. Never throws.</summary>
+    /// <summary>Accepts the leg, and passes its bytes until it is over. <see cref="LegJoin.Break"/> then says how it has ended.</summary>
     /// <param name="leg">The leg.</param>
     /// <param name="firstToken">What its ACCEPT tells the forwarder of the session's first token.</param>
     /// <param name="idleTimeout">How long it may carry no bytes; zero: for ever.</param>
@@ -38,8 +38,14 @@ internal sealed class CarriedLegs
         Interlocked.MemoryBarrier(); // either the hand-over finds this leg, or this finds the hand-over
         if (_asksToMove)
             leg.AskToMove();
-        await _raw.SpliceAsync(leg.Client, leg.Service, idleTimeout, leg.Bytes, CancellationToken.None);
-        _legs.TryRemove(leg, out _);
+        try
+        {
+            await _raw.SpliceAsync(leg.Client, leg.Service, idleTimeout, leg.Bytes, CancellationToken.None);
+        }
+        finally
+        {
+            _legs.TryRemove(leg, out _);
+        }
     }
 
     /// <summary>The draining node has sent its forwarders and agents away. It asks each session to move, also those that come later.</summary>

@@ -146,8 +146,7 @@ internal sealed class LegJoin : IDisposable
         var (ofClient, ofService) = (_client.Error, _service.Error);
         var isClients = ofClient != StreamError.None && ofService != StreamError.Moved && EndCauses.Of(ofService) == EndCause.None;
         var code = isClients ? ofClient : ofService != StreamError.None ? ofService : error;
-        var isRevoked = code == StreamError.AccessWithdrawn && isClients && _client.Side == LegSide.Forwarder && _client.Stream.Error == StreamError.TunnelLost;
-        EndUnlessWithdrawn(new(code, isRevoked ? EndCause.TokenRevoked : EndCauses.Of(code), isClients));
+        EndUnlessWithdrawn(new(code, EndCauses.Of(code), isClients));
     }
 
     /// <summary>One of the two streams of a leg, as an end of a splice.</summary>
@@ -161,6 +160,9 @@ internal sealed class LegJoin : IDisposable
 
         /// <summary>Who is at the far end of its tunnel.</summary>
         public LegSide Side => side;
+
+        /// <inheritdoc/>
+        public override bool IsTunnelStream => true;
 
         /// <inheritdoc/>
         public override PipeReader Input => stream.Input;

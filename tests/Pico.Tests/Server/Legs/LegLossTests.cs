@@ -1,0 +1,23 @@
+using Pico.Server.Upstreams.Legs;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Tests.Server.Legs;
+
+/// <summary>What the other side of a leg is told when a tunnel ends under it.</summary>
+public sealed class LegLossTests
+{
+    [Theory]
+    [InlineData("Forwarder", TunnelError.TransportLost, false, StreamError.EndLost)]
+    [InlineData("Forwarder", TunnelError.TransportLost, true, StreamError.PathLost)]
+    [InlineData("Forwarder", TunnelError.PingTimeout, false, StreamError.PathSilent)]
+    [InlineData("Forwarder", TunnelError.None, false, StreamError.ServiceReset)]
+    [InlineData("Forwarder", TunnelError.Unauthorized, true, StreamError.AccessWithdrawn)]
+    [InlineData("Agent", TunnelError.PingTimeout, false, StreamError.EndLost)]
+    [InlineData("Agent", TunnelError.None, true, StreamError.ServiceReset)]
+    [InlineData("Agent", TunnelError.TokenExpired, false, StreamError.ServiceReset)]
+    [InlineData("Agent", TunnelError.Draining, false, StreamError.PathLost)]
+    [InlineData("Peer", TunnelError.None, false, StreamError.PathLost)]
+    [InlineData("Peer", TunnelError.PingTimeout, false, StreamError.PathSilent)]
+    public void Tunnel_ThatEnds_GivesTheCodeForItsSessionsWait(string side, TunnelError end, bool isNodeStopping, StreamError code) =>
+        Assert.Equal(code, LegLoss.Of(Enum.Parse<LegSide>(side), end, isNodeStopping));
+}

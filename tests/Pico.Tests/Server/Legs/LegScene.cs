@@ -1,0 +1,233 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
+using Pico.Agent;
+using Pico.Agent.ClientPorts;
+using Pico.Agent.Endpoints;
+using Pico.Options.Customers;
+using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Status;
+using Pico.Server.Hosting;
+using Pico.Tests.Agent;
+using Pico.Tests.Server.Auth;
+using Pico.Tests.Server.Auth.Issuers;
+using Pico.Tests.Server.Cluster;
+using Pico.Tests.Server.Customers;
+using Pico.Tests.Server.Upstreams;
+using static Pico.Tests.Server.Hosting.Ports.PortClients;
+
+namespace Pico.Tests.Server.Legs;
+
+/// <summary>
+/// Three nodes with records of their own, and the customer acme with a real agent and a service that says "hello" and then echoes.
+/// The agent comes to node 0 through a balancer, and forwarders through another.
+/// </summary>
+internal sealed class LegScene : IAsyncDisposable
+{
+    public const string Endpoint = "acme-db";
+
+    /// <summary>The node that nobody uses at first.</summary>
+    public const int Spare = 2;
+
+    private const string Audience = "pico-clients.pico.pico";
+
+    private readonly TestFolder _folder = new();
+    private readonly TcpListener _service = new(IPAddress.Loopback, 0);
+    private readonly Accounts _accounts = new("key-1");
+    private readonly CancellationTokenSource _stop = new();
+    private readonly List<(PortForwarder Forwarder, Task Running)> _forwarders = [];
+    private readonly List<ServerOptions> _options = [];
+    private readonly List<TestCustomers> _records = [];
+    private RunningAgent _agent = null!;
+    private string _entry = "";
+    private Action<ServerOptions>? _configure;
+    private int _served;
+    private int _ended;
+
+    public TestCluster Nodes { get; private set; } = null!;
+
+    public TestBalancer ForAgents { get; private set; } = null!;
+
+    public TestBalancer ForClients { get; private set; } = null!;
+
+    public HeldDate Date { get; } = new();
+
+    public RecordingLogger Log { get; } = new();
+
+    /// <summary>The customer's secret.</summary>
+    public string Secret { get; } = CustomerSecret.Create();
+
+    /// <summary>How many connections the service has accepted. On a busy machine, a first open that is repeated can make two.</summary>
+    public int Served => Volatile.Read(ref _served);
+
+    /// <summary>How many of them have ended.</summary>
+    public int Ended => Volatile.Read(ref _ended);
+
+    /// <summary>Starts it, with the clients at <paramref name="clientsNode"/>. <paramref name="settings"/> follow the agent's address.</summary>
+    public static async Task<LegScene> StartAsync(int clientsNode, string entry = "{name: db}", string settings = "", Action<ServerOptions>? configure = null)
+    {
+        var scene = new LegScene { _entry = entry, _configure = configure };
+        scene._service.Start();
+        _ = scene.AcceptAsync();
+        scene.Nodes = await TestCluster.StartAsync(3, scene.Configure, scene.Log, scene.Date);
+        scene.ForAgents = new(scene.Nodes[0].Server.UpstreamAddress);
+        scene.ForClients = new(scene.Nodes[clientsNode].Server.ProxyAddress);
+        var endpoints = EndpointSpecParser.Parse([$"{Endpoint}/tcp://{scene._service.LocalEndpoint}{settings}"], []);
+        var agent = new AgentOptions { Endpoints = endpoints, Servers = [scene.ForAgents.Url], Connections = 1, Token = scene.Secret };
+        agent.GracePeriod = TimeSpan.Zero;
+        scene._agent = new(agent, scene.Log);
+        await scene.Nodes.KnowAsync(Endpoint, upstreams: 1);
+        return scene;
+    }
+
+    /// <summary>Gives a node the records, keys and logs of this scene.</summary>
+    public void Configure(ServerOptions options)
+    {
+        var records = new TestCustomers();
+        records.Set("acme", $"credentials: [{{sha256: {CustomerSecret.Hash(Secret)}}}]\nendpoints: [{_entry}]");
+        records.Change("acme", record => record with { Clients = ["jobs/sync", "jobs/other"] });
+        _records.Add(records);
+        _options.Add(options);
+        options.Upstream.Auth.CustomerSource = records;
+        (options.Proxy.Auth.PublicKey, options.Proxy.Auth.RevokedFile) = (TokenMint.PublicKeys, _folder.Write($"{options.NodeId}.revoked", ""));
+        (options.Proxy.AccessLog.IsEnabled, options.Proxy.AccessLog.Output) = (true, _folder.Write($"{options.NodeId}.log", ""));
+        (options.Proxy.ClientAudience, options.GracePeriod) = (Audience, TimeSpan.FromMinutes(2));
+        options.Upstream.PlatformKeys = _ => Task.FromResult(_accounts.Jwks);
+        options.Upstream.Issuers = [new() { Name = "cluster", HasPlatformKeys = true, IsLocal = true }];
+        _configure?.Invoke(options);
+    }
+
+    /// <summary>A token of the ServiceAccount <c>jobs/</c><paramref name="name"/>.</summary>
+    public string Account(string name = "sync") => _accounts.Token(Date.GetUtcNow(), "jobs", Audience, name);
+
+    /// <summary>A JWT. <paramref name="claims"/> are further members of its claim <c>pico</c>, each behind a comma.</summary>
+    public string Jwt(string subject = "ann", string id = "first", string endpoint = Endpoint, string claims = "", int hours = 1)
+    {
+        var expires = Date.GetUtcNow().AddHours(hours).ToUnixTimeSeconds();
+        var payload = $$"""{"sub":"{{subject}}","jti":"{{id}}","exp":{{expires}},"pico":{"endpoints":["{{endpoint}}"]{{claims}} } }""";
+        var credentials = new SigningCredentials(TokenMint.SigningKey("ES256"), "ES256") { CryptoProviderFactory = new() { CacheSignatureProviders = false } };
+        return new JsonWebTokenHandler { SetDefaultTimesOnTokenCreation = false }.CreateToken(payload, credentials);
+    }
+
+    /// <summary>Changes the record at <paramref name="nodes"/>; at all if none is named.</summary>
+    public void Change(Func<CustomerRecord, CustomerRecord?> change, params int[] nodes)
+    {
+        foreach (var node in nodes.Length > 0 ? nodes : [0, 1, Spare])
+            _records[node].Change("acme", change);
+    }
+
+    /// <summary>Adds another customer at the spare node, and gives its secret.</summary>
+    public string AddCustomer(string name) => _records[Spare].Add(name, "{name: db}");
+
+    /// <summary>Revokes a client's token at all nodes.</summary>
+    public void Revoke(string name) => _options.ForEach(options => options.Proxy.Auth.RevokedFeed.Set(name));
+
+    /// <summary>Starts a real forwarder, and gives its port.</summary>
+    public int Forward(string token)
+    {
+        var options = new PortForwarderOptions { EndpointId = Endpoint, Server = ForClients.Url, Token = token, GracePeriod = TimeSpan.Zero };
+        var forwarder = new PortForwarder(options, Log, TimeProvider.System);
+        _forwarders.Add((forwarder, forwarder.RunAsync(_stop.Token)));
+        return forwarder.LocalAddress.Port;
+    }
+
+    /// <summary>Opens a connection through the forwarder at <paramref name="port"/>, and uses it once.</summary>
+    public static async Task<NetworkStream> OpenAsync(int port)
+    {
+        var client = await ConnectAsync(port);
+        await client.ExpectAsync("hello");
+        await client.EchoAsync();
+        return client;
+    }
+
+    /// <summary>Sends those who would come to <paramref name="node"/> to the spare one, and gives their balancers.</summary>
+    public TestBalancer[] TakeOut(int node)
+    {
+        var (server, spare) = (Nodes[node].Server, Nodes[Spare].Server);
+        var (hasAgents, hasClients) = (server.UpstreamAddress.Equals(ForAgents.Target), server.ProxyAddress.Equals(ForClients.Target));
+        ForAgents.Target = hasAgents ? spare.UpstreamAddress : ForAgents.Target;
+        ForClients.Target = hasClients ? spare.ProxyAddress : ForClients.Target;
+        return [.. new[] { hasAgents ? ForAgents : null, hasClients ? ForClients : null }.OfType<TestBalancer>()];
+    }
+
+    /// <summary>Stops <paramref name="node"/> in order.</summary>
+    public Task DrainAsync(int node)
+    {
+        TakeOut(node);
+        return Nodes[node].Server.StopAsync(Stop);
+    }
+
+    /// <summary>Ends <paramref name="node"/> without a word to its forwarders and agents.</summary>
+    public async Task LoseAsync(int node)
+    {
+        var balancers = TakeOut(node);
+        Array.ForEach(balancers, balancer => balancer.Hold());
+        var ending = Nodes[node].Server.DisposeAsync();
+        Array.ForEach(balancers, balancer => balancer.Cut());
+        await ending;
+    }
+
+    /// <summary>The service takes no further connections. Those that it has stay.</summary>
+    public void StopListening() => _service.Stop();
+
+    /// <summary>The connections of all nodes, as <paramref name="node"/> lists them.</summary>
+    public async Task<IReadOnlyList<ConnectionStatus>> ConnectionsAsync(int node)
+    {
+        using var response = await Nodes[node].AdminAsync("/status/connections?scope=cluster");
+        return JsonSerializer.Deserialize(await response.Content.ReadAsStringAsync(Stop), StatusJson.Default.StatusPageConnectionStatus)!.Items;
+    }
+
+    /// <summary>Waits for the first line in the access log of <paramref name="node"/>, and gives its session and error.</summary>
+    public async Task<(string? Session, string? Error)> FirstLineAsync(int node)
+    {
+        var text = "";
+        await Eventually.TrueAsync(() => (text = File.ReadAllText(_folder.File($"node-{node}.log"))).Contains('\n', StringComparison.Ordinal));
+        var line = JsonElement.Parse(text.Split('\n')[0]);
+        return (Field("session"), Field("error"));
+
+        string? Field(string name) => line.TryGetProperty(name, out var value) ? value.GetString() : null;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        foreach (var (forwarder, running) in _forwarders)
+        {
+            await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // it fails if its token was withdrawn
+            await forwarder.DisposeAsync();
+        }
+
+        await _agent.StopAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _agent.Agent.DisposeAsync();
+        await Nodes.DisposeAsync();
+        foreach (var owned in (IDisposable[])[ForAgents, ForClients, _service, _stop, Log, _folder])
+            owned.Dispose();
+    }
+
+    private async Task EchoAsync(Socket socket)
+    {
+        await using var stream = new NetworkStream(socket, ownsSocket: true);
+        try
+        {
+            await stream.WriteAsync("hello"u8.ToArray());
+            await stream.CopyToAsync(stream, bufferSize: 4096);
+        }
+        finally
+        {
+            Interlocked.Increment(ref _ended);
+        }
+    }
+
+    // It ends with an exception when the listener stops.
+    private async Task AcceptAsync()
+    {
+        while (true)
+        {
+            var socket = await _service.AcceptSocketAsync();
+            Interlocked.Increment(ref _served);
+            _ = EchoAsync(socket);
+        }
+    }
+}
