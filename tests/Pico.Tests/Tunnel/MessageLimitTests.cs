@@ -78,20 +78,20 @@ public sealed class MessageLimitTests
     }
 
     [Fact]
-    public async Task Limit_ThatOneConnectionHasMet_HoldsForTheOpenOnesOfItsPeer_AndNoOthers()
+    public async Task Limit_ThatOneConnectionStates_HoldsForTheOpenOnesOfItsPeer_AndNoOthers()
     {
         var limits = new MessageLimits();
         await using var first = Follow("agent-1");
-        await using var second = Follow("agent-1");
         await using var stranger = Follow("agent-2");
 
-        first.LimitMessages(8000);
+        await using var second = Follow("agent-1", stated: 8000);
 
-        Assert.Equal((8000, 0), (second.MaxMessageSize, stranger.MaxMessageSize));
+        Assert.Equal((8000, 8000, 0), (first.MaxMessageSize, second.MaxMessageSize, stranger.MaxMessageSize));
 
-        WebSocketTransport Follow(string peerId)
+        WebSocketTransport Follow(string peerId, int stated = 0)
         {
             var transport = new WebSocketTransport(Stream.Null, isClient: false, "agent");
+            transport.LimitMessages(stated);
             limits.Follow(transport, peerId);
             return transport;
         }

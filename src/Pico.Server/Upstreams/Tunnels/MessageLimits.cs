@@ -18,7 +18,9 @@ internal sealed class MessageLimits
     /// <param name="peerId">The identity in its HELLO.</param>
     public void Follow(WebSocketTransport transport, string peerId)
     {
+        var stated = transport.MaxMessageSize; // in the peer's HELLO
         transport.Limit = _limits.Find(peerId) ?? transport.Limit;
+        transport.LimitMessages(stated);
         _limits.Set(peerId, transport.Limit);
     }
 }
