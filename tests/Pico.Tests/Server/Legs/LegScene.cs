@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -38,12 +39,12 @@ internal sealed class LegScene : IAsyncDisposable
     private readonly Accounts _accounts = new("key-1");
     private readonly CancellationTokenSource _stop = new();
     private readonly List<(PortForwarder Forwarder, Task Running)> _forwarders = [];
+    private readonly ConcurrentQueue<Socket> _accepted = new();
     private readonly List<ServerOptions> _options = [];
     private readonly List<TestCustomers> _records = [];
     private RunningAgent _agent = null!;
     private string _entry = "";
     private Action<ServerOptions>? _configure;
-    private int _served;
     private int _ended;
 
     public TestCluster Nodes { get; private set; } = null!;
@@ -60,7 +61,7 @@ internal sealed class LegScene : IAsyncDisposable
     public string Secret { get; } = CustomerSecret.Create();
 
     /// <summary>How many connections the service has accepted. On a busy machine, a first open that is repeated can make two.</summary>
-    public int Served => Volatile.Read(ref _served);
+    public int Served => _accepted.Count;
 
     /// <summary>How many of them have ended.</summary>
     public int Ended => Volatile.Read(ref _ended);
@@ -172,6 +173,13 @@ internal sealed class LegScene : IAsyncDisposable
     /// <summary>The service takes no further connections. Those that it has stay.</summary>
     public void StopListening() => _service.Stop();
 
+    /// <summary>The service resets the first <paramref name="count"/> connections that it has accepted.</summary>
+    public void ResetAtService(int count)
+    {
+        foreach (var socket in _accepted.Take(count))
+            socket.Close(timeout: 0);
+    }
+
     /// <summary>The connections of all nodes, as <paramref name="node"/> lists them.</summary>
     public async Task<IReadOnlyList<ConnectionStatus>> ConnectionsAsync(int node)
     {
@@ -226,7 +234,7 @@ internal sealed class LegScene : IAsyncDisposable
         while (true)
         {
             var socket = await _service.AcceptSocketAsync();
-            Interlocked.Increment(ref _served);
+            _accepted.Enqueue(socket);
             _ = EchoAsync(socket);
         }
     }

@@ -78,6 +78,28 @@ public sealed class SurvivalTests
     }
 
     [Fact(Timeout = 180_000)]
+    public async Task Session_AmongManyThatCannotGoOn_DoesNotWaitForTheirTurns()
+    {
+        await using var scene = await LegScene.StartAsync(clientsNode: 0);
+        var port = scene.Forward(scene.Account());
+        var lost = await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => LegScene.OpenAsync(port)));
+        var served = scene.Served;
+        await using var idle = await LegScene.OpenAsync(port);
+        scene.ForAgents.Target = null;
+        scene.ForAgents.Cut();
+        await scene.LoseAsync(0);
+        await scene.Log.WaitForAsync("has no new leg yet", TimeSpan.FromSeconds(30));
+
+        scene.ResetAtService(served);
+        scene.ForAgents.Target = scene.Nodes[LegScene.Spare].Server.UpstreamAddress;
+
+        await idle.EchoAsync();
+        await Task.WhenAll(lost.Select(client => Assert.ThrowsAsync<IOException>(() => client.ReadAsync(new byte[1], Stop).AsTask())));
+        Assert.DoesNotContain(scene.Log.Messages, static line => line.Message.Contains("no way to its other end", StringComparison.Ordinal));
+        Array.ForEach(lost, static client => client.Dispose());
+    }
+
+    [Fact(Timeout = 180_000)]
     public async Task Resume_UnderATokensLimits_IsNotRefused_ButCounts()
     {
         await using var scene = await LegScene.StartAsync(clientsNode: 1);
