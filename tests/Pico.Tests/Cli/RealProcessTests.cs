@@ -12,8 +12,6 @@ namespace Pico.Tests.Cli;
 /// <summary>Pico's main job, with a process for each program. <c>make test</c> runs it, so it needs no other program.</summary>
 public sealed class RealProcessTests
 {
-    private static CancellationToken Stop => TestContext.Current.CancellationToken;
-
     [Fact(Timeout = 300_000)]
     public async Task ServerAgentAndForward_AsProcesses_CarryHttpAndTcp()
     {
@@ -58,7 +56,7 @@ public sealed class RealProcessTests
             await context.Request.Body.CopyToAsync(body, context.RequestAborted);
             await context.Response.Body.WriteAsync(body.ToArray(), context.RequestAborted);
         });
-        await web.StartAsync(Stop);
+        await web.StartAsync(TestContext.Current.CancellationToken);
         return web;
     }
 
@@ -67,18 +65,18 @@ public sealed class RealProcessTests
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { DefaultRequestHeaders = { { "x-pico-endpoint", "web" } } };
         http.DefaultRequestHeaders.Authorization = token is null ? null : new("Bearer", token);
         using var content = new ByteArrayContent(body);
-        using var response = await http.PostAsync($"http://127.0.0.1:{port}/", content, Stop);
-        return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(Stop);
+        using var response = await http.PostAsync($"http://127.0.0.1:{port}/", content, TestContext.Current.CancellationToken);
+        return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(TestContext.Current.CancellationToken);
     }
 
     private static async Task<byte[]> SendAndHalfCloseAsync(int port, byte[] bytes)
     {
         using var client = new TcpClient();
-        await client.ConnectAsync(IPAddress.Loopback, port, Stop);
+        await client.ConnectAsync(IPAddress.Loopback, port, TestContext.Current.CancellationToken);
         using var received = new MemoryStream();
         var stream = client.GetStream();
-        var receiving = stream.CopyToAsync(received, Stop);
-        await stream.WriteAsync(bytes, Stop);
+        var receiving = stream.CopyToAsync(received, TestContext.Current.CancellationToken);
+        await stream.WriteAsync(bytes, TestContext.Current.CancellationToken);
         client.Client.Shutdown(SocketShutdown.Send);
         await receiving;
         return received.ToArray();

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Pico.Tests.Agent;
 using Pico.Tests.Server.Auth.Issuers;
 using Pico.Tests.Server.Proxy;
 using Pico.Tunnel;
@@ -264,7 +265,7 @@ public sealed class OrdinaryProxyTests : IDisposable
             return new(stream);
         using var certificate = TestCertificate.Create("wiki.corp");
         var tls = new SslStream(stream);
-        await tls.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificate = certificate }, Stop);
+        await tls.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificateContext = TestTls.Context(certificate) }, Stop);
         return new(tls);
     }
 }

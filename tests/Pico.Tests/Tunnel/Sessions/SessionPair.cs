@@ -1,5 +1,4 @@
 using System.Buffers;
-using Microsoft.Extensions.Time.Testing;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Resuming;
@@ -20,7 +19,7 @@ internal sealed class SessionPair : IAsyncDisposable
         AgentKeeper = new(TunnelOptions.Default with { ReplayBudget = new ReplayBudget(budget) }, Time);
     }
 
-    public FakeTimeProvider Time { get; } = new();
+    public TestClock Time { get; } = new();
 
     public SessionKeeper ForwarderKeeper { get; }
 
