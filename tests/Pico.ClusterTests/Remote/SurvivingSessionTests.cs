@@ -100,7 +100,7 @@ public sealed class SurvivingSessionTests(PicoRelease pico)
     private async Task<JsonNode> ServerOfJobAsync(AccountScene scene)
     {
         var servers = await pico.Kubectl.ListAsync(Home, PicoRelease.ServerPods);
-        var list = await scene.TryAsync("job", $"curl -fsS http://{servers[0]["status"]!["podIP"]}:8003/status/connections");
+        var list = await scene.TryAsync("job", $"curl -fsS 'http://{servers[0]["status"]!["podIP"]}:8003/status/connections?scope=cluster'");
         var node = $"{JsonNode.Parse(list.Succeeded().Text)!["items"]![0]!["node"]}";
         return servers.Single(pod => NameOf(pod) == node);
     }

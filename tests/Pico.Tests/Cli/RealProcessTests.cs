@@ -12,13 +12,15 @@ namespace Pico.Tests.Cli;
 /// <summary>Pico's main job, with a process for each program. <c>make test</c> runs it, so it needs no other program.</summary>
 public sealed class RealProcessTests
 {
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
     [Fact(Timeout = 300_000)]
     public async Task ServerAgentAndForward_AsProcesses_CarryHttpAndTcp()
     {
         using var folder = new TestFolder();
         await CommandLine.RunAsync("token", "key", "--out", folder.Path);
         var token = (await CommandLine.RunAsync("token", "mint", "--key", folder.File("pico.key"), "--endpoints", "web,db", "--expires", "1h")).Out.Trim();
-        await using var web = await StartEchoingWebAsync();
+        await using var web = await StartEchoingWebAsync(TestContext.Current.CancellationToken);
         using var database = new TestService { Serve = TestService.EchoAsync };
         var (proxy, upstream, admin, webPort, databasePort) = (Ports.Free(), Ports.Free(), Ports.Free(), Ports.Free(), Ports.Free());
         await using var server = Start(
@@ -44,7 +46,7 @@ public sealed class RealProcessTests
     private static Task WaitForLogAsync(BackgroundProcess process, string text) => process.WaitUntilAsync(
         $"the log says '{text}'", _ => Task.FromResult(process.Log.Contains(text, StringComparison.Ordinal)), BackgroundProcess.StartPatience);
 
-    private static async Task<WebApplication> StartEchoingWebAsync()
+    private static async Task<WebApplication> StartEchoingWebAsync(CancellationToken stop)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
@@ -56,7 +58,7 @@ public sealed class RealProcessTests
             await context.Request.Body.CopyToAsync(body, context.RequestAborted);
             await context.Response.Body.WriteAsync(body.ToArray(), context.RequestAborted);
         });
-        await web.StartAsync(TestContext.Current.CancellationToken);
+        await web.StartAsync(stop);
         return web;
     }
 
@@ -65,18 +67,18 @@ public sealed class RealProcessTests
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { DefaultRequestHeaders = { { "x-pico-endpoint", "web" } } };
         http.DefaultRequestHeaders.Authorization = token is null ? null : new("Bearer", token);
         using var content = new ByteArrayContent(body);
-        using var response = await http.PostAsync($"http://127.0.0.1:{port}/", content, TestContext.Current.CancellationToken);
-        return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(TestContext.Current.CancellationToken);
+        using var response = await http.PostAsync($"http://127.0.0.1:{port}/", content, Stop);
+        return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(Stop);
     }
 
     private static async Task<byte[]> SendAndHalfCloseAsync(int port, byte[] bytes)
     {
         using var client = new TcpClient();
-        await client.ConnectAsync(IPAddress.Loopback, port, TestContext.Current.CancellationToken);
+        await client.ConnectAsync(IPAddress.Loopback, port, Stop);
         using var received = new MemoryStream();
         var stream = client.GetStream();
-        var receiving = stream.CopyToAsync(received, TestContext.Current.CancellationToken);
-        await stream.WriteAsync(bytes, TestContext.Current.CancellationToken);
+        var receiving = stream.CopyToAsync(received, Stop);
+        await stream.WriteAsync(bytes, Stop);
         client.Client.Shutdown(SocketShutdown.Send);
         await receiving;
         return received.ToArray();
