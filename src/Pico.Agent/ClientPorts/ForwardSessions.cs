@@ -8,7 +8,8 @@ using Pico.Tunnel.Streams;
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>
-/// Opens a forwarder's connections as sessions, if the agent and the nodes on the way know them. A <see cref="SessionResumer"/> keeps each one going. Any thread.
+/// Opens a forwarder's connections as sessions, if the agent and the nodes on the way know them.
+/// A <see cref="SessionResumer"/> keeps each one going. Any thread.
 /// </summary>
 internal sealed partial class ForwardSessions : IDisposable
 {

@@ -103,7 +103,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
                 turns.RecordFailure();
             using var paused = CancellationTokenSource.CreateLinkedTokenSource(over);
             var pausing = isBehind
-                ? Task.Delay(DialRule.Default.Pause(Setback.NotKnown, count, elapsed: default, isHurried: true, Random.Shared.NextDouble()), sessions.Time, paused.Token)
+                ? Task.Delay(PauseWhileBehind(count), sessions.Time, paused.Token)
                 : turns.Plan(isHurried: static () => true).WaitAsync(paused.Token);
             // A move that loses its leg meanwhile must not wait for the turns of other moves.
             for (var changed = legs.Changed; !pausing.IsCompleted && legs.IsWaiting != isMove; changed = legs.Changed)
@@ -160,6 +160,9 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
             throw new StreamException(StreamError.Cancelled, "its agent has not answered in time");
         }
     }
+
+    private static TimeSpan PauseWhileBehind(int count) =>
+        DialRule.Default.Pause(Setback.NotKnown, count, elapsed: default, isHurried: true, Random.Shared.NextDouble());
 
     private static bool IsVerdict(IOException failure) =>
         failure is StreamException { Error: StreamError.UnknownSession or StreamError.AccessWithdrawn or StreamError.CustomerSuspended };

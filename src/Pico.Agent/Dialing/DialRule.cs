@@ -16,7 +16,9 @@ internal enum Setback
     /// <summary>A node has answered, but has not taken the tunnel that streams or clients wait for.</summary>
     NotTaken,
 
-    /// <summary>Another server does not know the tunnel. It may belong to another cluster, and each try costs it a handshake. Or a session cannot move yet.</summary>
+    /// <summary>
+    /// Another server does not know the tunnel. It may belong to another cluster, and each try costs it a handshake. Or a session cannot move yet.
+    /// </summary>
     NotKnown,
 
     /// <summary>Nobody needs the dial soon: another tunnel serves, and there is nothing to save.</summary>

@@ -48,7 +48,9 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
         _turns.Restart();
     }
 
-    /// <summary>The pause after <paramref name="setback"/>. That after <see cref="Setback.NoNode"/> is all tunnels' own, and so are its count and time.</summary>
+    /// <summary>
+    /// The pause after <paramref name="setback"/>. That after <see cref="Setback.NoNode"/> is all tunnels' own, and so are its count and time.
+    /// </summary>
     /// <param name="setback">What has happened last.</param>
     /// <param name="count">How many setbacks the caller has had in a row, from 1.</param>
     /// <param name="elapsed">The time since the first of them.</param>

@@ -1,6 +1,8 @@
 namespace Pico.Agent.Forwarding;
 
-/// <summary>One of the <see cref="RunningStreams"/> of a tunnel, until it is disposed of. A session takes it along to the tunnel of its next leg. Any thread.</summary>
+/// <summary>
+/// One of the <see cref="RunningStreams"/> of a tunnel, until it is disposed of. A session takes it along to the tunnel of its next leg. Any thread.
+/// </summary>
 internal sealed class RunningStream : IDisposable
 {
     private readonly Lock _lock = new();

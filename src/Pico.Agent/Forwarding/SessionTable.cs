@@ -28,7 +28,8 @@ internal sealed class SessionTable(string agentId, SessionKeeper keeper) : IDisp
     /// <param name="running">Counts the session for the tunnel of its leg.</param>
     public Session Begin(TunnelStream stream, SessionTicket asked, RunningStream running)
     {
-        var name = new SessionTicket { Secret = SessionSecret.Create(), Number = (ulong)Random.Shared.NextInt64(1, long.MaxValue), Agent = agentId, Room = keeper.Room };
+        var number = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
+        var name = new SessionTicket { Secret = SessionSecret.Create(), Number = number, Agent = agentId, Room = keeper.Room };
         // A resume can come only after the ACCEPT, and a round trip later. If it came sooner still, it would wait here.
         lock (_entries)
         {

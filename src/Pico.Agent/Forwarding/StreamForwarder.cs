@@ -83,7 +83,8 @@ internal sealed partial class StreamForwarder(
         }
     }
 
-    private async Task<Outcome> ServeAsync(TunnelStream stream, StreamOpen open, Endpoint endpoint, StreamKind kind, Func<IByteStream> accept, ConnectionEntry? entry)
+    private async Task<Outcome> ServeAsync(
+        TunnelStream stream, StreamOpen open, Endpoint endpoint, StreamKind kind, Func<IByteStream> accept, ConnectionEntry? entry)
     {
         var (service, failure) = await ConnectAsync(stream, endpoint, null, kind.IsLong ? SocketPriority.Low : SocketPriority.Normal);
         if (service is null)

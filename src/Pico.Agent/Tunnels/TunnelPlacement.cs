@@ -71,7 +71,9 @@ internal sealed class TunnelPlacement(TunnelHomes homes, int home)
     /// <summary>The tunnel at <paramref name="server"/> has ended at once. The next dial begins behind that server.</summary>
     public void RecordBriefTunnel(int server) => _refusals = homes.From(home, skipped: 0).TakeWhile(other => other != server).Count() + 1;
 
-    /// <summary>The servers at which a duplicate tunnel at <paramref name="server"/> may find a node of its own. It does not leave its home for another's.</summary>
+    /// <summary>
+    /// The servers at which a duplicate tunnel at <paramref name="server"/> may find a node of its own. It does not leave its home for another's.
+    /// </summary>
     public int[] ChooseServersForDuplicate(int server) =>
         server == home ? [home, .. homes.Spares] : [.. homes.From(server, skipped: 1).Where(other => other != home)];
 

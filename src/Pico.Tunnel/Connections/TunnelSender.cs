@@ -170,7 +170,9 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
         AppendControl(FrameType.Pong, 0, payload);
     }
 
-    /// <summary>With the gate held. While there is no room, each leg keeps one merged PROGRESS, so that a peer's cannot flood a link that relays them.</summary>
+    /// <summary>
+    /// With the gate held. While there is no room, each leg keeps one merged PROGRESS, so that a peer's cannot flood a link that relays them.
+    /// </summary>
     public void AppendProgress(SessionLeg leg, SessionProgress progress)
     {
         var isQueued = leg.Unsent is not null;

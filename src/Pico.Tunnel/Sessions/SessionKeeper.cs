@@ -26,7 +26,8 @@ public sealed class SessionKeeper : IDisposable
         ArgumentNullException.ThrowIfNull(options);
         (_budget, Time) = (options.ReplayBudget, time);
         Room = options.HasMemoryLimit ? (int)_budget.Total : 0;
-        _tick = (options.Timers ?? time).CreateTimer(static keeper => ((SessionKeeper)keeper!).Tick(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _tick = (options.Timers ?? time).CreateTimer(
+            static keeper => ((SessionKeeper)keeper!).Tick(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _budget.Grown = TrimSoon;
     }
 

@@ -149,7 +149,8 @@ public sealed class SessionLegs
     }
 
     /// <summary>No leg will follow. Ends the session, and says <paramref name="why"/> behind the reason for its loss.</summary>
-    public void GiveUp(string why) => Break(StreamError.TunnelLost, $"{(PeerReason is { } lost ? $"{lost}, and it" : "it")} cannot go on: {why}", endsWait: true);
+    public void GiveUp(string why) =>
+        Break(StreamError.TunnelLost, $"{(PeerReason is { } lost ? $"{lost}, and it" : "it")} cannot go on: {why}", endsWait: true);
 
     /// <inheritdoc cref="TunnelStream.Abort"/>
     internal void Abort(StreamError error) => Break(error, reason: null, endsWait: IsAgent); // only the forwarder can find a way to its peer
@@ -211,7 +212,9 @@ public sealed class SessionLegs
     /// <summary>With the lock held: sends PROGRESS. Without a leg there is no need, since each leg begins with one.</summary>
     internal void Tell() => _leg.Leg!.Send(_state.Tell());
 
-    /// <summary>With the lock held: how many of the next <paramref name="count"/> bytes of the leg were taken from the leg before. They count as read.</summary>
+    /// <summary>
+    /// With the lock held: how many of the next <paramref name="count"/> bytes of the leg were taken from the leg before. They count as read.
+    /// </summary>
     internal long SkipRepeated(long count)
     {
         var repeated = Math.Min(_state.Taken - _position, count);
@@ -222,7 +225,9 @@ public sealed class SessionLegs
     /// <summary>With the lock held: the reader uses bytes of <paramref name="leg"/>, which must stay until <see cref="EndRead"/>.</summary>
     internal void BeginRead(TunnelStream leg) => _inUse = leg;
 
-    /// <summary>With the lock held: the reader has taken <paramref name="count"/> bytes. False if the leg is replaced, and the reader has to close it.</summary>
+    /// <summary>
+    /// With the lock held: the reader has taken <paramref name="count"/> bytes. False if the leg is replaced, and the reader has to close it.
+    /// </summary>
     internal bool EndRead(TunnelStream leg, long count)
     {
         _inUse = null;

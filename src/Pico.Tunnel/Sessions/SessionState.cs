@@ -59,7 +59,9 @@ internal sealed class SessionState
     /// <summary>This end ends its direction. The peer is to be told at once.</summary>
     public void End() => HasEnded = true;
 
-    /// <summary>This end has taken <paramref name="count"/> bytes, and then the end if <paramref name="isEnd"/>. True if the peer is to be told at once.</summary>
+    /// <summary>
+    /// This end has taken <paramref name="count"/> bytes, and then the end if <paramref name="isEnd"/>. True if the peer is to be told at once.
+    /// </summary>
     public bool Take(long count, bool isEnd)
     {
         (Taken, HasTakenEnd) = (Taken + count, HasTakenEnd || isEnd);

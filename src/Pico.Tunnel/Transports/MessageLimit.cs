@@ -1,6 +1,8 @@
 namespace Pico.Tunnel.Transports;
 
-/// <summary>The largest WebSocket message that passes the gateways between two programs. Their connections share it, so that only one has to learn it. Any thread.</summary>
+/// <summary>
+/// The largest WebSocket message that passes the gateways between two programs. Their connections share it, so that only one has to learn it. Any thread.
+/// </summary>
 public sealed class MessageLimit
 {
     private volatile int _size;

@@ -21,8 +21,8 @@ internal sealed class TunnelPair : IAsyncDisposable
     public static StreamOpen Tcp { get; } = new() { Protocol = EndpointProtocol.Tcp, RegistrationId = 1 };
 
     public static async Task<TunnelPair> CreateAsync(
-        TunnelOptions? options = null, TimeProvider? time = null, (TunnelTransport Client, TunnelTransport Server)? transports = null, bool start = true, bool isMoving = false,
-        bool knowsSessions = false)
+        TunnelOptions? options = null, TimeProvider? time = null, (TunnelTransport Client, TunnelTransport Server)? transports = null, bool start = true,
+        bool isMoving = false, bool knowsSessions = false)
     {
         var (clientEnd, serverEnd) = transports ?? MemoryTransport.CreatePair();
         options ??= TunnelOptions.Default;

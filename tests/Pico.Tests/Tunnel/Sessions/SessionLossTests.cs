@@ -90,7 +90,8 @@ public sealed class SessionLossTests
     [InlineData(TunnelError.Unauthorized, 0, null)]
     [InlineData(TunnelError.TokenExpired, 0, null)]
     public void Wait_AfterTheOwnTunnelHasEnded_CountsFromTheLastSignOfLife(TunnelError end, int silence, int? seconds) =>
-        Assert.Equal(seconds, (int?)SessionWait.After(StreamError.TunnelLost, end, TimeSpan.FromSeconds(silence), isConfirmed: true, isFirst: true)?.TotalSeconds);
+        Assert.Equal(
+            seconds, (int?)SessionWait.After(StreamError.TunnelLost, end, TimeSpan.FromSeconds(silence), isConfirmed: true, isFirst: true)?.TotalSeconds);
 
     [Fact]
     public void Wait_ForAForwarderThatMayNotKnowOfTheSession_IsNone() =>

@@ -5,7 +5,9 @@ using Pico.Tunnel.Sessions;
 
 namespace Pico.Tests.Tunnel.Sessions;
 
-/// <summary>Sessions whose legs break at random bytes: within data, acknowledgements, ends and the resumes themselves. Moves and late tries come in between.</summary>
+/// <summary>
+/// Sessions whose legs break at random bytes: within data, acknowledgements, ends and the resumes themselves. Moves and late tries come in between.
+/// </summary>
 public sealed class SessionSeedTests(ITestOutputHelper output)
 {
     private const int Seeds = 300;
