@@ -34,7 +34,7 @@ public sealed class SurvivingSessionTests(PicoRelease pico)
             await kubectl.RunAsync("cordon", home);
             await scene.UntilReachedAsync("job");
             await RollAsync("without sessions");
-            await using var job = scene.Start("job", $"exec node /peers/survivor.js survivor {Transactions}");
+            await using var job = scene.Start("job", $"cd /dev/shm && exec node /peers/survivor.js survivor {Transactions}");
             await GoesOnAsync(job, "its start");
 
             await RollAsync("with sessions");
@@ -47,7 +47,7 @@ public sealed class SurvivingSessionTests(PicoRelease pico)
             await GoesOnAsync(job, "a crash of all servers");
             await LoseMachineAsync(tool, $"{(await ServerOfJobAsync(scene))["spec"]!["nodeName"]}", job);
 
-            (await scene.TryAsync("job", ": >finish")).Succeeded();
+            (await scene.TryAsync("job", ": >/dev/shm/finish")).Succeeded();
             Assert.True(await job.WaitForExitAsync(Patience) == 0, job.Log);
             var checksum = await scene.Customer.QueryAsync(@"select md5(string_agg(md5(id || E'\t' || payload), '' order by id)) from dumped");
             Assert.EndsWith(checksum, job.Log.TrimEnd(), StringComparison.Ordinal);
