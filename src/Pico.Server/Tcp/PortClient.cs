@@ -88,6 +88,8 @@ internal sealed class PortClient
     /// <summary>Answers the request, if there was one, and joins the client with <paramref name="relayed"/> until both directions have ended.</summary>
     public async Task RunAsync(TcpRelay relay, RelayedStream relayed, CancellationToken cut)
     {
+        // Behind TLS, the end and the bytes before it still have to pass the transport when the splice has passed them on.
+        using var last = relayed.Caller.Work?.LastBytes.Add(() => _end is TlsClient { Closing.IsCompleted: false });
         await AcceptAsync();
         await relay.RunAsync(_end, relayed, cut);
         await FinishAsync();

@@ -12,6 +12,7 @@ using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Tcp.Forward;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
+using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Proxying;
 using Pico.Tunnel.Splicing;
@@ -97,7 +98,7 @@ internal sealed partial class TcpRelay(
         var (upstream, stream) = (relayed.Connected.Upstream!, relayed.Connected.Stream!);
         var bytes = new SpliceBytes();
         var end = StreamError.Internal;
-        using var last = relayed.Caller.Work?.LastBytes.Add(() => stream is { IsInputClosed: true, Error: StreamError.None } && !bytes.HasSecondSideEnded);
+        using var last = relayed.Caller.Work?.LastBytes.Add(() => HasLastBytes(stream, bytes));
         try
         {
             await using (stream)
@@ -139,6 +140,10 @@ internal sealed partial class TcpRelay(
         relayed.Watch?.AddOut(bytes.Back);
         relayed.Watch?.End(upstream.EndpointId, status: 0, error);
     }
+
+    // A finished download until the client has its end, or a finished upload until its service answers or ends.
+    private static bool HasLastBytes(TunnelStream stream, SpliceBytes bytes) =>
+        stream.Error == StreamError.None && (stream.IsInputClosed ? !bytes.HasSecondSideEnded : bytes is { HasFirstSideEnded: true, AwaitsAnswer: true });
 
     private static string Explain(ProxyError error, string endpointId, in AdmissionFacts facts) => error switch
     {

@@ -39,7 +39,7 @@ public sealed class SocketShare : IDisposable
     private volatile bool _isPaused;
     private volatile bool _isMoving;
     private volatile bool _isActive;
-    private long _receivedAt;
+    private long _busyAt;
 
     // The writer's.
     private int _unreported;
@@ -108,12 +108,14 @@ public sealed class SocketShare : IDisposable
     public void RecordReceived(int bytes)
     {
         var now = _budget.Time.GetTimestamp();
-        Volatile.Write(ref _receivedAt, now);
         _isMoving = true;
         if (_budget.Time.GetElapsedTime(_periodBegan, now) > _period)
             (_periodBegan, _receivedInPeriod) = (now, 0);
         var size = _size;
         _receivedInPeriod += bytes;
+        // The small queries of a pool need no large buffer, and must not keep one.
+        if (_receivedInPeriod >= size / 8)
+            Volatile.Write(ref _busyAt, now);
         if (_receivedInPeriod < size / 2)
             return;
         (_periodBegan, _receivedInPeriod) = (now, 0);
@@ -135,7 +137,7 @@ public sealed class SocketShare : IDisposable
     /// <summary>Gives its part back. From any thread, repeatedly.</summary>
     public void Dispose() => _budget.Remove(this);
 
-    internal bool IsIdleFor(TimeSpan time, long now) => !_isPaused && _budget.Time.GetElapsedTime(Volatile.Read(ref _receivedAt), now) >= time;
+    internal bool IsIdleFor(TimeSpan time, long now) => !_isPaused && _budget.Time.GetElapsedTime(Volatile.Read(ref _busyAt), now) >= time;
 
     internal void Resize(int size)
     {

@@ -30,6 +30,9 @@ public sealed class SpliceBytes
     /// <summary>True if the splice ended because the first side broke.</summary>
     public bool HasFirstSideBroken { get; internal set; }
 
+    /// <summary>True once all bytes of the first side, and its end, are passed on.</summary>
+    public bool HasFirstSideEnded { get; internal set; }
+
     /// <summary>True once all bytes of the second side, and its end, are passed on.</summary>
     public bool HasSecondSideEnded { get; internal set; }
 

@@ -109,7 +109,11 @@ public sealed class StreamSplice
                 inUse = to;
                 to.CompleteOutput(); // 2
                 if (from != _b)
+                {
+                    _bytes?.HasFirstSideEnded = true;
                     return;
+                }
+
                 _bytes?.HasSecondSideEnded = true;
                 EndAfterBreak();
                 return;

@@ -1,7 +1,7 @@
 namespace Pico.Server.Proxy.Connections;
 
 /// <summary>
-/// Tells a node that stops whether a client's connection carries a transfer that its service has finished, and whose last bytes are still at the node.
+/// Tells a node that stops whether a client's connection carries a transfer that its sender has finished, and whose last bytes are still under way.
 /// Such a stream is not cut: it has an end, which a slow reader is to get. Any thread.
 /// </summary>
 internal sealed class LastBytes

@@ -130,4 +130,74 @@ public sealed class SessionEndTests
         Assert.Equal(length, await SocketPair.CountToEndAsync(client));
         await stopping;
     }
+
+    /// <summary>With one of these lengths, the last bytes lie between TLS and the kernel.</summary>
+    [Fact(Timeout = 120_000)]
+    public async Task LoneNode_ThatStops_DeliversAFinishedTransferToASlowReaderWithTls()
+    {
+        using var folder = new TestFolder();
+        using var certificate = TestCertificate.Create("localhost");
+        await using var server = await TestServer.StartAsync(o =>
+        {
+            (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = TestCertificate.Write(certificate, folder.Path);
+            (o.Proxy.Ports, o.GracePeriod) = ([Port("db") with { Tls = true }], TimeSpan.FromHours(1));
+        });
+        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        Assert.Null(await agent.RegisterAsync("db"));
+        var port = (await server.PortAsync("db")).Port;
+        List<(SslStream Client, int Length)> downloads = [];
+        for (var length = 40_000; length <= 400_000; length += 30_000)
+        {
+            downloads.Add((await ConnectWithTlsAsync(), length));
+            var (service, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+            await service.WriteAsync(new byte[length], Stop);
+            service.CompleteOutput();
+        }
+
+        await using var unfinished = await ConnectWithTlsAsync();
+        await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        var stopping = server.Server.StopAsync(Stop);
+        await Assert.ThrowsAnyAsync<IOException>(() => unfinished.ExpectAsync("x"));
+
+        foreach (var (client, length) in downloads)
+        {
+            await using (client)
+                Assert.Equal(length, await client.ReadAtLeastAsync(new byte[length + 1], length + 1, throwOnEndOfStream: false, Stop));
+        }
+
+        await stopping;
+
+        async Task<SslStream> ConnectWithTlsAsync()
+        {
+            var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 4096 };
+            await socket.ConnectAsync(IPAddress.Loopback, port, Stop);
+            var tls = new SslStream(new NetworkStream(socket, ownsSocket: true), leaveInnerStreamOpen: false, (_, shown, _, _) => certificate.Equals(shown));
+            await tls.AuthenticateAsClientAsync(new() { TargetHost = "localhost" }, Stop);
+            return tls;
+        }
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task LoneNode_ThatStops_WaitsForTheServiceOfAFinishedUpload()
+    {
+        await using var server = await TestServer.StartAsync(o => (o.Proxy.Ports, o.GracePeriod) = ([Port("db")], TimeSpan.FromHours(1)));
+        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        Assert.Null(await agent.RegisterAsync("db"));
+        var port = (await server.PortAsync("db")).Port;
+        await using var client = await ConnectAsync(port);
+        var (service, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        await client.WriteAsync("dump"u8.ToArray(), Stop);
+        client.Socket.Shutdown(SocketShutdown.Send);
+        await using var unfinished = await ConnectAsync(port);
+        await agent.Handler.Opened.Reader.ReadAsync(Stop);
+
+        var stopping = server.Server.StopAsync(Stop);
+        await Assert.ThrowsAsync<IOException>(() => unfinished.ExpectAsync("x"));
+
+        await service.AsStream().ExpectAsync("dump");
+        await service.WriteAsync("done"u8.ToArray(), Stop);
+        service.CompleteOutput();
+        await client.ExpectAsync("done");
+        await stopping;
+    }
 }

@@ -40,6 +40,7 @@ public sealed class SocketBudgetTests : IDisposable
         pool[0].Pause();
 
         _clock.Advance(TimeSpan.FromSeconds(10));
+        pool.ForEach(static share => share.RecordReceived(200)); // the answer to a small query
         var late = ReadFast(await AddAsync(budget));
 
         Assert.InRange(late.Size, RelayedSocket.NearBuffer / 2, RelayedSocket.NearBuffer);
