@@ -49,6 +49,10 @@ internal sealed record Measurement
     [JsonPropertyName("rss_peak_mb")]
     public IReadOnlyDictionary<string, double> ResidentPeak { get; init; } = new Dictionary<string, double>();
 
+    /// <summary>The part of <see cref="Resident"/> that no file backs, and no other process shares. Only of an idle target.</summary>
+    [JsonPropertyName("rss_anonymous_mb")]
+    public IReadOnlyDictionary<string, double> Anonymous { get; init; } = new Dictionary<string, double>();
+
     /// <summary>Bytes allocated per request, by .NET process; only of loads of small responses, which are many.</summary>
     [JsonPropertyName("allocated_per_request")]
     public IReadOnlyDictionary<string, double> Allocated { get; init; } = new Dictionary<string, double>();

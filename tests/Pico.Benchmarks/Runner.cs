@@ -150,6 +150,7 @@ internal sealed class Runner(RunPlan plan, TargetContext context, Action<string>
                    Connections = 0,
                    Resident = Mebibytes(usage, process => process.ResidentBytes),
                    ResidentPeak = Mebibytes(usage, process => process.PeakResidentBytes),
+                   Anonymous = Mebibytes(usage, process => process.AnonymousBytes),
                },
         ];
     }

@@ -2,8 +2,8 @@ using System.Globalization;
 
 namespace Pico.Benchmarks.Processes;
 
-/// <summary>What a process and its children have used so far: CPU in seconds, resident memory and its peak in bytes.</summary>
-internal readonly record struct ProcessUsage(double CpuSeconds, long ResidentBytes, long PeakResidentBytes)
+/// <summary>What a process and its children have used so far: CPU in seconds, resident memory, its peak and its anonymous part in bytes.</summary>
+internal readonly record struct ProcessUsage(double CpuSeconds, long ResidentBytes, long PeakResidentBytes, long AnonymousBytes)
 {
     /// <summary>The unit of the times in /proc (proc(5), USER_HZ): 100 on every Linux that .NET runs on.</summary>
     private const double TicksPerSecond = 100;
@@ -11,7 +11,8 @@ internal readonly record struct ProcessUsage(double CpuSeconds, long ResidentByt
     public static ProcessUsage operator +(ProcessUsage left, ProcessUsage right) => new(
         left.CpuSeconds + right.CpuSeconds,
         left.ResidentBytes + right.ResidentBytes,
-        left.PeakResidentBytes + right.PeakResidentBytes);
+        left.PeakResidentBytes + right.PeakResidentBytes,
+        left.AnonymousBytes + right.AnonymousBytes);
 
     /// <summary>Reads the process and the processes that it has started itself (nginx's workers).</summary>
     public static ProcessUsage Read(int processId)
@@ -28,7 +29,7 @@ internal readonly record struct ProcessUsage(double CpuSeconds, long ResidentByt
         // Fields 14 and 15 of /proc/<pid>/stat, counted from field 3, the first after the name.
         var ticks = long.Parse(fields[11], CultureInfo.InvariantCulture) + long.Parse(fields[12], CultureInfo.InvariantCulture);
         var status = File.ReadAllLines($"/proc/{processId}/status");
-        return new ProcessUsage(ticks / TicksPerSecond, StatusBytes(status, "VmRSS:"), StatusBytes(status, "VmHWM:"));
+        return new ProcessUsage(ticks / TicksPerSecond, StatusBytes(status, "VmRSS:"), StatusBytes(status, "VmHWM:"), StatusBytes(status, "RssAnon:"));
     }
 
     private static IEnumerable<int> ChildrenOf(int processId)

@@ -52,16 +52,19 @@ internal sealed record Goal(string Text, string Required, string Aimed, string M
         Ratio("CPU of the server, `small` at 64 connections", "pico-observed", "pico", "small", 64, m => m.CpuPer1000["server"], 1.15);
         if (Find("pico-2nodes", "small", 64) is { } relayed)
             goals.Add(AtMost("CPU of the node that relays against the one that parses, `small` at 64 connections", relayed.CpuPer1000["relay"] / relayed.CpuPer1000["server"], 0.8, 0, " ×", "0.00"));
-        AddMemory(goals, "resident memory of the idle agent", Find("pico", "idle", 0)?.Resident, 20, 13);
+        // Three quarters of it are pages of the program's file. How many the kernel maps depends on its cache, and varies by a megabyte.
+        AddMemory(goals, "resident memory of the idle agent", Find("pico", "idle", 0)?.Resident, 20, 13, isGuard: false);
+        AddMemory(goals, "anonymous memory of the idle agent", Find("pico", "idle", 0)?.Anonymous, 6, 0);
         AddMemory(goals, "most resident memory of the agent, under all of these loads", Find("pico", "idle-after-load", 0)?.ResidentPeak, 40, 25);
         AddAllocations(goals, Find("pico", "small", 64), Find("yarp", "small", 64));
         return goals;
     }
 
-    private static void AddMemory(List<Goal> goals, string text, IReadOnlyDictionary<string, double>? mebibytes, double required, double aimed)
+    private static void AddMemory(
+        List<Goal> goals, string text, IReadOnlyDictionary<string, double>? mebibytes, double required, double aimed, bool isGuard = true)
     {
         if (mebibytes is not null && mebibytes.TryGetValue("agent", out var agent))
-            goals.Add(AtMost(text, agent * Measurement.MegabytesPerMebibyte, required, aimed, " MB", "0.0") with { IsGuard = true });
+            goals.Add(AtMost(text, agent * Measurement.MegabytesPerMebibyte, required, aimed, " MB", "0.0") with { IsGuard = isGuard });
     }
 
     private static void AddAllocations(List<Goal> goals, Measurement? pico, Measurement? yarp)
