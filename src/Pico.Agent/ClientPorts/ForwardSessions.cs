@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
+using Pico.Options;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;
@@ -18,12 +19,13 @@ internal sealed partial class ForwardSessions : IDisposable
     private readonly CancellationTokenSource _over = new();
     private readonly SessionKeeper _keeper;
     private readonly RepeatedMessage _unprotected;
+    private readonly RepeatedMessage _lost;
     private readonly ILogger _logger;
 
     public ForwardSessions(ForwardTunnel tunnel, TimeProvider time, ILogger logger)
     {
         (Tunnel, Time, _logger, Over) = (tunnel, time, logger, _over.Token);
-        _unprotected = new RepeatedMessage(time);
+        (_unprotected, _lost) = (new RepeatedMessage(time), new RepeatedMessage(time));
         _keeper = new SessionKeeper(tunnel.Options, time);
         _keeper.Unprotected += OnUnprotected;
         tunnel.FellSilent += OnSilent;
@@ -78,6 +80,13 @@ internal sealed partial class ForwardSessions : IDisposable
         }
     }
 
+    /// <summary>Logs why a session has lost its leg, once for all that lose theirs alike. No other line says that if they go on.</summary>
+    public void RecordLoss(string reason)
+    {
+        if (_lost.ShouldSay(reason) && PrintableText.Of(reason) is var printable)
+            LogLost(printable);
+    }
+
     /// <summary>Resets the sessions that are left, so that their agents need not wait for them.</summary>
     public void Dispose()
     {
@@ -103,6 +112,9 @@ internal sealed partial class ForwardSessions : IDisposable
     [LoggerMessage(3623, LogLevel.Warning,
         "More bytes wait for their services than there is memory to keep. Until those have caught up, the loss of a server resets their connections.")]
     private partial void LogUnprotected();
+
+    [LoggerMessage(3626, LogLevel.Information, "Open connections wait for another way to their agent: {Reason}")]
+    private partial void LogLost(string reason);
 
     /// <summary>Where a leg is to lead. A move may find no way while a session without a leg does, through a node that drains.</summary>
     internal readonly record struct Way(string Agent, string EndpointId, bool IsMove);

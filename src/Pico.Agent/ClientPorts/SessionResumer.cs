@@ -60,6 +60,8 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
             await Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.Next(Math.Min(sessions.Keeper.Count, LongestSpread) + 1)), sessions.Time, over);
         while (legs.NeedsLeg)
         {
+            if (legs.IsWaiting && legs.PeerReason is { } reason)
+                sessions.RecordLoss(reason);
             var way = new ForwardSessions.Way(name.Agent, open.EndpointId, IsMove: !legs.IsWaiting);
             var turns = sessions.JoinTurns(way);
             try

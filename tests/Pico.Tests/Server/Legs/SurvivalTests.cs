@@ -45,6 +45,8 @@ public sealed class SurvivalTests
         await scene.LoseAsync(lost);
 
         await client.EchoAsync();
+        if (lost == clientsNode)
+            await scene.Log.WaitForAsync("wait for another way to their agent", TimeSpan.FromSeconds(30));
         await EndInOrderAsync(client);
         Assert.Equal(served, scene.Served);
         if (lost != clientsNode)
