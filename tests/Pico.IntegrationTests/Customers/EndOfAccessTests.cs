@@ -139,6 +139,7 @@ public sealed class EndOfAccessTests : IAsyncDisposable
         _nodes = [.. gossip.Select((address, node) => Keep(ServerProcess.Launch(ServerAddresses.Free([]), Surroundings.Here,
         [
             "--node-id", $"node-{node}", "--cluster.bind-addr", address, "--cluster.join", string.Join(',', gossip), "--cluster.key", key,
+            "--proxy.keep-alive-timeout", "1h", // a kept connection rests for as long as the other rows take to set up
             "--upstream.auth.customers-file", _folder.Write($"customers-{node}", string.Concat(Table.Select(RecordOf))),
             "--upstream.auth.revoked-file", _folder.Write($"revoked-{node}", ""),
             "--upstream.auth.public-key-files", _folder.Write($"agents-{node}.pem", TokenIssuer.Pem(_issuer)),

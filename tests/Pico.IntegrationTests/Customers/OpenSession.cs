@@ -117,6 +117,8 @@ internal sealed class OpenSession(string kind, Func<CancellationToken, Task<bool
     private static async Task<OpenSession> KeptAsync(int port, string endpoint)
     {
         var connection = await RawConnection.ConnectAsync(new($"tcp://127.0.0.1:{port}"));
+        // The server closes a connection whose first request is late.
+        Assert.True(await AskAsync(CancellationToken.None), $"{endpoint} has not answered the first request.");
         return new(KeptConnection, AskAsync, new Closer(connection));
 
         async Task<bool> AskAsync(CancellationToken _)
