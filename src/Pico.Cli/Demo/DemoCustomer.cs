@@ -6,6 +6,7 @@ using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Cli.Invitations;
 using Pico.Cli.Settings;
+using Pico.Model.Customers;
 using Pico.Options.Customers;
 using Pico.Options.Net;
 using Pico.Server.Auth.Customers;

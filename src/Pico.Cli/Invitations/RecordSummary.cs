@@ -1,6 +1,6 @@
 using Pico.Agent.Endpoints;
+using Pico.Model.Customers;
 using Pico.Options;
-using Pico.Options.Customers;
 
 namespace Pico.Cli.Invitations;
 

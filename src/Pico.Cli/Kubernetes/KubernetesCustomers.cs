@@ -1,5 +1,5 @@
 using Pico.Kubernetes.Discovery;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Server.Auth.Customers;
 
 namespace Pico.Cli.Kubernetes;

@@ -1,7 +1,7 @@
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands;
 using Pico.Cli.Invitations;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Options.Definitions;
 using Pico.Options.Net;
 using Pico.Options.Types;

@@ -1,7 +1,7 @@
 using Pico.Cli.Settings;
 using Pico.Configuration.Commands;
 using Pico.Configuration.Loading;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Options.Definitions;
 
 namespace Pico.Cli.Verbs;

@@ -4,6 +4,7 @@ using Pico.Cli.Invitations;
 using Pico.Cli.Settings;
 using Pico.Cli.Tokens;
 using Pico.Configuration.Commands;
+using Pico.Model.Customers;
 using Pico.Options.Customers;
 using Pico.Options.Files;
 

@@ -5,7 +5,7 @@ using Pico.Kubernetes.Releases;
 using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Options.Endpoints;
 
 namespace Pico.Kubernetes.Customers;

@@ -4,7 +4,7 @@ using Pico.Kubernetes.Reconciling;
 using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources;
 using Pico.Model;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 
 namespace Pico.Kubernetes.Customers;
 

@@ -1,6 +1,6 @@
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Watching;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 
 namespace Pico.Kubernetes.Customers;
 

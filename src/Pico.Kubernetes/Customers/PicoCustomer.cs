@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 using k8s;
 using k8s.Models;
 using Pico.Kubernetes.Resources;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 
 namespace Pico.Kubernetes.Customers;
 

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Customers;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Watching;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 
 namespace Pico.Kubernetes.Discovery;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Pico.Options.Customers;
+using Pico.Options.Files;
 
 namespace Pico.Options.Endpoints;
 

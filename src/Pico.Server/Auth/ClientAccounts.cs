@@ -1,6 +1,6 @@
 using System.Text;
 using Microsoft.Extensions.Logging;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Inspecting;
 using Pico.Server.Auth.Issuers;

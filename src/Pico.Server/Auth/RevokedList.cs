@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using Microsoft.Extensions.Logging;
+using Pico.Model.Customers;
 using Pico.Options;
-using Pico.Options.Customers;
 using Pico.Options.Files;
 using Pico.Server.Auth.Customers;
 

@@ -2,7 +2,7 @@ using Pico.Configuration.Loading;
 using Pico.IntegrationTests.Controls;
 using Pico.IntegrationTests.Docs;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 
 namespace Pico.IntegrationTests.Door;
 

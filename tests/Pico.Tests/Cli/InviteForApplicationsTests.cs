@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Pico.Configuration.Loading;
+using Pico.Model.Customers;
 using Pico.Options.Customers;
 using Pico.Tests.Server;
 

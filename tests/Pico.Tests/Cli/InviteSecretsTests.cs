@@ -5,6 +5,7 @@ using System.Text;
 using Pico.AgentCommands;
 using Pico.AgentCommands.Installing;
 using Pico.Configuration.Loading;
+using Pico.Model.Customers;
 using Pico.Options.Customers;
 using Pico.Tests.Agent;
 using Pico.Tests.Agent.Controls;

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Pico.Agent.Endpoints;
 using Pico.Configuration.Loading;
+using Pico.Model.Customers;
 using Pico.Options.Customers;
 using Pico.Tests.Server;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Pico.Configuration.Loading;
+using Pico.Model.Customers;
 using Pico.Options.Customers;
 
 namespace Pico.Tests.Customers;

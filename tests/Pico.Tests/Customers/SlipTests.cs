@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.RegularExpressions;
 using Pico.Configuration.Loading;
+using Pico.Model.Customers;
 using Pico.Options.Customers;
 
 namespace Pico.Tests.Customers;

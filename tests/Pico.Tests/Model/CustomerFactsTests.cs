@@ -1,5 +1,5 @@
 using Pico.Model;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 
 namespace Pico.Tests.Model;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Runtime.CompilerServices;
 using Pico.Model;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Server.Admin.Events;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Upstreams;

@@ -1,5 +1,5 @@
 using Pico.Model;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Server.Admin.Status;
 using Pico.Server.Node;
 using Pico.Server.Upstreams;

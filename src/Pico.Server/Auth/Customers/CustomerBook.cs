@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Model;
+using Pico.Model.Customers;
 using Pico.Options;
 using Pico.Options.Customers;
 using Pico.Options.Files;

@@ -1,4 +1,4 @@
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Server.Auth.Customers;
 using Pico.Tunnel.Protocol;
 

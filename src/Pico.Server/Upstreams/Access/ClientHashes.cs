@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 
 namespace Pico.Server.Upstreams.Access;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Options.Endpoints;
 
 namespace Pico.Server.Upstreams.Access;

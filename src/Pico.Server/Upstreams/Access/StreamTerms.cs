@@ -1,4 +1,4 @@
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Options.Endpoints;
 using Pico.Tunnel.Protocol;
 

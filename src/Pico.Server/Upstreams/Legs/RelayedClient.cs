@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Server.Auth;
 using Pico.Server.Upstreams.Access;
 

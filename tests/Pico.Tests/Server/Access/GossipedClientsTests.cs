@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
 using Pico.Gossip;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Cluster.Asking;

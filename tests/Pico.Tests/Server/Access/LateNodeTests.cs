@@ -1,4 +1,4 @@
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Tests.Server.Door;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Pico.Model.Customers;
 using Pico.Options.Customers;
 using Pico.Options.Files;
 using Pico.Server.Auth;

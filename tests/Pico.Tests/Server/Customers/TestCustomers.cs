@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using Pico.Configuration.Loading;
+using Pico.Model.Customers;
 using Pico.Options.Customers;
 using Pico.Server.Auth.Customers;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Options.Endpoints;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Server.Door.DoorCaller;

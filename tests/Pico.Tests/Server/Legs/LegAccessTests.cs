@@ -1,4 +1,4 @@
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Tests.Server.Access;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;

@@ -7,6 +7,7 @@ using Microsoft.IdentityModel.Tokens;
 using Pico.Agent;
 using Pico.Agent.ClientPorts;
 using Pico.Agent.Endpoints;
+using Pico.Model.Customers;
 using Pico.Options.Customers;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;

@@ -1,5 +1,5 @@
 using Pico.Model;
-using Pico.Options.Customers;
+using Pico.Model.Customers;
 using Pico.Options.Endpoints;
 using Pico.Server.Admin.Status;
 using Pico.Tunnel.Protocol;

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Serialization.Metadata;
+using Pico.Model.Customers;
 using Pico.Options.Customers;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;

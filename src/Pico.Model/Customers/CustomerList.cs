@@ -1,4 +1,4 @@
-namespace Pico.Options.Customers;
+namespace Pico.Model.Customers;
 
 /// <summary>All records at one moment, with the rules that hold between records. It never changes.</summary>
 public sealed class CustomerList

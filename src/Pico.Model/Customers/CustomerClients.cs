@@ -1,4 +1,4 @@
-namespace Pico.Options.Customers;
+namespace Pico.Model.Customers;
 
 /// <summary>The items of a record's <c>clients</c>: the ServiceAccounts whose pods may reach the customer. It is pure.</summary>
 public static class CustomerClients

@@ -1,4 +1,4 @@
-namespace Pico.Options.Customers;
+namespace Pico.Model.Customers;
 
 /// <summary>What a customers file says. <see cref="CustomerDocuments"/> reads it.</summary>
 /// <param name="List">The records to put in force, also those with <see cref="CustomerRecord.Problems"/>.</param>

@@ -1,8 +1,11 @@
 using System.Buffers;
 using System.Text.Json;
+using Pico.Options;
+using Pico.Options.Customers;
 using Pico.Options.Endpoints;
+using Pico.Options.Files;
 
-namespace Pico.Options.Customers;
+namespace Pico.Model.Customers;
 
 /// <summary>
 /// Reads and checks a customer's record, for the customers file and for Kubernetes. It is pure. What is wrong admits nothing:

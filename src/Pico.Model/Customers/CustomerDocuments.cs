@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Pico.Options.Files;
 
-namespace Pico.Options.Customers;
+namespace Pico.Model.Customers;
 
 /// <summary>
 /// Reads the documents of a customers file. They are what <c>kubectl apply</c> takes, and what <c>kubectl get</c> prints.

@@ -1,7 +1,8 @@
 using System.Collections.ObjectModel;
+using Pico.Options.Customers;
 using Pico.Options.Endpoints;
 
-namespace Pico.Options.Customers;
+namespace Pico.Model.Customers;
 
 /// <summary>One customer, as a PicoCustomer or a document of the customers file describes it. <see cref="CustomerRules"/> reads it.</summary>
 /// <remarks>

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using Pico.Options.Types;
 
-namespace Pico.Options.Customers;
+namespace Pico.Options.Files;
 
 /// <summary>Reads the fields of one object of a record, and notes what is wrong with them. A field that is null counts as missing.</summary>
 /// <param name="value">The object.</param>

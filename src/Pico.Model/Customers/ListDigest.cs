@@ -1,6 +1,7 @@
 using System.Text;
+using Pico.Options.Customers;
 
-namespace Pico.Options.Customers;
+namespace Pico.Model.Customers;
 
 /// <summary>A short text by which nodes compare their lists of customers or of revoked tokens.</summary>
 public static class ListDigest

@@ -1,4 +1,6 @@
-namespace Pico.Options.Customers;
+using Pico.Options;
+
+namespace Pico.Model.Customers;
 
 /// <summary>What has no mistake in a customers file, and yet admits nobody. A server and <c>pico check-customers</c> say it in the same words.</summary>
 public static class CustomerWarnings
