@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;
@@ -10,14 +9,21 @@ namespace Pico.Agent.Forwarding;
 /// <param name="keeper">What the sessions share.</param>
 internal sealed class SessionTable(string agentId, SessionKeeper keeper) : IDisposable
 {
-    private readonly ConcurrentDictionary<ulong, Entry> _entries = new(concurrencyLevel: 1, capacity: 1);
+    private readonly Dictionary<ulong, Entry> _entries = []; // its own lock
     private long _resumed;
 
     /// <summary>What the sessions share.</summary>
     public SessionKeeper Keeper => keeper;
 
     /// <summary>How many sessions have no leg now.</summary>
-    public int Waiting => _entries.Count(static entry => entry.Value.Session.Legs.IsWaiting);
+    public int Waiting
+    {
+        get
+        {
+            lock (_entries)
+                return _entries.Values.Count(static entry => entry.Session.Legs.IsWaiting);
+        }
+    }
 
     /// <summary>How often a session has gone on over a new leg.</summary>
     public long Resumed => Interlocked.Read(ref _resumed);
@@ -68,7 +74,8 @@ internal sealed class SessionTable(string agentId, SessionKeeper keeper) : IDisp
     public async ValueTask EndAsync(Session session)
     {
         await session.DisposeAsync();
-        _entries.TryRemove(session.Legs.Current.Leg!.Ticket.Number, out _);
+        lock (_entries)
+            _entries.Remove(session.Legs.Current.Leg!.Ticket.Number);
     }
 
     /// <summary>Resets the sessions that still wait.</summary>

@@ -20,11 +20,6 @@ namespace Pico.Tunnel.Lines;
 /// <param name="ownsSocket">Disposing of the stream closes the socket.</param>
 public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, ownsSocket), ILine
 {
-    private const int SocketLevel = 1;
-    private const int MaxPacingRate = 47;
-    private const int TcpLevel = 6;
-    private const int TcpCongestion = 13;
-    private const int TcpNotSentLowWater = 25;
     private const int EndOfRecordWithoutWaiting = 0x80 | 0x40 | 0x4000; // MSG_EOR | MSG_DONTWAIT | MSG_NOSIGNAL
 
     private TimeProvider? _time; // null until it is tuned
@@ -51,14 +46,14 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
             return;
         _time = time;
         if (congestionControl != CongestionControl.OfSystem)
-            _usesBbr = TrySet(TcpCongestion, Encoding.ASCII.GetBytes(congestionControl)) && congestionControl == CongestionControl.Default;
+            _usesBbr = TryUse(Encoding.ASCII.GetBytes(congestionControl)) && congestionControl == CongestionControl.Default;
     }
 
     /// <inheritdoc/>
     public LineFigures? Measure()
     {
         Span<byte> name = stackalloc byte[CongestionControl.NameSize];
-        if (TcpState.Sample(Socket) is not { } sample || !TcpState.TryRead(Socket, TcpCongestion, name))
+        if (TcpState.Sample(Socket) is not { } sample || !TcpState.TryRead(Socket, LinuxOptions.Congestion.Name, name))
             return null;
         return new LineFigures(sample.BytesPerSecond, sample.Retransmissions, Encoding.ASCII.GetString(name.TrimEnd((byte)0)));
     }
@@ -103,15 +98,15 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
         var (limit, hadLeft) = (bbr.Limit, bbr.HasLeft);
         bbr.Record(sample, now);
         if (hadLeft && !bbr.HasLeft)
-            _ = TrySet(TcpCongestion, "bbr"u8);
+            _ = TryUse("bbr"u8);
         else if (bbr.HasLeft && !hadLeft && !TryLeaveBbr())
             bbr.RecordRefusal();
         if (bbr.Limit != limit)
-            _ = TrySet(MaxPacingRate, bbr.Limit, SocketLevel);
+            _ = Socket.TrySet(LinuxOptions.MaxPacingRate, unchecked((int)bbr.Limit));
     }
 
     // A user other than root gets only what tcp_allowed_congestion_control lists. That has Reno, unless someone has replaced the list.
-    private bool TryLeaveBbr() => TrySet(TcpCongestion, "cubic"u8) || TrySet(TcpCongestion, "reno"u8);
+    private bool TryLeaveBbr() => TryUse("cubic"u8) || TryUse("reno"u8);
 
     private void Record(int bytes, long now, long waited)
     {
@@ -119,35 +114,14 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
             _ = TryLimitUnsent();
     }
 
-    private bool TryLimitUnsent() => TrySet(TcpNotSentLowWater, (uint)_pacing.Allowance, TcpLevel);
+    private bool TryLimitUnsent() => Socket.TrySet(LinuxOptions.UnsentLowWater, _pacing.Allowance);
 
     // gVisor accepts the option and ignores it, but does not pretend that it can be read.
-    private bool KeepsUnsentLimit()
-    {
-        Span<byte> limit = stackalloc byte[sizeof(int)];
-        return TcpState.TryRead(Socket, TcpNotSentLowWater, limit) && MemoryMarshal.Read<int>(limit) == _pacing.Allowance;
-    }
+    private bool KeepsUnsentLimit() => Socket.Read(LinuxOptions.UnsentLowWater) == _pacing.Allowance;
 
-    private bool TrySet(int option, uint value, int level) => TrySet(option, MemoryMarshal.AsBytes(new ReadOnlySpan<uint>(in value)), level);
-
-    // Not by Socket.SetRawSocketOption: after a refusal it takes the socket for disconnected.
-    private bool TrySet(int option, ReadOnlySpan<byte> value, int level = TcpLevel)
-    {
-        try
-        {
-            return SetOption(Socket.SafeHandle, level, option, ref MemoryMarshal.GetReference(value), (uint)value.Length) == 0;
-        }
-        catch (ObjectDisposedException)
-        {
-            return false;
-        }
-    }
+    private bool TryUse(ReadOnlySpan<byte> algorithm) => Socket.TrySet(LinuxOptions.Congestion, algorithm);
 
     [DllImport("libc", EntryPoint = "send")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern nint Send(SafeHandle socket, ref byte data, nuint length, int flags);
-
-    [DllImport("libc", EntryPoint = "setsockopt")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int SetOption(SafeHandle socket, int level, int option, ref byte value, uint length);
 }

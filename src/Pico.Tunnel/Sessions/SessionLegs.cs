@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tunnel.Sessions;
@@ -182,9 +181,8 @@ public sealed class SessionLegs
             if (leg != _leg || IsWaiting || IsOver || _state.IsComplete)
                 return;
             PeerReason = leg.PeerReason;
-            // A node asks a forwarder to leave when its token expires, but does not close its tunnel for that.
-            var end = !IsAgent && tunnel.End?.Error == TunnelError.TokenExpired ? TunnelError.TransportLost : tunnel.End?.Error;
-            if (SessionWait.After(error, end, tunnel.Silence, _isConfirmed || leg.HasReceived || !IsAgent, _isFirst) is { } wait)
+            var isConfirmed = _isConfirmed || leg.HasReceived || !IsAgent;
+            if (SessionWait.After(error, tunnel.End?.Error, tunnel.Silence, isConfirmed, _isFirst, IsAgent) is { } wait)
             {
                 _sender.RecordLoss();
                 _deadline = _time.CreateTimer(_ => Expire(leg, wait), null, wait, Timeout.InfiniteTimeSpan);
@@ -291,7 +289,7 @@ public sealed class SessionLegs
         EndWait();
         Tell();
         if (_sender.RecordLeg())
-            _replay = Task.Run(() => ReplayAsync(leg));
+            _replay = Task.Run(new SessionReplay(leg, this, _sender, _lock).RunAsync);
         return former;
     }
 
@@ -310,35 +308,6 @@ public sealed class SessionLegs
             var result = await leg.Input.ReadAsync();
             leg.Input.AdvanceTo(result.Buffer.End);
             isOver = result.IsCompleted;
-        }
-    }
-
-    private async Task ReplayAsync(TunnelStream leg)
-    {
-        // Thousands of sessions may do this at once, and most have only a few bytes.
-        long left;
-        lock (_lock)
-            left = _sender.LeftToReplay;
-        using var block = left >= BlockPool.Medium.MaxBufferSize ? BlockPool.Medium.Rent() : BlockPool.Small.Rent();
-        try
-        {
-            while (Read() is > 0 and var count)
-                await leg.WriteAsync(block.Memory[..count]);
-        }
-        catch (StreamException)
-        {
-            OnLegBroken(leg);
-        }
-
-        int Read()
-        {
-            lock (_lock)
-            {
-                var count = leg == _leg ? _sender.Replay(block.Bytes) : 0;
-                if (count == 0)
-                    RaiseChanged();
-                return count;
-            }
         }
     }
 

@@ -24,9 +24,11 @@ public static class SessionWait
     /// <param name="silence">For how long that tunnel's node has not been heard.</param>
     /// <param name="isConfirmed">The forwarder is known to have seen this leg's ACCEPT.</param>
     /// <param name="isFirst">It was the session's first leg.</param>
-    public static TimeSpan? After(StreamError error, TunnelError? tunnelEnd, TimeSpan silence, bool isConfirmed, bool isFirst)
+    /// <param name="isAgent">This end is the agent, and not the forwarder.</param>
+    public static TimeSpan? After(StreamError error, TunnelError? tunnelEnd, TimeSpan silence, bool isConfirmed, bool isFirst, bool isAgent)
     {
-        var isClosedOnPurpose = tunnelEnd is TunnelError.Disposed or TunnelError.Unauthorized or TunnelError.TokenExpired;
+        // A node asks a forwarder to leave when its token expires, but does not close its tunnel for that.
+        var isClosedOnPurpose = tunnelEnd is TunnelError.Disposed or TunnelError.Unauthorized || (isAgent && tunnelEnd == TunnelError.TokenExpired);
         var keepAlive = TunnelOptions.Default.PingInterval + TunnelOptions.Default.PingTimeout;
         return error switch
         {

@@ -18,6 +18,9 @@ internal static class LinuxOptions
     /// <summary><c>SO_RCVLOWAT</c>.</summary>
     public static Option ReceiveLowWater => new(SocketLevel, 18);
 
+    /// <summary><c>SO_MAX_PACING_RATE</c>, in bytes per second, without a sign.</summary>
+    public static Option MaxPacingRate => new(SocketLevel, 47);
+
     /// <summary><c>SO_MEMINFO</c>, since Linux 4.12.</summary>
     public static Option MemoryInfo => new(SocketLevel, 55);
 
@@ -30,15 +33,22 @@ internal static class LinuxOptions
     /// <summary><c>TCP_WINDOW_CLAMP</c>.</summary>
     public static Option WindowClamp => new(TcpLevel, 10);
 
+    /// <summary><c>TCP_CONGESTION</c>: the algorithm's name.</summary>
+    public static Option Congestion => new(TcpLevel, 13);
+
     /// <summary><c>TCP_NOTSENT_LOWAT</c>.</summary>
     public static Option UnsentLowWater => new(TcpLevel, 25);
 
     /// <summary>False if the system refuses, or the socket is closed.</summary>
-    public static bool TrySet(this Socket socket, Option option, int value)
+    public static bool TrySet(this Socket socket, Option option, int value) => socket.TrySet(option, MemoryMarshal.AsBytes(new ReadOnlySpan<int>(in value)));
+
+    /// <inheritdoc cref="TrySet(Socket, Option, int)"/>
+    public static bool TrySet(this Socket socket, Option option, ReadOnlySpan<byte> value)
     {
         try
         {
-            return OperatingSystem.IsLinux() && SetOption(socket.SafeHandle, option.Level, option.Name, ref value, sizeof(int)) == 0;
+            return OperatingSystem.IsLinux()
+                && SetOption(socket.SafeHandle, option.Level, option.Name, ref MemoryMarshal.GetReference(value), (uint)value.Length) == 0;
         }
         catch (ObjectDisposedException)
         {
@@ -71,7 +81,7 @@ internal static class LinuxOptions
 
     [DllImport("libc", EntryPoint = "setsockopt")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int SetOption(SafeHandle socket, int level, int option, ref int value, uint length);
+    private static extern int SetOption(SafeHandle socket, int level, int option, ref byte value, uint length);
 
     [DllImport("libc", EntryPoint = "getsockopt")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

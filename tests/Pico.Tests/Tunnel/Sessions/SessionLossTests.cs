@@ -84,16 +84,21 @@ public sealed class SessionLossTests
     }
 
     [Theory]
-    [InlineData(TunnelError.TransportLost, 0, 60)]
-    [InlineData(TunnelError.PingTimeout, 26, 34)]
-    [InlineData(TunnelError.PingTimeout, 120, null)]
-    [InlineData(TunnelError.Unauthorized, 0, null)]
-    [InlineData(TunnelError.TokenExpired, 0, null)]
-    public void Wait_AfterTheOwnTunnelHasEnded_CountsFromTheLastSignOfLife(TunnelError end, int silence, int? seconds) =>
-        Assert.Equal(
-            seconds, (int?)SessionWait.After(StreamError.TunnelLost, end, TimeSpan.FromSeconds(silence), isConfirmed: true, isFirst: true)?.TotalSeconds);
+    [InlineData(TunnelError.TransportLost, 0, 60, 60)]
+    [InlineData(TunnelError.PingTimeout, 26, 34, 34)]
+    [InlineData(TunnelError.PingTimeout, 120, null, null)]
+    [InlineData(TunnelError.Unauthorized, 0, null, null)]
+    [InlineData(TunnelError.TokenExpired, 0, null, 60)] // a forwarder's tunnel outlives its token, so something else has ended it
+    [InlineData(TunnelError.TokenExpired, 26, null, 34)]
+    public void Wait_AfterTheOwnTunnelHasEnded_CountsFromTheLastSignOfLife(TunnelError end, int silence, int? ofAgent, int? ofForwarder)
+    {
+        Assert.Equal((ofAgent, ofForwarder), (Seconds(isAgent: true), Seconds(isAgent: false)));
+
+        int? Seconds(bool isAgent) =>
+            (int?)SessionWait.After(StreamError.TunnelLost, end, TimeSpan.FromSeconds(silence), isConfirmed: true, isFirst: true, isAgent)?.TotalSeconds;
+    }
 
     [Fact]
     public void Wait_ForAForwarderThatMayNotKnowOfTheSession_IsNone() =>
-        Assert.Null(SessionWait.After(StreamError.PathLost, tunnelEnd: null, TimeSpan.Zero, isConfirmed: false, isFirst: true));
+        Assert.Null(SessionWait.After(StreamError.PathLost, tunnelEnd: null, TimeSpan.Zero, isConfirmed: false, isFirst: true, isAgent: true));
 }

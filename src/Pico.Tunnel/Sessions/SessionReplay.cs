@@ -1,0 +1,41 @@
+using Pico.Tunnel.Buffers;
+
+namespace Pico.Tunnel.Sessions;
+
+/// <summary>Sends the bytes that the peer has not acknowledged again, from the session's log over a new leg. The session's writer waits meanwhile.</summary>
+/// <param name="leg">The new leg.</param>
+/// <param name="legs">Knows whether it is still the present one.</param>
+/// <param name="sender">Has the log.</param>
+/// <param name="sessionLock">Guards <paramref name="legs"/> and <paramref name="sender"/>.</param>
+internal sealed class SessionReplay(TunnelStream leg, SessionLegs legs, SessionSender sender, Lock sessionLock)
+{
+    /// <summary>Ends when the leg has all, breaks or is replaced. The caller does not hold the lock.</summary>
+    public async Task RunAsync()
+    {
+        // Thousands of sessions may do this at once, and most have only a few bytes.
+        long left;
+        lock (sessionLock)
+            left = sender.LeftToReplay;
+        using var block = left >= BlockPool.Medium.MaxBufferSize ? BlockPool.Medium.Rent() : BlockPool.Small.Rent();
+        try
+        {
+            while (Read(block.Bytes) is > 0 and var count)
+                await leg.WriteAsync(block.Memory[..count]);
+        }
+        catch (StreamException)
+        {
+            legs.OnLegBroken(leg);
+        }
+    }
+
+    private int Read(Span<byte> target)
+    {
+        lock (sessionLock)
+        {
+            var count = leg == legs.Current ? sender.Replay(target) : 0;
+            if (count == 0)
+                legs.RaiseChanged();
+            return count;
+        }
+    }
+}
