@@ -19,7 +19,7 @@ public static class WallClock
         var waiters = OfClocks.GetValue(time, static time => new Waiters(time));
         for (var left = date - time.GetUtcNow(); left > TimeSpan.Zero; left = date - time.GetUtcNow())
         {
-            var delay = left < LongestTimer ? TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds)) : LongestTimer;
+            var delay = left < LongestTimer ? TimerWait.For(left) : LongestTimer;
             var waiter = waiters.Add(date);
             await waiter.Passed.Task.WaitAsync(delay, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             waiters.Remove(waiter);

@@ -1,4 +1,5 @@
 using Pico.Agent.Net;
+using Pico.Options;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -142,8 +143,7 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
     private TimeSpan UntilNextLook()
     {
         var left = Delay() is { } delay ? delay - time.GetElapsedTime(_progressAt) : FirstDelay;
-        // A timer drops parts of a millisecond, and would fire too early.
-        return TimeSpan.FromMilliseconds(Math.Max(1, Math.Ceiling(left.TotalMilliseconds)));
+        return TimerWait.For(left);
     }
 
     /// <summary>One attempt: the addresses that it has, and how far it has come. Whoever dials reports that, from any thread.</summary>

@@ -51,8 +51,7 @@ internal sealed class DialTurns(DialRule rule, Func<double> random, TimeProvider
         // The signal is taken before the state is read, so that none is missed.
         for (var restarted = _restarted.Next; TakeTurn(isHurried()) is { Ticks: > 0 } pause; restarted = _restarted.Next)
         {
-            // A timer drops parts of a millisecond, and would fire too early.
-            var wait = TimeSpan.FromMilliseconds(Math.Ceiling(pause.TotalMilliseconds));
+            var wait = TimerWait.For(pause);
             await restarted.WaitAsync(wait, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
             if (restarted.IsCompleted)

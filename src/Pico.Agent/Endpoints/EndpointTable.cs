@@ -108,8 +108,7 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
         if (_isDisposed)
             return;
         TimeSpan?[] waits = [LeftOfUntil is null ? null : ClockInterval, LeftOfUntil, LeftOfGrace];
-        // A timer drops parts of a millisecond, and would fire too early.
-        var wait = waits.Min() is { } left ? TimeSpan.FromMilliseconds(Math.Ceiling(Math.Max(1, left.TotalMilliseconds))) : Timeout.InfiniteTimeSpan;
+        var wait = waits.Min() is { } left ? TimerWait.For(left) : Timeout.InfiniteTimeSpan;
         _timer ??= TimerThread.For(time).CreateTimer(_ => Expire(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _timer.Change(wait, Timeout.InfiniteTimeSpan);
     }

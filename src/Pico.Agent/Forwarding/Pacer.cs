@@ -1,3 +1,5 @@
+using Pico.Options;
+
 namespace Pico.Agent.Forwarding;
 
 /// <summary>Makes the streams of one direction wait as a <see cref="FairPace{T}"/> says. It has a timer only while somebody waits. Any thread.</summary>
@@ -67,8 +69,7 @@ internal sealed class Pacer(long bitsPerSecond, TimeProvider time)
         }
     }
 
-    // Timers count whole milliseconds, and one of less would fire at once, again and again.
-    private TimeSpan UntilDue() => TimeSpan.FromMilliseconds(Math.Max(1, Math.Ceiling((_pace.Due!.Value - Now).TotalMilliseconds)));
+    private TimeSpan UntilDue() => TimerWait.For(_pace.Due!.Value - Now);
 
     /// <summary>One direction of one stream.</summary>
     /// <param name="pacer">Where it waits.</param>

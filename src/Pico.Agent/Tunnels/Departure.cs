@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Pico.Options;
 using Pico.Tunnel;
 
 namespace Pico.Agent.Tunnels;
@@ -73,8 +74,7 @@ internal sealed partial class Departure(TunnelSession[] sessions, TimeSpan grace
             var left = longest - time.GetElapsedTime(began);
             if (over.IsCancellationRequested || left <= TimeSpan.Zero)
                 return false;
-            // A timer drops parts of a millisecond, and would fire too early.
-            var wait = TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds));
+            var wait = TimerWait.For(left);
             await (pending ?? Task.WhenAny(changes)).WaitAsync(wait, time, over).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

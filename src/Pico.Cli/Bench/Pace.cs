@@ -1,3 +1,5 @@
+using Pico.Options;
+
 namespace Pico.Cli.Bench;
 
 /// <summary>
@@ -38,9 +40,9 @@ internal sealed class Pace(int rate, long requests, TimeSpan duration, TimeProvi
             return null;
         if (due <= now)
             return due > freeUntil ? due : freeUntil; // it may have become due while a sender overslept
-        // A timer can fire a few milliseconds early, and it drops parts of a millisecond.
+        // A timer can fire a few milliseconds early.
         for (; now < due; now = Elapsed)
-            await Task.Delay(TimeSpan.FromMilliseconds(Math.Ceiling((due - now).TotalMilliseconds)), time, cancellationToken);
+            await Task.Delay(TimerWait.For(due - now), time, cancellationToken);
         Volatile.Write(ref _freeUntil, now.Ticks);
         return now;
     }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Pico.Options;
 using Pico.Tunnel;
 
 namespace Pico.Server.Upstreams;
@@ -88,8 +89,7 @@ internal sealed class OpenRace(EndpointUpstreams endpoint, StreamClient? client,
                     return;
             }
 
-            // A timer drops parts of a millisecond, and would fire too early.
-            var wait = TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds));
+            var wait = TimerWait.For(left);
             var woken = mayStall ? Task.WhenAny(ended, _changed!) : ended;
             await woken.WaitAsync(wait, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

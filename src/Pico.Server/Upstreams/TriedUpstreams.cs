@@ -1,3 +1,4 @@
+using Pico.Server.Upstreams.Access;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Upstreams;
@@ -28,6 +29,10 @@ internal struct TriedUpstreams
 
     /// <summary>How many were tried.</summary>
     public readonly int Count => (_first is null ? 0 : 1) + (_more?.Count ?? 0);
+
+    /// <summary>None is tried yet, and only those are allowed that may serve <paramref name="client"/>.</summary>
+    public static TriedUpstreams For(AdmittedClient client, ulong wanted) =>
+        new() { Wanted = wanted, OnlyOfCustomer = client.IsAccount, Account = client.Account };
 
     /// <summary>Remembers <paramref name="upstream"/>.</summary>
     public void Add(Upstream upstream)

@@ -58,7 +58,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         Destination destination, StreamReuse reuse, IPEndPoint? client, ActivityContext trace, CancellationToken cancellationToken)
     {
         var (endpoint, admitted, agent) = destination;
-        var tried = new TriedUpstreams { Wanted = agent, OnlyOfCustomer = admitted.IsAccount, Account = admitted.Account };
+        var tried = TriedUpstreams.For(admitted, agent);
         var error = ProxyError.None;
         if (!endpoint.TryBegin(ref tried, out var upstream, ref error)) // 1
         {

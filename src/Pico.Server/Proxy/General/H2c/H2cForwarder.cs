@@ -110,7 +110,7 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
     {
         var watch = exchange.Watch;
         var session = exchange.Context.Features.Get<HeadRewrite>()?.Session;
-        var tried = new TriedUpstreams { Wanted = session?.Wanted ?? 0, OnlyOfCustomer = client.IsAccount, Account = client.Account };
+        var tried = TriedUpstreams.For(client, session?.Wanted ?? 0);
         var result = default(ForwardResult);
         var error = ProxyError.NoAvailableUpstreams;
         while (endpoint.TryBegin(ref tried, out var upstream, ref error)) // 1
