@@ -7,9 +7,20 @@ using Pico.Server.Auth;
 namespace Pico.Tests.Server.Auth;
 
 /// <summary>What strangers can write where a token should stand: each is refused with a reason, none throws, and none gets in.</summary>
-public sealed class TokenFuzzTests(ITestOutputHelper output)
+public sealed class TokenFuzzTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private readonly TestClock _time = new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
+    private readonly TokenAuthOptions _options = new() { Secret = TokenMint.Secret, PublicKey = TokenMint.PublicKeys };
+    private TokenKeys _keys = null!;
+
+    // Reading the keys takes far longer than judging a token.
+    public async ValueTask InitializeAsync()
+    {
+        _keys = new TokenKeys(_options, "test.auth", _time, NullLogger.Instance);
+        await _keys.StartAsync(CancellationToken.None);
+    }
+
+    public async ValueTask DisposeAsync() => await _keys.DisposeAsync();
 
     [Theory]
     [InlineData("""{"alg":"ES256","kid":["a"]}""", """{"sub":"x"}""")]
@@ -144,11 +155,5 @@ public sealed class TokenFuzzTests(ITestOutputHelper output)
         Assert.NotEmpty(result.Reason);
     }
 
-    private async Task<TokenResult> VerifyAsync(string token)
-    {
-        var options = new TokenAuthOptions { Secret = TokenMint.Secret, PublicKey = TokenMint.PublicKeys };
-        await using var keys = new TokenKeys(options, "test.auth", _time, NullLogger.Instance);
-        await keys.StartAsync(CancellationToken.None);
-        return await new TokenVerifier(options, keys, _time).VerifyAsync(token, CancellationToken.None);
-    }
+    private async Task<TokenResult> VerifyAsync(string token) => await new TokenVerifier(_options, _keys, _time).VerifyAsync(token, CancellationToken.None);
 }

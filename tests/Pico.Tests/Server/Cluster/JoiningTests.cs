@@ -17,6 +17,7 @@ public sealed class JoiningTests
 
     private static readonly TimeSpan GossipRound = TimeSpan.FromMilliseconds(750);
 
+    [Slow(OnlyWaits = true)]
     [Theory]
     [InlineData(Key, OtherKey, "has another gossip key")]
     [InlineData(Key, "", "has a gossip key, and this node has none")]

@@ -12,6 +12,7 @@ namespace Pico.Tests.Server.Tcp;
 
 public sealed class RawDrainTests
 {
+    [Slow(OnlyWaits = true)]
     [Theory]
     [InlineData(0)] // it has the agent, and relays
     [InlineData(1)] // it has the client
