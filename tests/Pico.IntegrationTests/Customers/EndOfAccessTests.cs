@@ -127,11 +127,7 @@ public sealed class EndOfAccessTests : IAsyncDisposable
 
     private async Task StartServicesAndNodesAsync()
     {
-        var echo = Keep(RawService.Start(async connection =>
-        {
-            while (true)
-                await connection.SendAsync(await ReadPatientlyAsync(connection));
-        }));
+        var echo = Keep(RawService.Echoing());
         _services = (echo.Port, Keep(await WebService.StartAsync(OpenSession.MapService)).Port);
         string[] gossip = [$"127.0.0.1:{Ports.Free()}", $"127.0.0.1:{Ports.Free()}"];
         var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
@@ -149,21 +145,6 @@ public sealed class EndOfAccessTests : IAsyncDisposable
         {
             await node.WaitUntilReadyAsync();
             await node.Process.WaitUntilAsync("it sees both nodes", async _ => await ClusterProcesses.StatesAsync(node) is ["ready", "ready"]);
-        }
-
-        static async Task<string> ReadPatientlyAsync(RawConnection connection)
-        {
-            while (true)
-            {
-                try
-                {
-                    return await connection.ReadTextAsync(1);
-                }
-                catch (OperationCanceledException) when (!TestContext.Current.CancellationToken.IsCancellationRequested)
-                {
-                    // A session rests for longer than one read waits.
-                }
-            }
         }
     }
 

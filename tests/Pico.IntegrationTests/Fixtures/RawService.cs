@@ -45,10 +45,32 @@ internal sealed class RawService : IAsyncDisposable
         }
     });
 
+    /// <summary>Sends back what comes. A connection may rest for as long as the test runs.</summary>
+    public static RawService Echoing() => Start(async connection =>
+    {
+        while (true)
+            await connection.SendAsync(await ReadPatientlyAsync(connection));
+    });
+
     public async ValueTask DisposeAsync()
     {
         _listener.Dispose();
         await _accepting;
+    }
+
+    private static async Task<string> ReadPatientlyAsync(RawConnection connection)
+    {
+        while (true)
+        {
+            try
+            {
+                return await connection.ReadTextAsync(1);
+            }
+            catch (OperationCanceledException) when (!TestContext.Current.CancellationToken.IsCancellationRequested)
+            {
+                // It has rested for longer than one read waits.
+            }
+        }
     }
 
     private async Task AcceptAsync()

@@ -17,11 +17,7 @@ public sealed class MixedSessionTests
     public async Task Connection_GoesOnOnlyIfAllKnowSessions_AndTheServiceNeverSeesASecond(string oldPlace)
     {
         var (old, addresses) = (await ReleasedPrograms.GetAsync(ReleasedPrograms.Fifth), ServerAddresses.Free([]));
-        await using var service = RawService.Start(async connection =>
-        {
-            while (true)
-                await connection.SendAsync(await connection.ReadTextAsync(4));
-        });
+        await using var service = RawService.Echoing();
         await using var first = await StartServerAsync("first server");
         await using var agent = AgentProcess.Launch(first.Upstream, $"db/tcp://127.0.0.1:{service.Port}", Of("agent"));
         await first.Process.WaitForLogAsync("registered db");

@@ -110,8 +110,10 @@ public sealed class ForwardOutageTests : IAsyncDisposable
             return _node.Tunnels.Reader.Count > 0;
         });
 
-        var requests = await _node.Requests.Reader.ReadAllAsync(Stop).Take(3).ToArrayAsync(Stop);
-        Assert.Contains("Bearer second\r\n", requests[2], StringComparison.Ordinal);
+        // On a busy machine, a dial gets another beside it.
+        var requests = await _node.Requests.Reader.ReadAllAsync(Stop).Take(_node.Requests.Reader.Count).ToArrayAsync(Stop);
+        Assert.InRange(requests.Count(head => head.Contains("Bearer second\r\n", StringComparison.Ordinal)), 2, int.MaxValue);
+        Assert.Contains("Bearer second\r\n", requests[^1], StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 180_000)]

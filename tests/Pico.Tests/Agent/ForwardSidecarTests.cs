@@ -19,20 +19,18 @@ public sealed class ForwardSidecarTests : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly TestFolder _folder = new();
     private readonly TestNode _node = new();
-    private readonly PortForwarder _forwarder;
-    private readonly Task _run;
+    private PortForwarder? _forwarder;
+    private Task _run = Task.CompletedTask;
 
-    public ForwardSidecarTests()
-    {
-        var token = _folder.Write("token", "first");
-        var options = new PortForwarderOptions { EndpointId = "db", Server = _node.Url, TokenFile = token, ProbeAddress = "127.0.0.1:0" };
-        _forwarder = new PortForwarder(options, NullLoggerFactory.Instance, TimeProvider.System);
-        _run = _forwarder.RunAsync(_stop.Token);
-    }
+    /// <summary>A test that counts dials stops it. Otherwise a dial that takes a second on a busy machine gets another beside it.</summary>
+    private TimeProvider _time = TimeProvider.System;
+
+    private PortForwarder Forwarder => _forwarder ??= StartForwarder();
 
     [Fact]
     public async Task Connection_AfterARenewal_UsesTheNewToken_WhileTheOldSessionGoesOn()
     {
+        _time = new TestClock();
         using var session = await ConnectAsync();
         var (old, handler) = await _node.NextTunnelAsync(_soon.Token);
         var (stream, _) = await handler.Opened.Reader.ReadAsync(_soon.Token);
@@ -102,6 +100,7 @@ public sealed class ForwardSidecarTests : IAsyncDisposable
     [Fact]
     public async Task Connection_WithARefusedToken_IsResetAfterOneDial()
     {
+        _time = new TestClock();
         _node.Answer = TestNode.Unauthorized;
 
         await Assert.ThrowsAsync<SocketException>(async () =>
@@ -117,7 +116,7 @@ public sealed class ForwardSidecarTests : IAsyncDisposable
     public async Task Probe_WhileTheServersRefuse_SaysWhyOnce_AndThenLetsThePodStart()
     {
         _node.Answer = TestNode.Unauthorized;
-        string[] probe = ["probe", "--ready", "--bind-addr", $"{_forwarder.ProbeAddress}"];
+        string[] probe = ["probe", "--ready", "--bind-addr", $"{Forwarder.ProbeAddress}"];
 
         var (exitCode, _, error) = await CommandLine.RunAsync(probe);
 
@@ -180,16 +179,32 @@ public sealed class ForwardSidecarTests : IAsyncDisposable
         await _stop.CancelAsync();
         await _node.DisposeAsync();
         await _run;
-        await _forwarder.DisposeAsync();
+        await (_forwarder?.DisposeAsync() ?? default);
         _folder.Dispose();
         _stop.Dispose();
         _soon.Dispose();
     }
 
+    private PortForwarder StartForwarder()
+    {
+        var options = new PortForwarderOptions
+        {
+            EndpointId = "db",
+            Server = _node.Url,
+            TokenFile = _folder.Write("token", "first"),
+            ProbeAddress = "127.0.0.1:0",
+            ServerConnectTimeout = TimeSpan.FromMinutes(1),
+            GracePeriod = TimeSpan.Zero,
+        };
+        var forwarder = new PortForwarder(options, NullLoggerFactory.Instance, _time);
+        _run = forwarder.RunAsync(_stop.Token);
+        return forwarder;
+    }
+
     private async Task<Socket> ConnectAsync()
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        await socket.ConnectAsync(_forwarder.LocalAddress, _soon.Token);
+        await socket.ConnectAsync(Forwarder.LocalAddress, _soon.Token);
         return socket;
     }
 }

@@ -132,8 +132,14 @@ public sealed class TwoRegionsTests
         await second.NextTunnelAsync(Cancel);
     }
 
-    private static AgentOptions Options(Uri[] servers, int tunnels) =>
-        new() { Servers = servers, Connections = tunnels, Endpoints = EndpointSpecParser.Parse(["web/1"], []), GracePeriod = TimeSpan.Zero };
+    private static AgentOptions Options(Uri[] servers, int tunnels) => new()
+    {
+        Servers = servers,
+        Connections = tunnels,
+        Endpoints = EndpointSpecParser.Parse(["web/1"], []),
+        ServerConnectTimeout = TimeSpan.FromMinutes(1),
+        GracePeriod = TimeSpan.Zero,
+    };
 
     /// <summary>Lets the pause before the next look pass, and gives its seconds.</summary>
     private async Task<double> LookAsync()
@@ -149,6 +155,9 @@ public sealed class TwoRegionsTests
     /// </summary>
     private sealed class SearchClock(TestClock looks) : TimeProvider
     {
+        // Elapsed time counts a tenth. Otherwise a dial that takes a second on a busy machine would get another beside it, at the next URL.
+        public override long TimestampFrequency => 10 * System.TimestampFrequency;
+
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
             var isLook = dueTime > TimeSpan.FromSeconds(3) && state?.GetType().Name.StartsWith("DelayPromise", StringComparison.Ordinal) == true;

@@ -105,6 +105,8 @@ internal sealed class AccessScene : IAsyncDisposable
     private void Configure(ServerOptions options)
     {
         options.Proxy.ClientAudience = Audience;
+        // A connection that rests must end for its access, and not because the test is slow.
+        options.Proxy.RequestHeadTimeout = options.Proxy.KeepAliveTimeout = TimeSpan.FromHours(1);
         options.Proxy.Ports = [Port(Web) with { Protocol = PortProtocol.Http, Tokens = true }];
         options.Upstream.PlatformKeys = _ => Task.FromResult(_cluster.Jwks);
         options.Upstream.Issuers = [new() { Name = "cluster", HasPlatformKeys = true, IsLocal = true }];

@@ -4,8 +4,25 @@ namespace Pico.Tests.Server.Auth;
 internal sealed class HeldDate : TimeProvider
 {
     private long _ticks = System.GetUtcNow().UtcTicks;
+    private long _heldTimestamp; // 0 while elapsed time runs
 
     public override DateTimeOffset GetUtcNow() => new(Volatile.Read(ref _ticks), TimeSpan.Zero);
 
+    public override long GetTimestamp() => Volatile.Read(ref _heldTimestamp) is not 0 and var held ? held : base.GetTimestamp();
+
     public void Advance(TimeSpan time) => Interlocked.Add(ref _ticks, time.Ticks);
+
+    /// <summary>No time elapses during <paramref name="work"/>, so it exceeds a rate however slow the machine is.</summary>
+    public async Task InNoTimeAsync(Func<Task> work)
+    {
+        Volatile.Write(ref _heldTimestamp, base.GetTimestamp());
+        try
+        {
+            await work();
+        }
+        finally
+        {
+            Volatile.Write(ref _heldTimestamp, 0);
+        }
+    }
 }

@@ -1,4 +1,5 @@
 using Pico.Model.Customers;
+using Pico.Server.Tcp.Forward;
 using Pico.Tests.Server.Access;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -130,8 +131,11 @@ public sealed class LegAccessTests
         }
 
         session.Ticket = unknown;
-        await Eventually.TrueAsync(async () =>
-            (await Task.WhenAll(Enumerable.Range(0, 1000).Select(_ => session.AskAsync(tunnel)))).Contains(StreamError.TooManyStreams));
+        await scene.Date.InNoTimeAsync(async () =>
+        {
+            await Task.WhenAll(Enumerable.Range(0, 2 * FailedResumes.PerSecond).Select(_ => session.AskAsync(tunnel)));
+            Assert.Equal(StreamError.TooManyStreams, await session.AskAsync(tunnel));
+        });
         await session.Leg.AsStream().EchoAsync();
     }
 

@@ -35,6 +35,9 @@ internal sealed class LegScene : IAsyncDisposable
 
     private const string Audience = "pico-clients.pico.pico";
 
+    /// <summary>In place of the time-outs of a few seconds that would fail a connection on a busy machine.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
     private readonly TestFolder _folder = new();
     private readonly TcpListener _service = new(IPAddress.Loopback, 0);
     private readonly Accounts _accounts = new("key-1");
@@ -78,7 +81,7 @@ internal sealed class LegScene : IAsyncDisposable
         scene.ForClients = new(scene.Nodes[clientsNode].Server.ProxyAddress);
         var endpoints = EndpointSpecParser.Parse([$"{Endpoint}/tcp://{scene._service.LocalEndpoint}{settings}"], []);
         var agent = new AgentOptions { Endpoints = endpoints, Servers = [scene.ForAgents.Url], Connections = 1, Token = scene.Secret };
-        agent.GracePeriod = TimeSpan.Zero;
+        (agent.GracePeriod, agent.ServiceConnectTimeout) = (TimeSpan.Zero, Patience);
         scene._agent = new(agent, scene.Log);
         await scene.Nodes.KnowAsync(Endpoint, upstreams: 1);
         return scene;
@@ -95,7 +98,7 @@ internal sealed class LegScene : IAsyncDisposable
         options.Upstream.Auth.CustomerSource = records;
         (options.Proxy.Auth.PublicKey, options.Proxy.Auth.RevokedFile) = (TokenMint.PublicKeys, _folder.Write($"{options.NodeId}.revoked", ""));
         (options.Proxy.AccessLog.IsEnabled, options.Proxy.AccessLog.Output) = (true, _folder.Write($"{options.NodeId}.log", ""));
-        (options.Proxy.ClientAudience, options.GracePeriod) = (Audience, TimeSpan.FromMinutes(2));
+        (options.Proxy.ClientAudience, options.Proxy.ConnectTimeout, options.GracePeriod) = (Audience, Patience, TimeSpan.FromMinutes(2));
         options.Upstream.PlatformKeys = _ => Task.FromResult(_accounts.Jwks);
         options.Upstream.Issuers = [new() { Name = "cluster", HasPlatformKeys = true, IsLocal = true }];
         _configure?.Invoke(options);
@@ -130,6 +133,7 @@ internal sealed class LegScene : IAsyncDisposable
     public int Forward(string token)
     {
         var options = new PortForwarderOptions { EndpointId = Endpoint, Server = ForClients.Url, Token = token, GracePeriod = TimeSpan.Zero };
+        options.ServerConnectTimeout = Patience;
         var forwarder = new PortForwarder(options, Log, TimeProvider.System);
         _forwarders.Add((forwarder, forwarder.RunAsync(_stop.Token)));
         return forwarder.LocalAddress.Port;

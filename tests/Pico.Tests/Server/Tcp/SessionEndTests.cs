@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.ClientPorts;
 using Pico.Tests.Tunnel.Relaying;
+using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
@@ -24,6 +25,7 @@ public sealed class SessionEndTests
         agent.Handler.AutoAccept = false;
         Assert.Null(await agent.RegisterAsync("db"));
         var options = new PortForwarderOptions { EndpointId = "db", Server = new($"ws://{server.Server.ProxyAddress}") };
+        options.ServerConnectTimeout = TimeSpan.FromHours(1);
         await using var forward = new PortForwarder(options, NullLoggerFactory.Instance, TimeProvider.System);
         using var stop = new CancellationTokenSource();
         var running = forward.RunAsync(stop.Token);
@@ -116,13 +118,14 @@ public sealed class SessionEndTests
         var port = (await server.PortAsync("db")).Port;
         using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 4096 };
         await client.ConnectAsync(IPAddress.Loopback, port, Stop);
-        var (service, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        await using var stream = new NetworkStream(client);
+        var service = await GreetAsync(agent, stream);
         if (hasHalfClosed)
             client.Shutdown(SocketShutdown.Send);
         await service.WriteAsync(new byte[length], Stop);
         service.CompleteOutput();
         await using var unfinished = await ConnectAsync(port);
-        await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        await GreetAsync(agent, unfinished);
 
         var stopping = server.Server.StopAsync(Stop);
         await Assert.ThrowsAsync<IOException>(() => unfinished.ExpectAsync("x"));
@@ -149,13 +152,13 @@ public sealed class SessionEndTests
         for (var length = 40_000; length <= 400_000; length += 30_000)
         {
             downloads.Add((await ConnectWithTlsAsync(), length));
-            var (service, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+            var service = await GreetAsync(agent, downloads[^1].Client);
             await service.WriteAsync(new byte[length], Stop);
             service.CompleteOutput();
         }
 
         await using var unfinished = await ConnectWithTlsAsync();
-        await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        await GreetAsync(agent, unfinished);
         var stopping = server.Server.StopAsync(Stop);
         await Assert.ThrowsAnyAsync<IOException>(() => unfinished.ExpectAsync("x"));
 
@@ -185,11 +188,12 @@ public sealed class SessionEndTests
         Assert.Null(await agent.RegisterAsync("db"));
         var port = (await server.PortAsync("db")).Port;
         await using var client = await ConnectAsync(port);
-        var (service, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        var service = await GreetAsync(agent, client);
         await client.WriteAsync("dump"u8.ToArray(), Stop);
         client.Socket.Shutdown(SocketShutdown.Send);
+        await Eventually.TrueAsync(() => service.IsInputClosed);
         await using var unfinished = await ConnectAsync(port);
-        await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        await GreetAsync(agent, unfinished);
 
         var stopping = server.Server.StopAsync(Stop);
         await Assert.ThrowsAsync<IOException>(() => unfinished.ExpectAsync("x"));
@@ -199,5 +203,14 @@ public sealed class SessionEndTests
         service.CompleteOutput();
         await client.ExpectAsync("done");
         await stopping;
+    }
+
+    // Afterwards the node relays the connection, and has read all that the agent has sent before.
+    private static async Task<TunnelStream> GreetAsync(TestAgent agent, Stream client)
+    {
+        var (service, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        await service.WriteAsync("hello"u8.ToArray(), Stop);
+        await client.ExpectAsync("hello");
+        return service;
     }
 }

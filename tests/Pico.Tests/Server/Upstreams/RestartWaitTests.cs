@@ -63,7 +63,7 @@ public sealed class RestartWaitTests
         await leaving.CancelAsync();
         await Task.WhenAll(waiting);
         Assert.Equal(opens + 1, _refusing.Opens);
-        Assert.Empty(_time.Timers);
+        await Eventually.TrueAsync(() => _time.Timers.Count == 0); // a cancelled wait ends before it disposes of its timer
     }
 
     [Fact]
