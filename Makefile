@@ -93,7 +93,7 @@ benchmarks:
 	@echo "Building the benchmarks …"
 	@$(DOTNET_BUILD) tests/Pico.Benchmarks --configuration Release
 
-## bench: the benchmarks behind every figure in the docs; ARGS=--quick takes little more than a minute
+## bench: Pico beside SSH and nginx; ARGS=database for only the way to a database; ARGS=--quick takes about two minutes
 bench: tools-bench publish benchmarks
 	@exec $(BENCHMARKS) $(ARGS)
 

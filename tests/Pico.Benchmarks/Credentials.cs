@@ -32,7 +32,8 @@ internal sealed record Credentials(string Folder)
     /// <summary>What an agent needs for such a server.</summary>
     public string[] AgentArguments => ["--server-tls.ca-file", Certificate, "--token-file", Token, "--http-proxy", "none"];
 
-    private string TokenKey => Path.Combine(Folder, "token.pub");
+    /// <summary>The public key that verifies the tokens.</summary>
+    public string TokenKey => Path.Combine(Folder, "token.pub");
 
     private string SigningKey => Path.Combine(Folder, "token.key");
 

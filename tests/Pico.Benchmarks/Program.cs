@@ -9,12 +9,13 @@ using Spectre.Console;
 // /proc, nginx and wrk.
 [assembly: SupportedOSPlatform("linux")]
 
-var root = new RootCommand("Measures Pico beside nginx. Writes artifacts/bench.jsonl and, as a whole run, a table of docs/benchmarks.md.")
+var root = new RootCommand("Measures Pico beside SSH and nginx. Writes artifacts/bench.jsonl and, as a whole run, tables of docs/benchmarks.md.")
 {
     AgentsVerb.Create(),
     AllocVerb.Create(),
     ApplicationVerb.Create(),
     DatabaseService.CreateVerb(),
+    DatabaseVerb.Create(),
     DistanceVerb.Create(),
     EchoVerb.Create(),
     ForwarderVerb.Create(),

@@ -23,6 +23,9 @@ internal readonly record struct ProcessUsage(double CpuSeconds, long ResidentByt
         return usage;
     }
 
+    /// <summary>The process and all that descend from it.</summary>
+    public static int[] ListFamily(int processId) => [processId, .. ChildrenOf(processId).SelectMany(ListFamily)];
+
     private static ProcessUsage ReadOne(int processId)
     {
         var fields = StatFields(processId);

@@ -10,9 +10,14 @@ internal static class Tool
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':', StringSplitOptions.RemoveEmptyEntries);
         return folders.Append("/usr/sbin").Select(folder => Path.Combine(folder, name)).FirstOrDefault(File.Exists)
-            ?? throw new BenchmarkException(
-                $"`{name}` is not installed. On Debian and Ubuntu: "
-                + "apt-get install conntrack haproxy iproute2 iptables nghttp2-client nginx-light libnginx-mod-stream redis-server wrk");
+            ?? throw new BenchmarkException($"`{name}` is not installed. On Debian and Ubuntu: sudo tests/tools --packages bench");
+    }
+
+    /// <summary>Runs a program to its end and gives what it wrote. Throws if it fails.</summary>
+    public static async Task<string> RunOrThrowAsync(string path, string[] arguments, CancellationToken cancellationToken)
+    {
+        var (output, exitCode) = await RunAsync(path, arguments, cancellationToken);
+        return exitCode == 0 ? output : throw new BenchmarkException($"`{path} {string.Join(' ', arguments)}` ended with exit code {exitCode}:\n{output}");
     }
 
     /// <summary>Runs a program to its end and gives what it wrote (standard output, then standard error) and its exit code.</summary>

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Pico.Benchmarks.Database;
 using Pico.Benchmarks.Verbs;
 
 namespace Pico.Benchmarks.Reports;
@@ -32,7 +33,8 @@ internal static class PageSections
     /// <summary>The command that measures the same. It leaves out the programs' paths, which mean nothing on another machine.</summary>
     private static string Command(ParseResult parsed)
     {
-        var verb = parsed.CommandResult.Command is RootCommand ? null : parsed.CommandResult.Command.Name;
+        // The database's verb has no target of its own, so it stays among the arguments.
+        var verb = parsed.CommandResult.Command is RootCommand or { Name: DatabaseRun.Name } ? null : parsed.CommandResult.Command.Name;
         var target = verb switch { null => "bench", "soak" => "soak", _ => $"bench-{verb}" };
         var words = parsed.Tokens.Skip(verb is null ? 0 : 1).Select(token => token.Value).Where(word => word != "--write-docs").ToList();
         foreach (var option in new[] { CommonOptions.PicoServer, CommonOptions.PicoAgent })

@@ -28,6 +28,9 @@ internal sealed class RunningTarget : IAsyncDisposable
 
     public string Name { get; }
 
+    /// <summary>What it consists of, without the service.</summary>
+    public IReadOnlyList<ManagedProcess> Processes => _processes;
+
     /// <summary>What it needs beside it, and what does not count.</summary>
     public IReadOnlyList<ManagedProcess> Helpers { get; init; } = [];
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Pico.Benchmarks.Database;
 using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Scale.Reports;
@@ -61,6 +62,13 @@ internal static class RunVerb
         await using var service = NginxProcess.StartService(workspace, servicePort, time);
 
         var writesDocs = parsed.GetValue(WriteDocs) || parsed.Tokens.Count == 0;
+        var choosesLoads = new Option[] { Targets, Scenarios, Connections }.Any(option => parsed.GetResult(option) is { Implicit: false });
+        if (!choosesLoads)
+        {
+            var databasePlan = DatabasePlan.Create(parsed.GetValue(Quick));
+            Show(DatabaseRun.Name, await DatabaseRun.RunAsync(context, CommonOptions.BaselineOf(parsed), databasePlan, cancellation));
+        }
+
         if (Runs(ColdStart.Name))
             Show(ColdStart.Name, await ColdStart.RunAsync(context, plan.Repeat, cancellation));
         if (Runs(TcpPort.Name))

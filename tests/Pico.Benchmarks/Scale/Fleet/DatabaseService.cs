@@ -17,7 +17,7 @@ internal sealed class DatabaseService : IDisposable
     /// <summary>Reads without end.</summary>
     public const byte Upload = (byte)'u';
 
-    private const string Verb = "database";
+    private const string Verb = "database-service";
     private const int EchoSize = 4096;
 
     private readonly Socket _listener;

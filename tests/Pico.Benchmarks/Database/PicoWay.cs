@@ -1,0 +1,56 @@
+using System.Security.Cryptography;
+using Pico.Benchmarks.Processes;
+using Pico.Benchmarks.Targets;
+
+namespace Pico.Benchmarks.Database;
+
+/// <summary>The way through <c>forward</c>, a node and an agent. Both ends show a token, and the agent uses <c>wss://</c>.</summary>
+/// <param name="Name">What the tables call it.</param>
+/// <param name="Programs">The build that runs.</param>
+internal sealed record PicoWay(string Name, PicoExecutables Programs)
+{
+    private const string Endpoint = "db";
+
+    /// <summary>The agent's tunnel ends at a second node.</summary>
+    public bool IsRelayed { get; init; }
+
+    /// <summary><c>forward</c> uses <c>wss://</c> too. By the chart's defaults it does not.</summary>
+    public bool HasProxyTls { get; init; } = true;
+
+    /// <summary>Starts its processes.</summary>
+    public RunningTarget Start(TargetContext context)
+    {
+        context = context with { Pico = Programs, SecuresTunnels = true };
+        // Clients have another key than agents.
+        var clients = Credentials.Create(Directory.CreateDirectory(Path.Combine(context.Workspace.Temporary, Name)).FullName, context.Time);
+        var ports = new Queue<int>(FreePort.Take(10));
+        var (local, probe, proxy, upstream) = (ports.Dequeue(), ports.Dequeue(), ports.Dequeue(), ports.Dequeue());
+        string[] tls = HasProxyTls ? ["--proxy.tls.certificate-file", clients.Certificate, "--proxy.tls.key-file", clients.Key] : [];
+        var nodes = StartNodes(context, proxy, upstream, ports, [.. tls, "--proxy.auth.public-key-files", clients.TokenKey]);
+
+        // In a cluster, an agent's tunnels end at different nodes. So one node has one of them.
+        string[] agent =
+        [
+            "agent", $"{Endpoint}/tcp://127.0.0.1:{context.ServicePort}", "--server", $"wss://127.0.0.1:{upstream}", "--connections", "1",
+            .. context.Workspace.Credentials.AgentArguments,
+        ];
+        string[] server = HasProxyTls
+            ? ["--server", $"wss://127.0.0.1:{proxy}", .. clients.AgentArguments]
+            : ["--server", $"ws://127.0.0.1:{proxy}", "--token-file", clients.Token, "--http-proxy", "none"];
+        string[] forward = ["forward", $"127.0.0.1:{local}={Endpoint}", "--probe-addr", $"127.0.0.1:{probe}", .. server];
+        return new(Name, local, [new("forward", Programs.Agent, forward, context.Time), new("agent", Programs.Agent, agent, context.Time), .. nodes]);
+    }
+
+    private ManagedProcess[] StartNodes(TargetContext context, int proxy, int upstream, Queue<int> ports, string[] options)
+    {
+        if (!IsRelayed)
+            return [Target.Server("node", context, proxy, upstream, ports.Dequeue(), options)];
+        var (first, second) = ($"127.0.0.1:{ports.Dequeue()}", $"127.0.0.1:{ports.Dequeue()}");
+        string[] both = [.. options, "--cluster.key", Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)), "--cluster.join", $"{first},{second}"];
+        return
+        [
+            Target.Server("node", context, proxy, ports.Dequeue(), ports.Dequeue(), [.. both, "--cluster.bind-addr", first]),
+            Target.Server("second node", context, ports.Dequeue(), upstream, ports.Dequeue(), [.. both, "--cluster.bind-addr", second]),
+        ];
+    }
+}

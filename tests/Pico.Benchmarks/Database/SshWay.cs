@@ -1,0 +1,41 @@
+using Pico.Benchmarks.Processes;
+using Pico.Benchmarks.Targets;
+
+namespace Pico.Benchmarks.Database;
+
+/// <summary>What vendors use instead of Pico: <c>ssh -R</c> from the customer's network to a bastion, and <c>ssh -L</c> from the pod to it.</summary>
+internal static class SshWay
+{
+    /// <summary>Starts the bastion and both clients, with keys of their own and none of the machine's configuration.</summary>
+    public static async Task<RunningTarget> StartAsync(string name, TargetContext context, CancellationToken cancellationToken)
+    {
+        var (sshd, ssh) = (Tool.Find("sshd"), Tool.Find("ssh"));
+        var folder = await PlainUser.CreateFolderAsync(context.Workspace, "ssh", cancellationToken);
+        var (hostKey, userKey) = (Path.Combine(folder, "host"), Path.Combine(folder, "user"));
+        foreach (var key in new[] { hostKey, userKey })
+            await PlainUser.RunAsync(Tool.Find("ssh-keygen"), ["-q", "-t", "ed25519", "-N", "", "-f", key], cancellationToken);
+
+        var ports = FreePort.Take(3);
+        var (local, bastion, remote) = (ports[0], ports[1], ports[2]);
+        string[] server =
+        [
+            "-D", "-e", "-f", "/dev/null", "-h", hostKey, $"-oListenAddress=127.0.0.1:{bastion}", "-oPidFile=none", "-oMaxSessions=0",
+            $"-oAuthorizedKeysFile={userKey}.pub", "-oAuthenticationMethods=publickey", "-oStrictModes=no", "-oUsePAM=no",
+        ];
+        // AES-GCM is what Pico's TLS uses. OpenSSH's default, ChaCha20, costs more on a processor that has instructions for AES.
+        string[] client =
+        [
+            "-n", "-N", "-F", "/dev/null", "-c", "aes128-gcm@openssh.com", "-i", userKey, "-oIdentityAgent=none", "-oBatchMode=yes",
+            "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", "-oConnectionAttempts=30", "-oExitOnForwardFailure=yes",
+            $"-oPort={bastion}", $"{PlainUser.Name}@127.0.0.1",
+        ];
+        var listening = PlainUser.Start("sshd", sshd, server, context.Time);
+        // The clients stop first, which ends sshd's children.
+        return new(name, local,
+        [
+            PlainUser.Start("ssh -L", ssh, ["-L", $"127.0.0.1:{local}:127.0.0.1:{remote}", .. client], context.Time),
+            PlainUser.Start("ssh -R", ssh, ["-R", $"127.0.0.1:{remote}:127.0.0.1:{context.ServicePort}", .. client], context.Time),
+            listening,
+        ]);
+    }
+}
