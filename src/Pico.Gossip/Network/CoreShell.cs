@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Gossip.Core;
 using Pico.Gossip.Sealing;
 using Pico.Gossip.Wire;
+using Pico.Options;
 
 namespace Pico.Gossip.Network;
 
@@ -14,7 +15,7 @@ namespace Pico.Gossip.Network;
 internal sealed class CoreShell : IGossipOutput, IDisposable
 {
     private readonly SemaphoreSlim _turn = new(1, 1);
-    private readonly SemaphoreSlim _wake = new(0, 1);
+    private readonly ChangeSignal _wake = new();
     private readonly TaskCompletionSource _joined = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<MemberDownReason> _expelled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -118,17 +119,7 @@ internal sealed class CoreShell : IGossipOutput, IDisposable
     }
 
     /// <summary>The core's next moment may have come closer.</summary>
-    public void Wake()
-    {
-        try
-        {
-            _wake.Release();
-        }
-        catch (Exception exception) when (exception is SemaphoreFullException or ObjectDisposedException)
-        {
-            // It is awake already, or for ever asleep.
-        }
-    }
+    public void Wake() => _wake.Raise();
 
     /// <summary>Lets the core do what is due, until it is cancelled or the core has ended.</summary>
     public async Task TickAsync(CancellationToken cancellation)
@@ -137,10 +128,11 @@ internal sealed class CoreShell : IGossipOutput, IDisposable
         {
             try
             {
+                var woken = _wake.Next;
                 await InputAsync(0, static (shell, _) => shell.Core.Tick(shell.Now), cancellation);
                 var wait = Change(core => core.NextTick, wake: false) - Now;
                 if (wait > 0)
-                    await WaitAsync(TimeSpan.FromMilliseconds(Math.Min(wait, 60_000)), cancellation);
+                    await WaitAsync(woken, TimeSpan.FromMilliseconds(Math.Min(wait, 60_000)), cancellation);
             }
             catch (Exception exception) when (exception is not OperationCanceledException)
             {
@@ -222,7 +214,6 @@ internal sealed class CoreShell : IGossipOutput, IDisposable
         }
 
         _turn.Dispose();
-        _wake.Dispose();
         _joined.TrySetCanceled();
         _expelled.TrySetCanceled();
         _ended.TrySetResult();
@@ -289,17 +280,10 @@ internal sealed class CoreShell : IGossipOutput, IDisposable
         GossipLog.Dropping(_logger, reason, Counters.Dropped(reason), from);
     }
 
-    private async Task WaitAsync(TimeSpan wait, CancellationToken cancellation)
+    // The time is up many times a second, and a thrown exception would cost more than the tick.
+    private async Task WaitAsync(Task woken, TimeSpan wait, CancellationToken cancellation)
     {
-        using var due = new CancellationTokenSource(wait, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(due.Token, cancellation);
-        try
-        {
-            await _wake.WaitAsync(either.Token);
-        }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
-        {
-            // Time is up.
-        }
+        await woken.WaitAsync(wait, _time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellation.ThrowIfCancellationRequested();
     }
 }
