@@ -24,6 +24,7 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
     private readonly RepeatedMessage _unreadable = new(time);
     private Credential? _warned;
     private volatile TokenTrial? _trial; // written under _reading
+    private volatile LastRead? _lastRead; // written under _reading; null unless the file's stamp stands for the current token
     private CancellationToken _stop;
 
     /// <summary>The credential that is in use.</summary>
@@ -32,13 +33,16 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
     /// <summary>Tries a changed token (<see cref="TokenTrial"/>). Without it, a changed token is in use at once.</summary>
     public TokenExaminer? Examiner { get; set; }
 
+    /// <summary>True if each connection asks for the token. The file is then read only if its <see cref="FileStamp"/> has changed.</summary>
+    public bool IsAskedOften { get; init; }
+
     /// <summary>Says that the file's token is refused, and an earlier one is in use; null otherwise.</summary>
     public string? Problem => _trial?.Problem;
 
-    /// <summary>Reads the credential as it is now. Throws <see cref="TunnelException"/> when the file has none.</summary>
+    /// <summary>Gives the credential as it is now. Throws <see cref="TunnelException"/> when the file has none.</summary>
     public Task<Credential> ReadAsync(CancellationToken cancellationToken) =>
         // A pipe or a slow mount must not hold the thread that serves sockets.
-        file.Length == 0 ? Task.FromResult(_current) : Task.Run(Read, cancellationToken).WaitAsync(cancellationToken);
+        file.Length == 0 || IsUnchanged() ? Task.FromResult(_current) : Task.Run(Read, cancellationToken).WaitAsync(cancellationToken);
 
     /// <summary>Follows the file until <paramref name="stop"/>.</summary>
     public async Task WatchAsync(CancellationToken stop)
@@ -50,16 +54,24 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
         await Task.Delay(Timeout.InfiniteTimeSpan, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
+    // The kernel does not learn by itself what another machine writes to a network's file. So a stamp counts only until the next poll would be due.
+    private bool IsUnchanged() => _lastRead is { } last && time.GetElapsedTime(last.At) < PollInterval && FileStamp.TryTake(file) == last.Stamp;
+
     private Credential Read()
     {
         lock (_reading)
         {
+            _lastRead = null;
+            var stamp = IsAskedOften ? FileStamp.TryTake(file) : null; // first, so that a change during the reading shows
             var read = ReadFile();
             if (read != _trial?.Candidate.Token)
                 EndTrial();
             var former = _current;
             if (read == former.Token)
+            {
+                _lastRead = stamp is null ? null : new LastRead(stamp.Value, time.GetTimestamp());
                 return former;
+            }
 
             var changed = _trial?.Candidate ?? new Credential(read);
             var hasExpired = former.Expires <= time.GetUtcNow();
@@ -132,4 +144,6 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
 
     [LoggerMessage(3113, LogLevel.Error, "Cannot read a new token; keeping the previous one: {Reason}")]
     private partial void LogUnreadable(string reason);
+
+    private sealed record LastRead(FileStamp Stamp, long At);
 }

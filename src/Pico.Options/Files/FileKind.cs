@@ -6,7 +6,9 @@ namespace Pico.Options.Files;
 /// <summary>Tells what stands at a path, without opening it or following a link. To .NET, a socket, a pipe and a device are all empty files.</summary>
 public static class FileKind
 {
-    private const int CurrentFolder = -100; // AT_FDCWD
+    internal const int CurrentFolder = -100; // AT_FDCWD
+    private const int ItselfFromCache = 0x1000 | 0x4000; // AT_EMPTY_PATH | AT_STATX_DONT_SYNC
+    private const uint TypeInodeAndChange = 0x1 | 0x100 | 0x80; // STATX_TYPE | STATX_INO | STATX_CTIME
     private const int NoFollow = 0x100; // AT_SYMLINK_NOFOLLOW
     private const uint TypeAndLinks = 0x5; // STATX_TYPE | STATX_NLINK
     private const int TypeBits = 0xF000; // S_IFMT
@@ -21,6 +23,17 @@ public static class FileKind
         ? Ask(path) is { Links: 1 } status && (status.Mode & TypeBits) == Regular
         : new FileInfo(path) is { Exists: true, LinkTarget: null };
 
+    /// <summary>Null unless <paramref name="descriptor"/> is that of a regular file.</summary>
+    internal static FileStamp? StampOf(int descriptor)
+    {
+        if (Stat(descriptor, [0], ItselfFromCache, TypeInodeAndChange, out var status) != 0 || (status.Known & TypeInodeAndChange) != TypeInodeAndChange)
+            return null;
+        if ((status.Mode & TypeBits) != Regular || status.ChangeSeconds is < 0 or > uint.MaxValue)
+            return null;
+        var changedAt = DateTimeOffset.FromUnixTimeSeconds(status.ChangeSeconds).AddTicks(status.ChangeNanoseconds / TimeSpan.NanosecondsPerTick);
+        return new FileStamp(status.Device, status.Inode, changedAt);
+    }
+
     private static Status? Ask(string path) =>
         OperatingSystem.IsLinux() && Stat(CurrentFolder, Encoding.UTF8.GetBytes(path + '\0'), NoFollow, TypeAndLinks, out var status) == 0 ? status : null;
 
@@ -32,10 +45,25 @@ public static class FileKind
     [StructLayout(LayoutKind.Explicit, Size = 256)]
     private struct Status
     {
+        [FieldOffset(0)]
+        public uint Known;
+
         [FieldOffset(16)]
         public uint Links;
 
         [FieldOffset(28)]
         public ushort Mode;
+
+        [FieldOffset(32)]
+        public ulong Inode;
+
+        [FieldOffset(96)]
+        public long ChangeSeconds;
+
+        [FieldOffset(104)]
+        public uint ChangeNanoseconds;
+
+        [FieldOffset(136)]
+        public ulong Device;
     }
 }
