@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using Pico.Agent;
 using Pico.Agent.Local;
-using Pico.Agent.Net;
 using Pico.AgentCommands.Endpoints;
 using Pico.AgentCommands.Logs;
 using Pico.Configuration.Commands;
@@ -45,12 +44,7 @@ public static class AgentVerb
 
     private static async Task<int> RunAsync(AgentSettings settings, VerbContext context)
     {
-        // Before any thread starts. An endpoint or a proxy that needs the system's authorities later still gets them.
-        // The agent's own certificate may need an issuer from there, and nothing would show that.
-        var needsNone = settings.Agent.ServerTls is { TrustsSystem: false, CertificateFile: "" };
-        if (OwnsProcess && needsNone && !settings.Agent.Endpoints.Any(endpoint => endpoint.Tls is { TrustsSystem: true }))
-            SystemAuthorities.Hide();
-        WarmUp.Agent();
+        WarmUp.Agent(settings.Agent.ServerTls, hasPublicServices: settings.Agent.Endpoints.Any(endpoint => endpoint.Tls is { TrustsSystem: true }));
         using var loggers = Logging.Start(settings.Log, context);
         if (context.ConfigFile is { } file && settings.Agent.StatusSocket.Length > 0)
             settings.Agent.Config = new(Path.GetFullPath(file), ConfigDigest.Of(context.ConfigContent.Span));
@@ -79,12 +73,9 @@ public static class AgentVerb
             loggers.Dispose(); // which writes its last lines
         });
         using var gate = PodGate.Watch(settings.PodLabelsFile, agent.Withhold, TimeProvider.System, loggers.CreateLogger("Pico.Agent"));
-        using var over = new CancellationTokenSource();
-        var memory = IdleMemory.WatchAsync(TimeProvider.System, over.Token);
+        await using (IdleMemory.Watch(TimeProvider.System))
         await using (agent)
             await agent.RunAsync(context.Stopping);
-        await over.CancelAsync();
-        await memory;
         return agent.IsLogWhole && !Volatile.Read(ref isHalted) ? ExitCode.Clean : ExitCode.Failure;
     }
 }

@@ -51,6 +51,7 @@ public static class ForwardVerb
 
     private static async Task<int> RunAsync(ForwardSettings settings, VerbContext context)
     {
+        WarmUp.Agent(settings.Forwarder.ServerTls);
         using var loggers = Logging.Start(settings.Log, context);
         PortForwarder forwarder;
         try
@@ -66,6 +67,7 @@ public static class ForwardVerb
             return context.Fail(e.Message);
         }
 
+        await using (IdleMemory.Watch(TimeProvider.System))
         await using (forwarder)
             await forwarder.RunAsync(context.Stopping);
         return ExitCode.Clean;

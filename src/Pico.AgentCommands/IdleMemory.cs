@@ -22,19 +22,17 @@ internal static class IdleMemory
     private const long MinGarbageBytes = 512 * 1024;
 
     /// <summary>
-    /// Collects at once what the start has left, and then until it is cancelled: trims the pools of blocks, and collects when the process has come to rest. A collection takes some
+    /// Collects at once what the start has left, and then until the result is disposed of: trims the pools of blocks, and collects when the process has come to rest. A collection takes some
     /// milliseconds, while nothing runs. Does not throw.
     /// </summary>
-    public static async Task WatchAsync(TimeProvider time, CancellationToken cancellationToken)
+    public static ITimer Watch(TimeProvider time)
     {
         var collected = Collect();
         var last = collected;
         ITimer? timer = null;
-        await using (timer = TimerThread.For(time).CreateTimer(_ => Poll(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan))
-        {
-            timer.Change(Interval, Timeout.InfiniteTimeSpan);
-            await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        timer = TimerThread.For(time).CreateTimer(_ => Poll(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        timer.Change(Interval, Timeout.InfiniteTimeSpan);
+        return timer;
 
         void Poll()
         {

@@ -1,6 +1,8 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using Pico.Agent.Endpoints;
+using Pico.Agent.Net;
 using Pico.Configuration.Commands;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Transports;
@@ -20,9 +22,15 @@ public static class WarmUp
         return Task.Run(GrowDescriptorTable);
     }
 
-    /// <summary>Prepares an agent: the socket threads and the descriptor table.</summary>
-    public static void Agent()
+    /// <summary>Prepares an agent or a forwarder, before any thread starts: the system's authorities, the socket threads and the descriptor table.</summary>
+    /// <param name="server">How its server is trusted.</param>
+    /// <param name="hasPublicServices">It checks a service's certificate against the system's authorities.</param>
+    public static void Agent(TlsSettings server, bool hasPublicServices = false)
     {
+        // An endpoint or a proxy that needs the system's authorities later still gets them.
+        // The program's own certificate may need an issuer from there, and nothing would show that.
+        if (AgentVerb.OwnsProcess && server is { TrustsSystem: false, CertificateFile: "" } && !hasPublicServices)
+            SystemAuthorities.Hide();
         EventRound.Start(PicoProgram.DefaultSocketThreads);
         GrowDescriptorTable();
     }

@@ -44,7 +44,7 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     public event Action<TunnelConnection>? FellSilent;
 
     /// <summary>What holds for its tunnels.</summary>
-    public TunnelOptions Options { get; } = DialedTunnels.CreateOptions();
+    public TunnelOptions Options { get; } = DialedTunnels.CreateOptions() with { Timers = TimerThread.For(time) };
 
     /// <summary>How long dials are repeated for a new connection while no server takes the tunnel. Default: one dial.</summary>
     public TimeSpan Patience { get; init; }
@@ -159,7 +159,8 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
                 break;
         }
 
-        await abandon.CancelAsync();
+        if (next is not null) // cancelling changes the thread
+            await abandon.CancelAsync();
         try
         {
             return await opening;

@@ -12,6 +12,7 @@ using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Sessions;
 using Pico.Tunnel.Streams;
+using Pico.Tunnel.Tls;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.ClientPorts;
@@ -56,7 +57,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
         _time = time;
         _logger = loggers.CreateLogger("Pico.Forward");
         var connector = new ServerConnector(options.ServerTls, options.HttpProxy, options.ServerConnectTimeout, time);
-        var credentials = new CredentialSource(options.Token, options.TokenFile, time, _logger);
+        var credentials = new CredentialSource(options.Token, options.TokenFile, time, _logger) { IsAskedOften = true };
         var dialer = new TunnelDialer([options.Server], ForwardPath, connector, credentials, time);
         var probeAddress = ListenPoint.Parse(options.ProbeAddress);
         _tunnel = new ForwardTunnel(dialer, time, _logger) { Patience = probeAddress is null ? TimeSpan.Zero : SidecarPatience };
@@ -141,7 +142,11 @@ public sealed partial class PortForwarder : IAsyncDisposable
         while (true)
         {
             await room.WaitAsync(stop);
-            var socket = await ListeningSocket.AcceptAsync(listener, _time, stop);
+            var accepting = ListeningSocket.AcceptAsync(listener, _time, stop);
+            // A queue of clients that never empties must not keep the thread which serves the open connections.
+            if (accepting.IsCompleted)
+                await HandshakeStream.OnPool();
+            var socket = await accepting;
             _running.Begin();
             _ = ForwardAsync(port, socket, room, stop);
         }

@@ -46,7 +46,7 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
 
         if (OperatingSystem.IsWindows())
             WindowsConsole.UseUtf8();
-        if (Habits.Straighten([.. args], verbs, MainVerb) is ["agent", ..])
+        if (Habits.Straighten([.. args], verbs, MainVerb) is ["agent" or "forward", ..])
             TimerThread.Enable();
 
         // TLS looks for certificates in the home folder, and throws for a user who has none, such as a dynamic user of systemd.
@@ -57,9 +57,9 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
 
     /// <summary>
     /// True if a socket's event is handled on the thread that saw it. That saves a hop to the thread pool, a third of the CPU of a small request.
-    /// It is safe only for server and agent, which never block such a thread.
+    /// It is safe only for server, agent and <c>forward</c>, which never block such a thread.
     /// </summary>
-    internal bool CompletesInline(IReadOnlyList<string> args) => Habits.Straighten([.. args], verbs, MainVerb) is ["server" or "agent", ..];
+    internal bool CompletesInline(IReadOnlyList<string> args) => Habits.Straighten([.. args], verbs, MainVerb) is ["server" or "agent" or "forward", ..];
 
     /// <summary>Runs with the environment and the output given, and the time by which a shell is answered. Never throws.</summary>
     public async Task<int> RunAsync(

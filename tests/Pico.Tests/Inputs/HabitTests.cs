@@ -21,8 +21,8 @@ public sealed class HabitTests : IDisposable
     [InlineData("pico-agent web/4000", true)]
     [InlineData("pico controller --namespace server", false)]
     [InlineData("pico status endpoint agent", false)]
-    [InlineData("pico-agent forward 5432 db", false)]
-    public void InlineCompletions_AreForServerAndAgentOnly(string line, bool isInline)
+    [InlineData("pico-agent forward 5432 db", true)]
+    public void InlineCompletions_AreOnlyForVerbsThatCarryBytes(string line, bool isInline)
     {
         var words = line.Split(' ');
         var program = words[0] == "pico" ? Pico.Cli.Verbs.PicoVerbs.CreateProgram() : AgentCommands.AgentVerbs.CreateProgram();
