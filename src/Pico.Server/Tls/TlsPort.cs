@@ -52,7 +52,9 @@ internal static class TlsPort
             var reader = checksClients ? new HandshakeReader(connection.Transport.Input) : null;
             if (reader is not null)
                 connection.Features.Set(reader);
-            connection.Transport = new DuplexPipe(reader ?? connection.Transport.Input, new RecordWriter(connection.Transport.Output));
+            var records = new RecordWriter(connection.Transport.Output);
+            connection.Features.Set(records);
+            connection.Transport = new DuplexPipe(reader ?? connection.Transport.Input, records);
             return next(connection);
         });
         var queue = new HandshakeQueue(threads: (Environment.ProcessorCount + 1) / 2, PipeScheduler.ThreadPool);

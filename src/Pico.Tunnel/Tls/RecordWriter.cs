@@ -19,6 +19,9 @@ public sealed class RecordWriter(PipeWriter output) : PipeWriter
     /// <inheritdoc/>
     public override long UnflushedBytes => output.UnflushedBytes;
 
+    /// <summary>Gives all later records to <paramref name="other"/>. Call it between two writes, after a flush.</summary>
+    public void Redirect(PipeWriter other) => output = other;
+
     /// <inheritdoc/>
     public override ValueTask<FlushResult> WriteAsync(ReadOnlyMemory<byte> source, CancellationToken cancellationToken = default)
     {

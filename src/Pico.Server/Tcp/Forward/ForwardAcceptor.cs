@@ -45,10 +45,10 @@ internal sealed partial class ForwardAcceptor(
         using var over = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         var handler = newHandler(CallerOf(context, admitted.Token), over.Token);
         access.EndWhenWithdrawn(context, admitted.Token, withdrawal => Dismiss(context, handler, withdrawal));
-        var transport = await TunnelUpgrade.AcceptAsync(context); // 2
-        if (transport is null)
+        if (await TunnelUpgrade.TryAcceptAsync(context) is not { } upgraded) // 2
             return;
 
+        var transport = ForwardTransport.Create(context, upgraded, time);
         context.Features.Get<ConnectionWork>()?.Begin(isLong: true);
         var hello = node.Hello() with { TakesDestinations = true };
         try

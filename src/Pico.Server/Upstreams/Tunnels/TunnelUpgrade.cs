@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Net.Http.Headers;
 using Pico.Server.Errors;
-using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Upstreams.Tunnels;
 
@@ -24,10 +23,6 @@ internal static class TunnelUpgrade
 
     /// <summary>No pings by the WebSocket itself: the tunnel pings, and measures by it.</summary>
     public static WebSocketOptions Options => new() { KeepAliveInterval = Timeout.InfiniteTimeSpan };
-
-    /// <summary>Upgrades the request, and gives a tunnel's transport on it; null, and answered, if it is no such upgrade.</summary>
-    public static async Task<WebSocketTransport?> AcceptAsync(HttpContext context) =>
-        await TryAcceptAsync(context) is { } stream ? new WebSocketTransport(stream, isClient: false, AddressOf(context), context.Abort) : null;
 
     /// <summary>Where the request comes from, for people.</summary>
     public static string AddressOf(HttpContext context) =>

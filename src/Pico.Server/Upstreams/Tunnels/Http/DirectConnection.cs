@@ -8,10 +8,10 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+using Pico.Server.Node;
 using Pico.Server.Tls;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Lines;
-using Pico.Tunnel.Tls;
 
 namespace Pico.Server.Upstreams.Tunnels.Http;
 
@@ -82,17 +82,8 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     {
         _isTunnel = true;
         _blocks.Pool = BlockPool.Large;
-        var input = top.Transport.Input;
-        if (input.TryRead(out var ahead))
-        {
-            var isEmpty = ahead.Buffer.IsEmpty;
-            input.AdvanceTo(ahead.Buffer.Start);
-            if (!isEmpty)
-                return (new PipeStream(top.Transport), _stream);
-        }
-
-        if (top.Features.Get<ISslStreamFeature>() is { } tls)
-            return (new BatchedTls(tls.SslStream), _stream);
+        if (top.Features.Get<ISslStreamFeature>() is not null || PipeStream.HasReadAhead(top.Transport))
+            return (PipeStream.Of(top), _stream);
         try
         {
             var line = new LineStream(Socket, ownsSocket: false);
@@ -150,7 +141,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     }
 
     /// <summary>Reports failures as Kestrel expects of a transport. It would log any other exception as a fault of the server.</summary>
-    private sealed class HttpStream(DirectConnection connection) : LineStream(connection.Socket, ownsSocket: false)
+    private sealed class HttpStream(DirectConnection connection) : ConnectionLine(connection, connection.Socket)
     {
         [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
@@ -165,21 +156,5 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
                 throw new ConnectionResetException(exception.Message, exception);
             }
         }
-
-        [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
-        public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
-        {
-            try
-            {
-                await base.WriteAsync(buffer, cancellationToken);
-            }
-            catch (IOException)
-            {
-                connection.Abort(); // the next read fails
-            }
-        }
-
-        // Only a pipe that is completed with unsent bytes writes synchronously. That must not block the thread which serves all sockets.
-        public override void Write(ReadOnlySpan<byte> buffer) => connection.Abort();
     }
 }

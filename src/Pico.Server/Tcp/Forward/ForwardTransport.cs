@@ -1,0 +1,62 @@
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http;
+using Pico.Server.Node;
+using Pico.Server.Proxy.Access;
+using Pico.Server.Proxy.Connections;
+using Pico.Server.Tls;
+using Pico.Server.Upstreams.Tunnels;
+using Pico.Tunnel.Buffers;
+using Pico.Tunnel.Lines;
+using Pico.Tunnel.Streams;
+using Pico.Tunnel.Tls;
+using Pico.Tunnel.Transports;
+
+namespace Pico.Server.Tcp.Forward;
+
+/// <summary>
+/// The transport of a forwarder's tunnel. Kestrel's upgraded stream would copy each byte, and hold a queue in which a query waits behind a dump.
+/// So the tunnel reads below HTTP, and writes straight to the socket. Reads still pass the pipe of Kestrel's transport, which cannot be stopped.
+/// </summary>
+internal static class ForwardTransport
+{
+    private static readonly StreamPipeWriterOptions Writing = new(BlockPool.Large, leaveOpen: true);
+
+    /// <summary>The transport for a request that was just <paramref name="upgraded"/>.</summary>
+    public static WebSocketTransport Create(HttpContext context, Stream upgraded, TimeProvider time)
+    {
+        var address = TunnelUpgrade.AddressOf(context);
+        if (FindOwnConnection(context) is not { } connection || TryOpenLine(connection) is not { } line)
+            return new(upgraded, isClient: false, address, context.Abort);
+
+        // Nothing overtakes the answer to the upgrade: the node writes only after the client's HELLO.
+        line.Tune(CongestionControl.OfSystem, time);
+        var records = connection.Features.Get<RecordWriter>();
+        records?.Redirect(PipeWriter.Create(line, Writing));
+        var stream = records is null ? new PlainStream(connection.Transport.Input, line) : PipeStream.Of(connection);
+        return new(stream, isClient: false, address, context.Abort) { Line = line };
+    }
+
+    /// <summary>Null if the request shares its connection, or if that has come through the door or another tunnel.</summary>
+    private static HalfOpenConnection? FindOwnConnection(HttpContext context) =>
+        HttpProtocol.IsHttp11(context.Request.Protocol) && context.Features.Get<DoorPass>() is null ? context.Features.Get<HalfOpenConnection>() : null;
+
+    private static ConnectionLine? TryOpenLine(ConnectionContext connection)
+    {
+        try
+        {
+            return connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } ? new(connection, socket) : null;
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
+        {
+            return null; // the connection has failed, and the first read says so
+        }
+    }
+
+    private sealed class PlainStream(PipeReader input, Stream output) : DuplexStream(input)
+    {
+        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+            output.WriteAsync(buffer, cancellationToken);
+    }
+}
