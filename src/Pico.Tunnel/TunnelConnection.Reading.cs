@@ -17,7 +17,8 @@ public sealed partial class TunnelConnection
     private readonly HeldWork _held = new();
 
     /// <summary>
-    /// For <see cref="ITunnelHandler.OnOpen"/>: runs <paramref name="work"/> on the thread pool, once the frames that came with the OPEN are handled.
+    /// For <see cref="ITunnelHandler.OnOpen"/>: runs <paramref name="work"/> once the frames that came with the OPEN are handled.
+    /// In a process with inline socket completions, it may run on a socket's thread, and must neither block nor throw.
     /// The stream's <see cref="TunnelStream.Error"/> then tells whether its client has left already.
     /// </summary>
     public void RunWhenCaughtUp(Action work) => _held.Add(work);
@@ -63,8 +64,8 @@ public sealed partial class TunnelConnection
                     }
                     else
                     {
-                        _held.Start();
                         Deliver();
+                        _held.StartAtRest();
                     }
 
                     if (!reading.IsCompleted) // also after that, so the thread is free for others

@@ -1,3 +1,4 @@
+using Pico.Tunnel.Connections;
 using Pico.Tunnel.Lines;
 using Pico.Tunnel.Protocol;
 
@@ -75,7 +76,12 @@ public sealed partial class TunnelConnection
             if (_resumable is not null && IsSilent)
                 await _silence.WhenLineIsBack().WaitAsync(cancellationToken);
             stream = Streams.BeginOpen(open);
-            await stream.Opened!.Task.WaitAsync(cancellationToken);
+            var answer = stream.Opened!.Task.WaitAsync(cancellationToken);
+            await answer.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            // On a socket's thread the caller goes on where the tunnel's reader stands, as it does after a read. A lost tunnel fails many opens at once.
+            if (answer.IsFaulted || (answer.IsCompletedSuccessfully && !EventRound.IsOn))
+                await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            await answer;
             return stream;
         }
         catch (OperationCanceledException)

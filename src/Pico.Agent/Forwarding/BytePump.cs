@@ -30,6 +30,9 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
     /// <summary>How long a stream lingers whose service no longer takes data but ended its own orderly: the peer may still be reading the answer.</summary>
     private static readonly TimeSpan LingerTime = TimeSpan.FromSeconds(5);
 
+    /// <summary>More than a tunnel reads at once. The rest of a read would cost a send of its own, and wake the service for little.</summary>
+    private const int MaxSend = 160 * 1024;
+
     private readonly SocketWatcher _watcher = new(time);
     private readonly Pacer? _inbound = maxBandwidth > 0 ? new(maxBandwidth, time) : null;
     private readonly Pacer? _outbound = maxBandwidth > 0 ? new(maxBandwidth, time) : null;
@@ -99,7 +102,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
             {
                 var result = await stream.ReadAsync();
                 // A piece at a time: what was sent is given back before the next is, so that the peer sees how fast the service is.
-                var length = (int)Math.Min(result.Buffer.Length, pace?.Piece ?? TunnelStream.FullPiece);
+                var length = (int)Math.Min(result.Buffer.Length, pace?.Piece ?? MaxSend);
                 reading = false;
                 service.Farewell.RecordClient(length, isEnd: result.IsCompleted && length == result.Buffer.Length);
                 try

@@ -22,6 +22,20 @@ internal sealed class HeldWork
             Start();
     }
 
+    /// <summary>The reader has nothing left to do. A socket's thread runs a lone piece itself; many of them would keep its other sockets waiting.</summary>
+    public void StartAtRest()
+    {
+        if (_work is not [var only] || !EventRound.IsOn)
+        {
+            Start();
+            return;
+        }
+
+        _work.Clear();
+        _bytes = 0;
+        only();
+    }
+
     /// <summary>Starts what is held, on the thread pool.</summary>
     public void Start()
     {

@@ -21,7 +21,7 @@ namespace Pico.Tunnel.Sessions;
 public sealed class Session : IByteStream
 {
     private readonly Lock _lock = new(); // guards all parts; never held while a stream is read, written or reset
-    private readonly SessionState _state = new();
+    private readonly SessionState _state;
     private readonly SessionKeeper _keeper;
     private readonly SessionSender _sender;
     private bool _isTickDue;
@@ -40,6 +40,7 @@ public sealed class Session : IByteStream
     {
         ArgumentNullException.ThrowIfNull(leg);
         ArgumentNullException.ThrowIfNull(keeper);
+        _state = new SessionState(peerRoom);
         (_keeper, _sender) = (keeper, new SessionSender(_state, keeper));
         Legs = new SessionLegs(leg, _lock, _state, _sender, keeper.Time) { PeerRoom = peerRoom, IsAgent = isAgent };
         keeper.Add(this);
@@ -210,7 +211,7 @@ public sealed class Session : IByteStream
         lock (_lock)
         {
             _isTickDue = false;
-            if (_state.HasUntold)
+            if (_state.Tick())
                 Legs.Tell();
         }
     }

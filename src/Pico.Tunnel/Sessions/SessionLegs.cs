@@ -19,6 +19,7 @@ public sealed class SessionLegs
     private TunnelStream? _inUse; // the leg whose bytes the reader has in its hands
     private long _position; // of the next byte on the leg
     private TaskCompletionSource? _changed;
+    private TaskCompletionSource? _acknowledged; // FinishAsync goes on where the last PROGRESS is read, which saves each connection a change of thread
     private ITimer? _deadline; // there while the session waits for a leg
     private Task _replay = Task.CompletedTask;
     private (Action<object?> Callback, object? State)? _onBroken;
@@ -243,11 +244,13 @@ public sealed class SessionLegs
     /// <summary>Both directions have ended here. Waits until the peer has taken everything, and ends the leg in order.</summary>
     internal async Task FinishAsync()
     {
-        for (var changed = Changed; !IsComplete() && _error == StreamError.None; changed = Changed)
-            await changed;
+        while (FindWait() is { } wait)
+            await wait;
         TunnelStream leg;
         lock (_lock)
         {
+            if (_isClosed)
+                return;
             (leg, _isClosed) = (_leg, _state.IsComplete);
             if (!_isClosed)
                 return;
@@ -260,10 +263,10 @@ public sealed class SessionLegs
         leg.CompleteOutput();
         await draining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-        bool IsComplete()
+        Task? FindWait()
         {
             lock (_lock)
-                return _state.IsComplete;
+                return _state.IsComplete || _error != StreamError.None ? null : Task.WhenAny(Changed, (_acknowledged ??= new()).Task);
         }
     }
 
@@ -314,6 +317,7 @@ public sealed class SessionLegs
     private void OnProgress(TunnelStream leg, SessionProgress progress)
     {
         bool isTrue, hasEnded, isAsked;
+        TaskCompletionSource? finishing;
         lock (_lock)
         {
             if (leg != _leg)
@@ -324,7 +328,8 @@ public sealed class SessionLegs
             isAsked = progress.AsksToMove && !_isAskedToMove;
             (_isConfirmed, _isAskedToMove) = (true, _isAskedToMove || isAsked);
             _sender.Trim();
-            if (isAsked || hasEnded || _state.IsComplete)
+            finishing = _state.IsComplete ? _acknowledged : null;
+            if (isAsked || hasEnded || (_state.IsComplete && finishing is null))
                 RaiseChanged();
         }
 
@@ -334,6 +339,7 @@ public sealed class SessionLegs
             leg.Input.CancelPendingRead(); // no byte follows that would wake the reader
         if (isAsked)
             Troubled?.Invoke();
+        finishing?.TrySetResult();
     }
 
     private void Expire(TunnelStream lost, TimeSpan wait)

@@ -10,11 +10,21 @@ namespace Pico.Tunnel.Sessions;
 /// </code>
 /// An end counts as one more byte, so it is delivered and acknowledged like one.
 /// </summary>
-internal sealed class SessionState
+/// <param name="peerRoom">The <see cref="SessionTicket.Room"/> of the other end.</param>
+internal sealed class SessionState(int peerRoom = 0)
 {
     /// <summary>Half of what every session may keep, so that a row of small queries stays protected.</summary>
     private const int TellAfter = SessionLog.FreeBytes / 2;
 
+    /// <summary>
+    /// A long transfer is acknowledged less often, since each PROGRESS is a message on every hop. The sender then keeps at most this part of what
+    /// it has just sent, or of its room, and no more than <see cref="MaxUntold"/>.
+    /// </summary>
+    private const int RunParts = 32;
+
+    private const int MaxUntold = 256 * 1024;
+
+    private long _run; // the bytes taken since this end's last write or tick
     private long _peerEnd;
     private long _told;
     private uint _attempt;
@@ -54,7 +64,7 @@ internal sealed class SessionState
     private long Length => Written + (HasEnded ? 1 : 0);
 
     /// <summary>This end writes <paramref name="count"/> bytes.</summary>
-    public void Write(int count) => (Written, OwesConfirmation) = (Written + count, false);
+    public void Write(int count) => (Written, OwesConfirmation, _run) = (Written + count, false, 0);
 
     /// <summary>This end ends its direction. The peer is to be told at once.</summary>
     public void End() => HasEnded = true;
@@ -64,8 +74,17 @@ internal sealed class SessionState
     /// </summary>
     public bool Take(long count, bool isEnd)
     {
-        (Taken, HasTakenEnd) = (Taken + count, HasTakenEnd || isEnd);
-        return isEnd || OwesConfirmation || Position - _told >= TellAfter;
+        (Taken, HasTakenEnd, _run) = (Taken + count, HasTakenEnd || isEnd, _run + count);
+        var untold = Math.Clamp(Math.Min(_run, peerRoom == 0 ? long.MaxValue : peerRoom) / RunParts, TellAfter, MaxUntold);
+        // The peer cannot finish before this end has ended too, which usually follows at once. One PROGRESS then tells both.
+        return (isEnd && HasEnded) || OwesConfirmation || Position - _told >= untold;
+    }
+
+    /// <summary>The time for what could wait has come. True if the peer is to be told.</summary>
+    public bool Tick()
+    {
+        _run = 0;
+        return HasUntold;
     }
 
     /// <summary>What to tell the peer now.</summary>

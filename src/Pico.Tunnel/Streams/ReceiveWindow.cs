@@ -6,7 +6,8 @@ namespace Pico.Tunnel.Streams;
 /// <param name="PathRoundTrip">What it takes without them.</param>
 /// <param name="Unread">What the reader left.</param>
 /// <param name="IsSlow">The credit is <see cref="ReceiveWindow.IsOverdue"/>.</param>
-internal readonly record struct WindowUse(long Now, long RoundTrip, long PathRoundTrip, long Unread, bool IsSlow = false);
+/// <param name="LeastGap">The length of <see cref="ReceiveWindow.LeastGap"/>.</param>
+internal readonly record struct WindowUse(long Now, long RoundTrip, long PathRoundTrip, long Unread, bool IsSlow = false, long LeastGap = 0);
 
 /// <summary>
 /// How much the peer may send on one stream before the reader takes it. It has no clock and no lock.
@@ -17,6 +18,14 @@ internal readonly record struct WindowUse(long Now, long RoundTrip, long PathRou
 /// </summary>
 internal struct ReceiveWindow(int size)
 {
+    /// <summary>
+    /// Each grant wakes the sender. So a window whose grants come closer than this grows to <see cref="Fast"/>, also on a path that is too short to need it.
+    /// </summary>
+    public static readonly TimeSpan LeastGap = TimeSpan.FromMilliseconds(1);
+
+    /// <summary>More would save little, and the sender of a session has to keep what fills the windows of all hops.</summary>
+    private const int Fast = 1024 * 1024;
+
     /// <summary>A smaller window can arrive, and be read, in one piece.</summary>
     private const int Small = 256 * 1024;
 
@@ -63,7 +72,9 @@ internal struct ReceiveWindow(int size)
         var isHeldBack = Size < options.ModestWindow
             ? elapsed <= use.RoundTrip / 2
             : elapsed <= Math.Max(use.PathRoundTrip, options.MinRoundTrip) / 2 && use.Unread <= Size / 4;
-        if (!isHeldBack || Size >= Math.Min(options.MaxWindow, limit))
+        if (!isHeldBack)
+            limit = elapsed < use.LeastGap && use.Unread <= Size / 4 ? Math.Min(limit, Fast) : 0;
+        if (Size >= Math.Min(options.MaxWindow, limit))
             return credit;
         var wanted = Size < options.ModestWindow ? Math.Min(3 * Size, options.ModestWindow - Size) : Math.Min(Size, options.MaxWindow - Size);
         return credit + Grow(Math.Min(wanted, limit - Size), options, budget);

@@ -78,7 +78,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
             var windows = open.CarriesTunnel ? Resuming.StreamCarrier.WindowsOf(tunnel) : tunnel.Options;
             var stream = new TunnelStream(tunnel, _nextId, StreamPhase.Opening, windows, Budget)
             {
-                Opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously),
+                Opened = new TaskCompletionSource(),
                 AsksForSession = open.Session is not null,
             };
             _nextId += 2;

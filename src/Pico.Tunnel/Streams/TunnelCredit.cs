@@ -37,7 +37,8 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
             }
 
             var (now, keepAlive) = (tunnel.Time.GetTimestamp(), tunnel.KeepAlive);
-            var credit = stream.UpdateReceiveWindow(new WindowUse(now, keepAlive.RoundTrip, keepAlive.PathRoundTrip, unread), budget);
+            var use = new WindowUse(now, keepAlive.RoundTrip, keepAlive.PathRoundTrip, unread, LeastGap: tunnel.Time.TicksOf(ReceiveWindow.LeastGap));
+            var credit = stream.UpdateReceiveWindow(use, budget);
             if (credit > 0)
                 Sender.AppendNumber(FrameType.Window, stream.Id, credit);
             ReclaimIfShort();

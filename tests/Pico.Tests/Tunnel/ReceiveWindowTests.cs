@@ -51,6 +51,22 @@ public sealed class ReceiveWindowTests
         Assert.Equal(Initial, window.Size);
     }
 
+    [Theory]
+    [InlineData(1_000, Modest)]
+    [InlineData(5, Initial)]
+    public void Update_OnAShortPath_GrowsToAMebibyteIfItNeedsAGrantEachMillisecond(int bytesPerMicrosecond, int size)
+    {
+        var budget = new ReceiveBudget(Options.ReceiveBudget);
+        var window = new ReceiveWindow(budget.TakeInitial(Options));
+        for (var microseconds = 10_000L; microseconds < 1_000_000; microseconds += window.Size / 4 / bytesPerMicrosecond)
+        {
+            window.Take(window.Size / 4);
+            window.Update(new WindowUse(microseconds, 50, 50, 0, LeastGap: 1_000), Options, budget);
+        }
+
+        Assert.Equal(size, window.Size);
+    }
+
     [Fact]
     public void Update_RoundTripOfFullQueues_GrowsToAModestSizeOnly()
     {
