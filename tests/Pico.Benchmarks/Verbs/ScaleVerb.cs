@@ -12,7 +12,7 @@ internal static class ScaleVerb
 {
     private static readonly Option<string[]> Only = CommonOptions.Names("--only", "Parts", ScalePart.All.SelectMany(part => part.Cases.Prepend(part.Name)));
     private static readonly Option<bool> Quick = new("--quick") { Description = "Small numbers, to see that it works." };
-    private static readonly Option<int?> Agents = new("--agents") { Description = "How many agents the parts `return` and `fleet` have." };
+    private static readonly Option<int?> Agents = new("--agents") { Description = "How many agents the parts `quiet`, `return` and `fleet` have." };
     private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write the parts' sections of the benchmarks' pages, as a run without options does." };
 
     public static Command Create()
@@ -38,7 +38,7 @@ internal static class ScaleVerb
             void Say(string text) => Console.WriteLine($"{part.Name} {time.GetElapsedTime(start):mm\\:ss}  {text}");
             var sizes = parsed.GetValue(Quick) ? ScaleSizes.Quick : ScaleSizes.Full;
             if (parsed.GetValue(Agents) is { } agents)
-                sizes = sizes with { Returning = agents, Fleet = sizes.Fleet with { Agents = agents } };
+                sizes = sizes with { Returning = agents, QuietTunnels = [2 * agents], Fleet = sizes.Fleet with { Agents = agents } };
             var context = new ScaleContext(workspace, pico, sizes, time, Say) { Chosen = names, Baseline = CommonOptions.BaselineOf(parsed) };
             var result = await part.RunAsync(context, cancellation);
             missed += result.Figures.Count(figure => figure.IsMissed);
