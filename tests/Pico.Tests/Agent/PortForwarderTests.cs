@@ -71,6 +71,9 @@ public sealed class PortForwarderTests : IAsyncDisposable
         var (stream, _) = await handler.Opened.Reader.ReadAsync(_soon.Token);
         if (clientHasEnded)
         {
+            // Only after a first byte: a forwarder that still waits for its stream takes a late FIN for a client that has left.
+            await stream.WriteAsync(new byte[1], _soon.Token);
+            await client.ReceiveAsync(new byte[1], _soon.Token);
             client.Shutdown(SocketShutdown.Send);
             Assert.True((await stream.Input.ReadAsync(_soon.Token)).IsCompleted);
         }
