@@ -22,8 +22,8 @@ internal static class IdleMemory
     private const long MinGarbageBytes = 512 * 1024;
 
     /// <summary>
-    /// Collects at once what the start has left, and then until the result is disposed of: trims the pools of blocks, and collects when the process has come to rest. A collection takes some
-    /// milliseconds, while nothing runs. Does not throw.
+    /// Collects at once what the start has left, and then until the result is disposed of: trims the pools of blocks,
+    /// and collects when the process has come to rest. A collection takes some milliseconds, while nothing runs.
     /// </summary>
     public static ITimer Watch(TimeProvider time)
     {

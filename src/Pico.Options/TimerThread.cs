@@ -17,7 +17,7 @@ public sealed class TimerThread(string name) : TimeProvider
 
     private TimeSpan Now => GetElapsedTime(0);
 
-    /// <summary>Gives this process its two threads, each from its first timer on. For a process that is one agent or forwarder: a server has too many timers.</summary>
+    /// <summary>Gives this process its two threads, each from its first timer on. For an agent or a forwarder: a server has too many timers.</summary>
     public static void Enable() => (_forTunnels, _forFiles) = (new("timers"), new("file timers"));
 
     /// <summary>Where to make a timer whose callback never blocks.</summary>

@@ -20,8 +20,11 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
     private const string InlineCompletions = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
     private const string SocketThreads = "DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT";
 
+    /// <summary>A sidecar sees all cores of a large machine, but has only one tunnel. More threads would only cost each pod memory.</summary>
+    private const int MaxForwardThreads = 4;
+
     /// <summary>How many threads serve the sockets, unless the environment says otherwise.</summary>
-    public static int DefaultSocketThreads => (Environment.ProcessorCount + 1) / 2;
+    public static int DefaultSocketThreads { get; private set; } = (Environment.ProcessorCount + 1) / 2;
 
     /// <summary>The verb that may be left out; null if there is none.</summary>
     public string? MainVerb { get; init; }
@@ -37,6 +40,9 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
     {
         StandardStreams.FillClosed();
         LastWords.Prepare(name);
+        var verb = Habits.Straighten([.. args], verbs, MainVerb) is [var first, ..] ? first : null;
+        if (verb == "forward")
+            DefaultSocketThreads = Math.Min(DefaultSocketThreads, MaxForwardThreads);
         if (CompletesInline(args))
         {
             // One thread for each two cores sees the events: fewer threads find more events each time they wake.
@@ -46,7 +52,7 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
 
         if (OperatingSystem.IsWindows())
             WindowsConsole.UseUtf8();
-        if (Habits.Straighten([.. args], verbs, MainVerb) is ["agent" or "forward", ..])
+        if (verb is "agent" or "forward")
             TimerThread.Enable();
 
         // TLS looks for certificates in the home folder, and throws for a user who has none, such as a dynamic user of systemd.
