@@ -26,6 +26,12 @@ internal struct ReceiveWindow(int size)
     /// <summary>More would save little, and the sender of a session has to keep what fills the windows of all hops.</summary>
     private const int Fast = 1024 * 1024;
 
+    /// <summary>A stream is fast only after so many bytes without a pause. A stalled client's buffers take its first ones just as quickly.</summary>
+    private const int LeastRun = 4 * Fast;
+
+    /// <summary>A pause is so many times <see cref="LeastGap"/>. On a busy machine, a fast stream waits for a processor now and then.</summary>
+    private const int GapsOfPause = 20;
+
     /// <summary>A smaller window can arrive, and be read, in one piece.</summary>
     private const int Small = 256 * 1024;
 
@@ -33,6 +39,7 @@ internal struct ReceiveWindow(int size)
     private static readonly TimeSpan LongestWithoutCredit = TimeSpan.FromMilliseconds(500);
 
     private int _taken;
+    private int _run; // the bytes since the last pause, up to LeastRun
     private long _lastUpdate;
 
     /// <summary>The window's size in bytes.</summary>
@@ -54,6 +61,7 @@ internal struct ReceiveWindow(int size)
         var credit = Interlocked.Exchange(ref _taken, 0);
         var elapsed = use.Now - _lastUpdate;
         _lastUpdate = use.Now;
+        _run = elapsed < GapsOfPause * use.LeastGap ? Math.Min(_run + credit, LeastRun) : 0;
 
         if (budget.IsPressed)
             return credit - Shrink(Math.Min(credit, Size / 2), options.MinWindow, options, budget);
@@ -73,7 +81,7 @@ internal struct ReceiveWindow(int size)
             ? elapsed <= use.RoundTrip / 2
             : elapsed <= Math.Max(use.PathRoundTrip, options.MinRoundTrip) / 2 && use.Unread <= Size / 4;
         if (!isHeldBack)
-            limit = elapsed < use.LeastGap && use.Unread <= Size / 4 ? Math.Min(limit, Fast) : 0;
+            limit = _run == LeastRun && elapsed < use.LeastGap && use.Unread <= Size / 4 ? Math.Min(limit, Fast) : 0;
         if (Size >= Math.Min(options.MaxWindow, limit))
             return credit;
         var wanted = Size < options.ModestWindow ? Math.Min(3 * Size, options.ModestWindow - Size) : Math.Min(Size, options.MaxWindow - Size);

@@ -68,6 +68,21 @@ public sealed class ReceiveWindowTests
     }
 
     [Fact]
+    public void Update_OnAShortPath_DoesNotGrowForShortBursts()
+    {
+        var budget = new ReceiveBudget(Options.ReceiveBudget);
+        var window = new ReceiveWindow(budget.TakeInitial(Options));
+        for (var (grants, microseconds) = (1, 0L); grants < 1_000; grants++)
+        {
+            microseconds += grants % 32 == 0 ? 100_000 : 100;
+            window.Take(window.Size / 4);
+            window.Update(new WindowUse(microseconds, 50, 50, 0, LeastGap: 1_000), Options, budget);
+        }
+
+        Assert.Equal(Initial, window.Size);
+    }
+
+    [Fact]
     public void Update_RoundTripOfFullQueues_GrowsToAModestSizeOnly()
     {
         var budget = new ReceiveBudget(Options.ReceiveBudget);
