@@ -34,6 +34,11 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
     /// <inheritdoc/>
     public bool IsFull => _isFull;
 
+    /// <summary>The most that the kernel holds unsent, however fast the line is. A peer that freezes leaves that much behind.</summary>
+    public int MaxUnsent { get; init; } = Pacing.Max;
+
+    private int UnsentLimit => Math.Min(_pacing.Allowance, MaxUnsent);
+
     /// <summary>Keeps the kernel's queue short from now on, and asks for an algorithm. The kernel may refuse that, which is no error.</summary>
     /// <param name="congestionControl">See <see cref="CongestionControl"/>.</param>
     /// <param name="time">The clock.</param>
@@ -114,10 +119,10 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
             _ = TryLimitUnsent();
     }
 
-    private bool TryLimitUnsent() => Socket.TrySet(LinuxOptions.UnsentLowWater, _pacing.Allowance);
+    private bool TryLimitUnsent() => Socket.TrySet(LinuxOptions.UnsentLowWater, UnsentLimit);
 
     // gVisor accepts the option and ignores it, but does not pretend that it can be read.
-    private bool KeepsUnsentLimit() => Socket.Read(LinuxOptions.UnsentLowWater) == _pacing.Allowance;
+    private bool KeepsUnsentLimit() => Socket.Read(LinuxOptions.UnsentLowWater) == UnsentLimit;
 
     private bool TryUse(ReadOnlySpan<byte> algorithm) => Socket.TrySet(LinuxOptions.Congestion, algorithm);
 

@@ -17,7 +17,7 @@ namespace Pico.Tunnel.Relaying;
 public sealed class RelayedSocket(Socket socket)
 {
     /// <summary>Two of a tunnel's largest pieces. With less, a fast transfer would wake its writer much more often.</summary>
-    internal const int MaxUnsent = 256 * 1024;
+    public const int MaxUnsent = 256 * 1024;
 
     /// <summary>The receive buffer for a peer that is near. It fits the usual <c>rmem_max</c>, and carries 500 Mbit/s or more.</summary>
     internal const int NearBuffer = 256 * 1024;

@@ -9,6 +9,7 @@ using Pico.Server.Tls;
 using Pico.Server.Upstreams.Tunnels;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Lines;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Streams;
 using Pico.Tunnel.Tls;
 using Pico.Tunnel.Transports;
@@ -46,7 +47,9 @@ internal static class ForwardTransport
     {
         try
         {
-            return connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } ? new(connection, socket) : null;
+            return connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket }
+                ? new(connection, socket) { MaxUnsent = RelayedSocket.MaxUnsent } // as for any client of this port
+                : null;
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
