@@ -10,6 +10,7 @@ public sealed class TokenStampTests : IDisposable
 {
     private readonly TestFolder _folder = new();
     private readonly TestClock _time = new();
+    private bool _hasStamps;
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -63,11 +64,12 @@ public sealed class TokenStampTests : IDisposable
     {
         _folder.Write("token", "token-1");
         var source = await ReadUntilSettledAsync();
-        Assert.SkipWhen(FileStamp.TryTake(Token) is null, "This kernel cannot look at a file without waiting.");
+        Assert.SkipUnless(_hasStamps, "This kernel cannot look at a file without waiting.");
         // A read on another thread does not begin for a caller who has left.
         var left = new CancellationToken(canceled: true);
 
-        Assert.Equal("token-1", (await source.ReadAsync(left)).Token);
+        // The kernel refuses a look while any mount of the machine changes.
+        await Eventually.TrueAsync(async () => await source.ReadAsync(Stop) is { Token: "token-1" } && source.ReadAsync(left).IsCompletedSuccessfully);
         _time.Advance(CredentialSource.PollInterval);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => source.ReadAsync(left));
     }
@@ -78,7 +80,11 @@ public sealed class TokenStampTests : IDisposable
         var began = TimeProvider.System.GetTimestamp();
         // Reading brings the path into the kernel's cache. An old kernel never gives a stamp.
         await Eventually.TrueAsync(() =>
-            File.ReadAllText(Token).Length > 0 && (FileStamp.TryTake(Token) is not null || TimeProvider.System.GetElapsedTime(began).TotalSeconds > 3));
+        {
+            var isLate = TimeProvider.System.GetElapsedTime(began) > TimeSpan.FromSeconds(3);
+            _hasStamps = File.ReadAllText(Token).Length > 0 && FileStamp.TryTake(Token) is not null;
+            return _hasStamps || isLate;
+        });
         await source.ReadAsync(Stop);
         await source.ReadAsync(Stop);
         return source;
