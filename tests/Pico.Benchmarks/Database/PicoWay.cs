@@ -14,8 +14,8 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
     /// <summary>The agent's tunnel ends at a second node.</summary>
     public bool IsRelayed { get; init; }
 
-    /// <summary><c>forward</c> uses <c>wss://</c> too. By the chart's defaults it does not.</summary>
-    public bool HasProxyTls { get; init; } = true;
+    /// <summary>By the chart's defaults, <c>forward</c> has no TLS, and a memory limit of 128 MiB.</summary>
+    public bool IsAsChart { get; init; }
 
     /// <summary>Starts its processes.</summary>
     public RunningTarget Start(TargetContext context)
@@ -25,7 +25,7 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
         var clients = Credentials.Create(Directory.CreateDirectory(Path.Combine(context.Workspace.Temporary, Name)).FullName, context.Time);
         var ports = new Queue<int>(FreePort.Take(10));
         var (local, probe, proxy, upstream) = (ports.Dequeue(), ports.Dequeue(), ports.Dequeue(), ports.Dequeue());
-        string[] tls = HasProxyTls ? ["--proxy.tls.certificate-file", clients.Certificate, "--proxy.tls.key-file", clients.Key] : [];
+        string[] tls = !IsAsChart ? ["--proxy.tls.certificate-file", clients.Certificate, "--proxy.tls.key-file", clients.Key] : [];
         var nodes = StartNodes(context, proxy, upstream, ports, [.. tls, "--proxy.auth.public-key-files", clients.TokenKey]);
 
         // In a cluster, an agent's tunnels end at different nodes. So one node has one of them.
@@ -34,11 +34,13 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
             "agent", $"{Endpoint}/tcp://127.0.0.1:{context.ServicePort}", "--server", $"wss://127.0.0.1:{upstream}", "--connections", "1",
             .. context.Workspace.Credentials.AgentArguments,
         ];
-        string[] server = HasProxyTls
+        string[] server = !IsAsChart
             ? ["--server", $"wss://127.0.0.1:{proxy}", .. clients.AgentArguments]
             : ["--server", $"ws://127.0.0.1:{proxy}", "--token-file", clients.Token, "--http-proxy", "none"];
         string[] forward = ["forward", $"127.0.0.1:{local}={Endpoint}", "--probe-addr", $"127.0.0.1:{probe}", .. server];
-        return new(Name, local, [new("forward", Programs.Agent, forward, context.Time), new("agent", Programs.Agent, agent, context.Time), .. nodes]);
+        // In a container, the runtime gives the heap three quarters of the limit.
+        var limit = IsAsChart ? new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "0x6000000" } : null;
+        return new(Name, local, [new("forward", Programs.Agent, forward, context.Time, limit), new("agent", Programs.Agent, agent, context.Time), .. nodes]);
     }
 
     private ManagedProcess[] StartNodes(TargetContext context, int proxy, int upstream, Queue<int> ports, string[] options)
