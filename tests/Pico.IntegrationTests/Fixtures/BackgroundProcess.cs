@@ -37,9 +37,6 @@ internal sealed class BackgroundProcess : IAsyncDisposable
     /// <summary>Resident memory without what is mapped from files, in bytes.</summary>
     public long ResidentBytes => ReadStatus("RssAnon:");
 
-    /// <summary>All resident memory, code and libraries too, in bytes.</summary>
-    public long TotalResidentBytes => ReadStatus("VmRSS:");
-
     private string CommandLine => string.Join(' ', _process.StartInfo.ArgumentList.Prepend(_process.StartInfo.FileName));
 
     /// <summary>Starts a program.</summary>

@@ -109,7 +109,9 @@ public sealed class LifecycleTests
         await using var pico = await Deployment.StartAsync($"web/http://127.0.0.1:{nginx.Port}");
         Assert.Equal("ok", await GetAsync(pico, "web"));
 
-        Assert.InRange(pico.Agent.Process.TotalResidentBytes, 0, 20_000_000);
+        // Not the resident size: how much of the program's file the kernel maps depends on its cache, and varies by 3 MB.
+        Assert.InRange(pico.Agent.Process.ResidentBytes, 0, 6_000_000);
+        Assert.InRange(new FileInfo(PicoProgram.NativeAgent!).Length, 0, 20_000_000);
     }
 
     private static Task<string> GetAsync(Deployment pico, string endpointId) => GetAsync(pico.Proxy, endpointId);
