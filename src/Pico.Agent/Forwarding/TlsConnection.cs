@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Pico.Tunnel.Relaying;
+using Pico.Tunnel.Tls;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
@@ -28,7 +29,7 @@ internal sealed class TlsConnection(Socket socket, SslStream tls, Http2Scheme? s
     // close_notify (RFC 8446 section 6.1); the socket stays open for what the service still sends.
     public override async ValueTask CompleteSendAsync()
     {
-        await tls.ShutdownAsync();
+        await tls.HalfCloseAsync();
         Relayed.Finish();
     }
 

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Net.Security;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
+using Pico.Tunnel.Tls;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Tcp;
@@ -47,7 +48,7 @@ internal sealed class TlsClient(SocketClient socket, SslStream tls) : SpliceEnd
 
     private async Task CloseAsync()
     {
-        await tls.ShutdownAsync();
+        await tls.HalfCloseAsync();
         await socket.Relayed.FinishAfterSendsAsync();
     }
 }

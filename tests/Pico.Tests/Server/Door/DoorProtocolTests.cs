@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
 using Pico.Tests.Server.Auth;
+using Pico.Tunnel.Tls;
 using static Pico.Tests.Server.Door.DoorCaller;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
@@ -135,7 +136,7 @@ public sealed class DoorProtocolTests
             if (password != token)
                 continue;
             await caller.SendAsync("ping");
-            await tls.ShutdownAsync();
+            await tls.HalfCloseAsync();
             Assert.EndsWith("helloping", await caller.ReadToEndAsync(), StringComparison.Ordinal);
         }
     }

@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Pico.Tests.Agent;
 using Pico.Tunnel;
+using Pico.Tunnel.Tls;
 
 namespace Pico.Tests.Server.Tcp;
 
@@ -25,7 +26,7 @@ public sealed class TlsPassthroughTests
         await using var tls = new SslStream(new NetworkStream(socket), false, (_, certificate, _, _) => Certificate.Equals(certificate));
         await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = name }, TestContext.Current.CancellationToken);
         await tls.WriteAsync(new byte[300_000], TestContext.Current.CancellationToken);
-        await tls.ShutdownAsync();
+        await tls.HalfCloseAsync();
 
         Assert.Equal(300_000, await CountAsync(tls));
     }
@@ -185,7 +186,7 @@ public sealed class TlsPassthroughTests
         await using var tls = new SslStream(stream.AsStream());
         await tls.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificateContext = TestTls.Context(Certificate) });
         await tls.CopyToAsync(tls);
-        await tls.ShutdownAsync();
+        await tls.HalfCloseAsync();
         stream.CompleteOutput();
         await CountAsync(stream.AsStream()); // until the client has closed too
     }

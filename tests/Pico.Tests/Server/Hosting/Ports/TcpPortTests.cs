@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using Pico.Tests.Server.Auth.Issuers;
 using Pico.Tests.Server.Cluster;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Tls;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
 namespace Pico.Tests.Server.Hosting.Ports;
@@ -41,7 +42,7 @@ public sealed class TcpPortTests
         var receiving = client.CopyToAsync(received, Stop);
         await client.WriteAsync(sent, Stop);
         if (hasTls)
-            await tls.ShutdownAsync();
+            await tls.HalfCloseAsync();
         else
             tcp.Socket.Shutdown(SocketShutdown.Send);
         await receiving;
