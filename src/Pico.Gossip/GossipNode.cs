@@ -208,7 +208,6 @@ public sealed class GossipNode : IAsyncDisposable
         await _stopping.CancelAsync();
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _synchronizer.DisposeAsync();
-        _resolver.Dispose();
         _shell.Dispose();
         _port?.Dispose();
         _stopping.Dispose();

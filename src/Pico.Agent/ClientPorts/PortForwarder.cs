@@ -12,7 +12,6 @@ using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Sessions;
 using Pico.Tunnel.Streams;
-using Pico.Tunnel.Tls;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.ClientPorts;
@@ -145,7 +144,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
             var accepting = ListeningSocket.AcceptAsync(listener, _time, stop);
             // A queue of clients that never empties must not keep the thread which serves the open connections.
             if (accepting.IsCompleted)
-                await HandshakeStream.OnPool();
+                await PoolThread.Enter();
             var socket = await accepting;
             _running.Begin();
             _ = ForwardAsync(port, socket, room, stop);

@@ -5,7 +5,6 @@ using Pico.Agent.Net;
 using Pico.Options.Net;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using Pico.Tunnel.Tls;
 
 namespace Pico.Agent.Dialing;
 
@@ -45,7 +44,7 @@ internal static class WebSocketUpgrade
         }
         catch (IOException e) when (server.Scheme == "wss" && tls is not null && e is not TunnelException { Error: TunnelError.ProtocolError })
         {
-            await HandshakeStream.OnPool(); // the certificate's files are read
+            await PoolThread.Enter(); // the certificate's files are read
             if (FindCertificateRefusal(e, tls) is { } refusal)
                 throw DialRefusalException.Create(TunnelError.TransportLost, DialCause.ClientCertificate, $"TLS with {server.Authority} failed: {refusal}");
             throw;

@@ -6,13 +6,13 @@ using Pico.Options;
 namespace Pico.Gossip.Network;
 
 /// <summary>Turns what to join into addresses, again and again for ever: names change, and whoever is cut off finds back by them.</summary>
-internal sealed class JoinResolver(GossipOptions options, Action<IPEndPoint[]> onResolved, TimeProvider time, ILogger logger) : IDisposable
+internal sealed class JoinResolver(GossipOptions options, Action<IPEndPoint[]> onResolved, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan EagerInterval = TimeSpan.FromSeconds(1);
 
     private readonly HashSet<string> _failing = [];
-    private readonly SemaphoreSlim _changed = new(0, 1);
+    private readonly ChangeSignal _changed = new();
     private volatile IReadOnlyList<string> _targets = options.Join;
     private volatile int _defaultPort = options.Bind.Port;
 
@@ -20,14 +20,7 @@ internal sealed class JoinResolver(GossipOptions options, Action<IPEndPoint[]> o
     public void SetTargets(IReadOnlyList<string> targets)
     {
         _targets = targets;
-        try
-        {
-            _changed.Release();
-        }
-        catch (Exception exception) when (exception is SemaphoreFullException or ObjectDisposedException)
-        {
-            // It is about to look anyway, or never again.
-        }
+        _changed.Raise();
     }
 
     /// <summary>The port of targets without one.</summary>
@@ -38,6 +31,7 @@ internal sealed class JoinResolver(GossipOptions options, Action<IPEndPoint[]> o
     {
         while (!cancellation.IsCancellationRequested)
         {
+            var changed = _changed.Next;
             try
             {
                 onResolved(await ResolveAsync(cancellation));
@@ -48,20 +42,10 @@ internal sealed class JoinResolver(GossipOptions options, Action<IPEndPoint[]> o
             }
 
             var interval = joined.IsCompletedSuccessfully ? options.RejoinInterval : EagerInterval;
-            using var due = new CancellationTokenSource(interval * (0.8 + (0.4 * Random.Shared.NextDouble())), time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(due.Token, cancellation);
-            try
-            {
-                await _changed.WaitAsync(either.Token);
-            }
-            catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
-            {
-                // Time to look again.
-            }
+            var wait = interval * (0.8 + (0.4 * Random.Shared.NextDouble()));
+            await changed.WaitAsync(wait, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
-
-    public void Dispose() => _changed.Dispose();
 
     /// <summary>All addresses of all targets. What can't be resolved now is left out.</summary>
     public async Task<IPEndPoint[]> ResolveAsync(CancellationToken cancellation)

@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using Pico.Tunnel;
 using Pico.Tunnel.Tls;
 
 namespace Pico.Server.Tls;
@@ -25,7 +26,7 @@ internal sealed class HandshakeReader(PipeReader input) : PipeReader
     private static async ValueTask<ReadResult> EndOnPoolAsync(ValueTask<ReadResult> reading)
     {
         var result = await reading;
-        await HandshakeStream.OnPool();
+        await PoolThread.Enter();
         return result;
     }
 }

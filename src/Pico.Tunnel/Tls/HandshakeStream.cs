@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Pico.Tunnel.Streams;
 
 namespace Pico.Tunnel.Tls;
@@ -12,15 +11,11 @@ public sealed class HandshakeStream(Stream connection) : AsyncStream
 {
     private bool _isShaking;
 
-    /// <summary>Goes on at once on a thread of the pool, and otherwise changes to one.</summary>
-    public static ConfiguredTaskAwaitable OnPool() =>
-        Task.CompletedTask.ConfigureAwait(Thread.CurrentThread.IsThreadPoolThread ? ConfigureAwaitOptions.None : ConfigureAwaitOptions.ForceYielding);
-
     /// <summary>Runs <paramref name="handshake"/>, which is that of the TLS above this stream.</summary>
     public async Task RunAsync(Func<Task> handshake)
     {
         ArgumentNullException.ThrowIfNull(handshake);
-        await OnPool();
+        await PoolThread.Enter();
         _isShaking = true;
         await handshake();
         _isShaking = false;
@@ -52,13 +47,13 @@ public sealed class HandshakeStream(Stream connection) : AsyncStream
     private static async ValueTask<int> EndOnPoolAsync(ValueTask<int> reading)
     {
         var count = await reading;
-        await OnPool();
+        await PoolThread.Enter();
         return count;
     }
 
     private static async Task EndOnPoolAsync(Task writing)
     {
         await writing;
-        await OnPool();
+        await PoolThread.Enter();
     }
 }

@@ -13,9 +13,7 @@ namespace Pico.Tunnel.Tls;
 /// <param name="connection">It takes ownership of this.</param>
 public sealed class RecordStream(Stream connection) : AsyncStream
 {
-    private static readonly StreamPipeWriterOptions Writing = new(BlockPool.Large, leaveOpen: true);
-
-    private readonly RecordWriter _output = new(PipeWriter.Create(connection, Writing));
+    private readonly RecordWriter _output = new(RecordWriter.WriterOf(connection));
 
     [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "A read may still use it; the collector takes it then.")]
     private Block? _block; // it has unread bytes

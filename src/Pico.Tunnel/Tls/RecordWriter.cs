@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Pico.Tunnel.Buffers;
 
 namespace Pico.Tunnel.Tls;
 
@@ -13,11 +14,16 @@ public sealed class RecordWriter(PipeWriter output) : PipeWriter
     /// <summary>The payload of a full record (RFC 8446 5.1).</summary>
     public const int FullRecord = 16 * 1024;
 
+    private static readonly StreamPipeWriterOptions Batches = new(BlockPool.Large, leaveOpen: true);
+
     /// <inheritdoc/>
     public override bool CanGetUnflushedBytes => output.CanGetUnflushedBytes;
 
     /// <inheritdoc/>
     public override long UnflushedBytes => output.UnflushedBytes;
+
+    /// <summary>An output that gives <paramref name="connection"/> a whole batch in one write, and never closes it.</summary>
+    public static PipeWriter WriterOf(Stream connection) => Create(connection, Batches);
 
     /// <summary>Gives all later records to <paramref name="other"/>. Call it between two writes, after a flush.</summary>
     public void Redirect(PipeWriter other) => output = other;

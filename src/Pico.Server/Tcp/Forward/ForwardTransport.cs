@@ -7,7 +7,6 @@ using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Tls;
 using Pico.Server.Upstreams.Tunnels;
-using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Lines;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Streams;
@@ -22,8 +21,6 @@ namespace Pico.Server.Tcp.Forward;
 /// </summary>
 internal static class ForwardTransport
 {
-    private static readonly StreamPipeWriterOptions Writing = new(BlockPool.Large, leaveOpen: true);
-
     /// <summary>The transport for a request that was just <paramref name="upgraded"/>.</summary>
     public static WebSocketTransport Create(HttpContext context, Stream upgraded, TimeProvider time)
     {
@@ -34,7 +31,7 @@ internal static class ForwardTransport
         // Nothing overtakes the answer to the upgrade: the node writes only after the client's HELLO.
         line.Tune(CongestionControl.OfSystem, time);
         var records = connection.Features.Get<RecordWriter>();
-        records?.Redirect(PipeWriter.Create(line, Writing));
+        records?.Redirect(RecordWriter.WriterOf(line));
         var stream = records is null ? new PlainStream(connection.Transport.Input, line) : PipeStream.Of(connection);
         return new(stream, isClient: false, address, context.Abort) { Line = line };
     }
