@@ -43,7 +43,7 @@ jobs:
   linux:
     needs: check
     runs-on: ubuntu-latest
-    # The programs get Debian's OpenSSL, and the images its C library.
+    # The programs get Debian's OpenSSL, and the images its C library, from this system's mirrors.
     container: {image: "debian:12", options: --privileged --init}
     timeout-minutes: 90
     steps:

@@ -17,7 +17,8 @@ public sealed class CloneTests
 
         await AssertDemoAsync(clone, $"make run ARGS='{AnyPorts}'");
         await RunAsync(clone, $"for architecture in {architectures}; do release/sysroot $architecture; done");
-        await RunAsync(clone, $"unshare --map-current-user --net make release VERSION={ReleaseFolder.Version} ARCHITECTURES='{architectures}'");
+        await RunAsync(clone, $"cp --archive '{Repository.Root}'/artifacts/tools/debian-13-* artifacts/tools");
+        await RunAsync(clone, $"unshare --map-current-user --net make release OLD_OPENSSL=1 VERSION={ReleaseFolder.Version} ARCHITECTURES='{architectures}'");
 
         var again = await File.ReadAllLinesAsync(clone.File($"artifacts/release/{ReleaseFolder.Version}/SHA256SUMS"));
         Assert.True(released.SequenceEqual(again), "These differ:\n" + string.Join('\n', again.Except(released)));

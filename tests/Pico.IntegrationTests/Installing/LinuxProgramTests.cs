@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Pico.IntegrationTests.Fixtures;
@@ -23,6 +24,23 @@ public sealed partial class LinuxProgramTests
 
             var newest = GlibcVersion().Matches(needs).Max(match => Version.Parse(match.Groups[1].Value));
             Assert.True(newest is not null && newest <= OldestGlibc, $"{Path.GetFileName(archive)} needs glibc {newest}.");
+        }
+    }
+
+    /// <summary>The machine that builds them has an OpenSSL too, which the linker must not take.</summary>
+    [Fact]
+    public async Task Programs_OfEachArchitecture_HoldTheOpenSslThatTheirSbomNames()
+    {
+        using var folder = ReleaseFolder.Copy("*-linux-*.tar.gz*");
+
+        foreach (var archive in Directory.GetFiles(folder.Path, "*.tar.gz"))
+        {
+            var components = JsonNode.Parse(await File.ReadAllTextAsync(archive + ".cdx.json"))!["components"]!.AsArray();
+            var named = (string)components.Single(component => (string)component!["name"]! == "openssl")!["version"]!;
+
+            var held = await RunAsync(folder, $"tar -xzOf {archive} $(tar -tzf {archive} | grep ^pico) | grep -aoE 'OpenSSL [0-9]+[.][0-9]+[.][0-9]+ [0-9]'");
+
+            Assert.StartsWith($"OpenSSL {named.Split('-')[0]} ", held, StringComparison.Ordinal);
         }
     }
 

@@ -14,7 +14,7 @@ public sealed class NoticesTests
     private static readonly Tool Jq = new("jq", "jq");
 
     [Theory]
-    [InlineData("*-linux-*.tar.gz", Mit, Apache, "The OpenSSL Project Authors", ".NET Runtime uses third-party libraries")]
+    [InlineData("*-linux-*.tar.gz", Mit, Apache, "The OpenSSL Project Authors", "Yann Collet", ".NET Runtime uses third-party libraries")]
     [InlineData("*.oci.tar", Mit, Apache, "The OpenSSL Project Authors", "GNU LESSER GENERAL PUBLIC LICENSE", "GCC RUNTIME LIBRARY EXCEPTION")]
     [InlineData("*.any.*.nupkg", Mit, "Antoine Aubry")]
     public async Task Program_OfARelease_HasTheLicenceOfEachComponentInItsSbom(string pattern, params string[] texts)

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Pico.IntegrationTests.Fixtures;
+using Pico.Tests;
 using static Pico.IntegrationTests.Installing.Installed;
 
 namespace Pico.IntegrationTests.Installing;
@@ -30,7 +31,8 @@ public sealed class ReleaseTests
     public async Task Sbom_WithPackagesOfTheDistribution_NamesThatDistribution()
     {
         using var folder = ReleaseFolder.Copy($"*-linux-{ReleaseFolder.Architecture}.*.cdx.json");
-        var version = await RunAsync(folder, "source /etc/os-release; printf %s $VERSION_ID");
+        var debian = $"$({Path.Combine(Repository.Root, "release", "debian")} {ReleaseFolder.Architecture})";
+        var version = await RunAsync(folder, $"source {debian}/etc/os-release; printf %s $VERSION_ID");
 
         Assert.All(Directory.GetFiles(folder.Path), file =>
         {

@@ -111,7 +111,7 @@ public sealed class LifecycleTests
 
         // Not the resident size: how much of the program's file the kernel maps depends on its cache, and varies by 3 MB.
         Assert.InRange(pico.Agent.Process.ResidentBytes, 0, 6_000_000);
-        Assert.InRange(new FileInfo(PicoProgram.NativeAgent!).Length, 0, 20_000_000);
+        Assert.InRange(new FileInfo(PicoProgram.NativeAgent!).Length, 0, 23_000_000);
     }
 
     private static Task<string> GetAsync(Deployment pico, string endpointId) => GetAsync(pico.Proxy, endpointId);
