@@ -74,11 +74,6 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
         {
             throw new RequestRefusedException(e); // for the other, .NET's client would try again
         }
-        catch (BadHttpRequestException e)
-        {
-            clock.Fail(ClientFaults.Of(e)); // Kestrel's HTTP/2 counts a piece when it is given back, not when it is read
-            throw;
-        }
 
         clock.RequestSent();
     }
@@ -88,7 +83,7 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
         var read = await ReadAsync();
         if (read.IsCanceled || cancellationToken.IsCancellationRequested)
         {
-            _client.AdvanceTo(read.Buffer.Start);
+            AdvanceTo(read.Buffer.Start);
             clock.Token.ThrowIfCancellationRequested();
             // Only its end is missing. For one more byte, the stream would complain of the length instead.
             if (_taken == context.Request.ContentLength)
@@ -101,7 +96,7 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
 
         if (!TryTake(turn, read.Buffer))
         {
-            _client.AdvanceTo(read.Buffer.Start);
+            AdvanceTo(read.Buffer.Start);
             throw new RequestRefusedException();
         }
 
@@ -114,7 +109,7 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
         }
         finally
         {
-            _client.AdvanceTo(read.Buffer.End);
+            AdvanceTo(read.Buffer.End);
         }
 
         await service.FlushAsync(clock.Token);
@@ -140,6 +135,23 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
         finally
         {
             clock.WaitsForClient = false;
+        }
+    }
+
+    /// <summary>
+    /// Gives a piece back. A fault of the client's fails the clock here too: Kestrel's HTTP/2 counts a piece only now,
+    /// and throws for a client that has left before it cancels the request's token.
+    /// </summary>
+    private void AdvanceTo(SequencePosition consumed)
+    {
+        try
+        {
+            _client.AdvanceTo(consumed);
+        }
+        catch (Exception exception)
+        {
+            clock.Fail(ClientFaults.Of(exception));
+            throw;
         }
     }
 
