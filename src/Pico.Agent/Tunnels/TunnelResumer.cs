@@ -132,7 +132,9 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
             if (isGone || (_stopping.Task.IsCompleted && tunnel.IsSilent))
             {
                 var reason = isGone ? "it cannot be resumed" : "the agent stops, and it cannot be resumed";
-                await tunnel.CloseAsync(tunnel.IsResuming ? TunnelError.TransportLost : TunnelError.None, $"{reason}: {failure.Message}");
+                // Sessions wait for another tunnel after a loss. A refusal must end them, as the node's own dismissal would have.
+                var end = isGone && ResumeTries.IsRefusal(error) ? error : tunnel.IsResuming ? TunnelError.TransportLost : TunnelError.None;
+                await tunnel.CloseAsync(end, $"{reason}: {failure.Message}");
                 return;
             }
 

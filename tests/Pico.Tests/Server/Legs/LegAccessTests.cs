@@ -61,6 +61,22 @@ public sealed class LegAccessTests
         Assert.Equal(served, scene.Served);
     }
 
+    /// <summary>A session that waited for a minute, as after a loss, would go on if the record came back.</summary>
+    [Fact(Timeout = 180_000)]
+    public async Task Record_DeletedWhileItsAgentIsCutOff_EndsTheSessionWhenTheAgentIsRefused()
+    {
+        await using var scene = await LegScene.StartAsync(clientsNode: 1);
+        await using var client = await LegScene.OpenAsync(scene.Forward(scene.Account()));
+        scene.ForAgents.Silence();
+        scene.Change(_ => null);
+        await scene.Nodes[0].StatusAsync(status => status.Tunnels.Count == 0);
+
+        scene.ForAgents.Cut();
+
+        await scene.Log.WaitForAsync("it cannot be resumed", TimeSpan.FromMinutes(1));
+        await Eventually.TrueAsync(() => scene.Ended == scene.Served).WaitAsync(TimeSpan.FromSeconds(30), TimeProvider.System, Stop);
+    }
+
     [Theory(Timeout = 180_000)]
     [InlineData("token_revoked", true)]
     [InlineData("token_revoked", false)]
