@@ -178,6 +178,9 @@ public sealed class ForwardOutageTests : IAsyncDisposable
         using var giveUp = new CancellationTokenSource();
         var opening = forward.Tunnel.OpenAsync(new StreamOpen { EndpointId = "db", Protocol = EndpointProtocol.Tcp }, giveUp.Token).AsTask();
         var (stream, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        // A ping that is still unanswered would time out in the clock's jump. One round trip brings it, and the next follows its answer.
+        foreach (var (peer, id) in new[] { (forward, "first"), (forward, "second"), (agent, "first"), (agent, "second") })
+            await peer.RegisterAsync(id);
 
         clock.Advance(TimeSpan.FromSeconds(18));
         await agent.RegisterAsync("other"); // a round trip behind any reset
