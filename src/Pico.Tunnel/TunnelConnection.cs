@@ -321,7 +321,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         if (_timer is not null)
             await _timer.DisposeAsync();
         var isOrderly = end.Error is TunnelError.None or TunnelError.Disposed or TunnelError.Draining or TunnelError.Rebalance;
-        var isDismissed = end.Error is TunnelError.Unauthorized or TunnelError.TokenExpired or TunnelError.TooManyTunnels; // the owner logs why
+        var isDismissed = end.Error.IsRejection() || end.Error == TunnelError.TooManyTunnels; // the owner logs why
         if (isOrderly || isDismissed || end.Error == TunnelError.TransportLost)
             TunnelLog.TunnelEnded(_logger, Remote.Name, RemoteAddress, end.Error, end.Message);
         else

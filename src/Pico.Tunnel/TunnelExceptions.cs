@@ -14,4 +14,7 @@ public sealed class TunnelException(TunnelError error, string message, Exception
 {
     /// <summary>Who failed, and when.</summary>
     public TunnelError Error { get; } = error;
+
+    /// <inheritdoc cref="TunnelErrors.IsRejection"/>
+    public bool IsRejection => Error.IsRejection();
 }

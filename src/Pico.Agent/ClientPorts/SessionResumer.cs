@@ -170,7 +170,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
         failure is StreamException { Error: StreamError.UnknownSession or StreamError.AccessWithdrawn or StreamError.CustomerSuspended };
 
     private static bool IsFinal(IOException failure) =>
-        IsVerdict(failure) || failure is TunnelException { Error: TunnelError.Unauthorized or TunnelError.TokenExpired or TunnelError.VersionMismatch };
+        IsVerdict(failure) || failure is TunnelException { IsRejection: true } or TunnelException { Error: TunnelError.VersionMismatch };
 
     [LoggerMessage(3624, LogLevel.Debug, "The session {Session:x16} to {Endpoint} goes on through {Server}")]
     private partial void LogResumed(ulong session, string endpoint, string server);

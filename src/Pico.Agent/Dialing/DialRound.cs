@@ -1,7 +1,6 @@
 using Pico.Agent.Net;
 using Pico.Options;
 using Pico.Tunnel;
-using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Dialing;
 
@@ -86,7 +85,7 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
             {
                 return await ended; // 1
             }
-            catch (TunnelException e) when (e.Error is not (TunnelError.Unauthorized or TunnelError.TokenExpired)) // that would be everywhere
+            catch (TunnelException e) when (!e.IsRejection) // that would be everywhere
             {
                 var isSilence = e.InnerException is TimeoutException;
                 // What one address has answered says more than that another cannot be reached.

@@ -1,6 +1,5 @@
 using Pico.Options.Customers;
 using Pico.Tunnel;
-using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Dialing;
 
@@ -63,7 +62,7 @@ internal sealed record DialRule(TimeSpan MinDelay, TimeSpan MaxDelay)
 
     /// <summary>The setback if <paramref name="failure"/> is a node's rejection of <paramref name="credential"/>; else null.</summary>
     public static Setback? FindRejection(Exception failure, Credential? credential) =>
-        failure is not TunnelException { Error: TunnelError.Unauthorized or TunnelError.TokenExpired } ? null
+        failure is not TunnelException { IsRejection: true } ? null
         : CustomerSecret.HasPrefix(credential?.Token) ? Setback.SecretRejected
         : Setback.TokenRejected;
 

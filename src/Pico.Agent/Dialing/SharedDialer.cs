@@ -1,5 +1,4 @@
 using Pico.Tunnel;
-using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Dialing;
 
@@ -73,7 +72,7 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
             Restart();
             return dialed;
         }
-        catch (TunnelException e) when (e.Error is TunnelError.Unauthorized or TunnelError.TokenExpired)
+        catch (TunnelException e) when (e.IsRejection)
         {
             Restart(); // that is a node's answer, and has rules of its own
             throw;

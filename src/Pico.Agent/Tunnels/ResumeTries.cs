@@ -65,9 +65,6 @@ internal sealed class ResumeTries(Func<double> random)
     /// <summary>How long to wait for the answer to HELLO. A node that was slow to answer the dial, or the last HELLO, gets longer.</summary>
     public TimeSpan HelloTimeout(TimeSpan dialTime) => (FirstHelloTimeout * (1 << Math.Min(_unanswered, 2))) + dialTime;
 
-    /// <summary>True if <paramref name="error"/> says that the credential is refused.</summary>
-    public static bool IsRefusal(TunnelError error) => error is TunnelError.Unauthorized or TunnelError.TokenExpired;
-
     /// <summary>Judges a failed try.</summary>
     /// <param name="error">How it failed.</param>
     /// <param name="isAtOwnServer">Whether its HELLO went to the server that the tunnel was opened at; null if the dial failed.</param>
@@ -78,7 +75,7 @@ internal sealed class ResumeTries(Func<double> random)
     {
         _failures++;
         // Another node may know a new credential already.
-        var isRefused = IsRefusal(error);
+        var isRefused = error.IsRejection();
         _refusedAt = isRefused ? _refusedAt ?? elapsed : null;
         var isReport = error is TunnelError.NodeMissing or TunnelError.NodeIsolated;
         _isUnknown = error == TunnelError.UnknownTunnel || (isReport && isAtOwnServer != true);

@@ -133,7 +133,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
             {
                 var reason = isGone ? "it cannot be resumed" : "the agent stops, and it cannot be resumed";
                 // Sessions wait for another tunnel after a loss. A refusal must end them, as the node's own dismissal would have.
-                var end = isGone && ResumeTries.IsRefusal(error) ? error : tunnel.IsResuming ? TunnelError.TransportLost : TunnelError.None;
+                var end = isGone && error.IsRejection() ? error : tunnel.IsResuming ? TunnelError.TransportLost : TunnelError.None;
                 await tunnel.CloseAsync(end, $"{reason}: {failure.Message}");
                 return;
             }

@@ -243,7 +243,7 @@ internal sealed partial class TunnelSlot
             LogFailed(failure.Message, delay.TotalSeconds);
     }
 
-    private static bool IsRejected(Exception failure) => failure is TunnelException { Error: TunnelError.Unauthorized or TunnelError.TokenExpired };
+    private static bool IsRejected(Exception failure) => failure is TunnelException { IsRejection: true };
 
     [LoggerMessage(3311, LogLevel.Warning, "No tunnel: {Reason}. Next try in {Seconds:0.0} s.")]
     private partial void LogFailed(string reason, double seconds);

@@ -9,7 +9,6 @@ using Pico.Agent.Net;
 using Pico.Options;
 using Pico.Options.Net;
 using Pico.Tunnel;
-using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Transports;
 
 namespace Pico.AgentCommands.Checking;
@@ -155,7 +154,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         var timeout = _step == CheckStep.Tls ? TlsTimeout : StepTimeout;
         var text = failure is OperationCanceledException ? $"no answer within {timeout.TotalSeconds:0.#} s" : Cause.Of(failure);
         var cause = DialRefusalException.Of(failure);
-        if (failure is TunnelException { Error: TunnelError.Unauthorized or TunnelError.TokenExpired })
+        if (failure is TunnelException { IsRejection: true })
         {
             var isSuspended = cause == DialCause.Suspended;
             report.IsCredentialUnknown |= !isSuspended;

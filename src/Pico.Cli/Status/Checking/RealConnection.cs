@@ -45,7 +45,7 @@ internal sealed class RealConnection(StatusCheckSettings settings, bool? isProxy
         {
             return Explain(e);
         }
-        catch (TunnelException e) when (e.Error is TunnelError.Unauthorized or TunnelError.TokenExpired)
+        catch (TunnelException e) when (e.IsRejection)
         {
             return Finding.Broken("token", e.Message, "Give a client's token with --client-token-file.");
         }
