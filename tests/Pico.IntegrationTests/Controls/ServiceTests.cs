@@ -128,6 +128,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     [InlineData(ReleasedPrograms.Third)]
     [InlineData(ReleasedPrograms.Fourth)]
     [InlineData(ReleasedPrograms.Fifth)]
+    [InlineData(ReleasedPrograms.Sixth)]
     public async Task Agent_OfARelease_IsAskedStoppedAndUpgraded_AndItsLimitsStay(string release)
     {
         const string Installed = "/etc/pico-agent/acme.yaml";

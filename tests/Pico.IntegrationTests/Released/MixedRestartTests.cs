@@ -14,6 +14,8 @@ public sealed class MixedRestartTests
     [InlineData(ReleasedPrograms.Fourth, false)]
     [InlineData(ReleasedPrograms.Fifth, true)]
     [InlineData(ReleasedPrograms.Fifth, false)]
+    [InlineData(ReleasedPrograms.Sixth, true)]
+    [InlineData(ReleasedPrograms.Sixth, false)]
     public async Task Server_ThatIsKilledAndStarted_GetsBothTunnelsBack_WithARelease(string release, bool isServerOld)
     {
         var old = await ReleasedPrograms.GetAsync(release);

@@ -24,10 +24,13 @@ internal static class ReleasedPrograms
     /// <summary>The commit of the fifth release, 0.4.0.</summary>
     public const string Fifth = "6d46d44";
 
+    /// <summary>The commit of the sixth release, 0.5.0.</summary>
+    public const string Sixth = "99ce212";
+
     private const int NotAvailable = 3;
 
     /// <summary>The commits of all releases.</summary>
-    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth];
+    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth];
 
     /// <summary>The same, as the rows of a theory.</summary>
     public static TheoryData<string> Releases => [.. All];

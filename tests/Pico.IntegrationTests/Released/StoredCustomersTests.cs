@@ -13,6 +13,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Third)]
     [InlineData(ReleasedPrograms.Fourth)]
     [InlineData(ReleasedPrograms.Fifth)]
+    [InlineData(ReleasedPrograms.Sixth)]
     public async Task Files_OfARelease_AdmitItsAgentAndTodays_AndRevokeAsBefore(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);
@@ -42,6 +43,7 @@ public sealed class StoredCustomersTests
     [Theory(Timeout = 900_000)]
     [InlineData(ReleasedPrograms.Fourth)]
     [InlineData(ReleasedPrograms.Fifth)]
+    [InlineData(ReleasedPrograms.Sixth)]
     public async Task DoorKeyAndTokens_OfARelease_OpenOnlyTheirEndpoint_AndKeepTheirCutOff(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);
