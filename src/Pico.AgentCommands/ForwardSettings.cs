@@ -44,7 +44,14 @@ public sealed class ForwardSettings
             "Time for connections to finish at shutdown.")
         .Add(
             "probe-addr", OptionTypes.OptionalAddress, o => o.ProbeAddress, (o, v) => o.ProbeAddress = v,
-            "For a sidecar: the address that the commands probe and drain ask. New connections then wait about 10 s for a server. Off if unset.");
+            "For a sidecar: the address that the commands probe and drain ask. New connections then wait about 10 s for a server. Off if unset.")
+        .Add(
+            "ports-key", OptionTypes.Matching("key", "16 to 256 letters and digits", PortForwarderOptions.IsPortsKey), o => o.PortsKey, (o, v) => o.PortsKey = v,
+            "For PORT=*: the secret in http://PROBE-ADDR/ports/KEY/TARGET. Other local users can see arguments, so prefer the environment variable.",
+            secret: true)
+        .Add(
+            "ports-file", SharedOptions.File, o => o.PortsFile, (o, v) => o.PortsFile = v,
+            "For PORT=*: the file in which addresses outlive a restart. Its folder must be writable. Without it, workers must ask again.");
 
     // A sidecar starts without the file, which the kubelet brings when its ConfigMap is made.
     private static bool LacksCaFile(PortForwarderOptions options) =>

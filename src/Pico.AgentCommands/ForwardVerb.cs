@@ -13,7 +13,7 @@ namespace Pico.AgentCommands;
 public static class ForwardVerb
 {
     private static readonly OptionType<string> Endpoint =
-        OptionTypes.Matching("endpoint", $"{EndpointId.Rule}; for a destination, write PORT=ENDPOINT/HOST:PORT", t => EndpointId.IsValid(t));
+        OptionTypes.Matching("endpoint", $"{EndpointId.Rule}; for a destination, write PORT=ENDPOINT/HOST:PORT, and for any endpoint, PORT=*", t => EndpointId.IsValid(t));
 
     private static readonly OptionType<IReadOnlyList<ForwardedPort>> Ports =
         OptionTypes.List("ports", ForwardedPort.Form, ForwardedPort.Parse, port => port.ToString());
@@ -27,12 +27,15 @@ public static class ForwardVerb
             Details =
                 "Forwards connections from local ports to endpoints, such as a database or SSH, through a server's proxy port. "
                 + "Give each port as PORT=ENDPOINT, or as PORT=ENDPOINT/HOST:PORT for a destination of a proxy:// endpoint. "
+                + "PORT=* gives each target a loopback address of its own when a worker asks for it. It needs --ports-key and --probe-addr. "
                 + "One port can also be two words: PORT ENDPOINT. An HTTP endpoint needs a token that names it in full. "
                 + "Supports half-close. SIGTERM or Ctrl-C lets open connections finish.",
             Examples =
             [
                 ("psql -h localhost reaches the endpoint db", $"{program} forward 5432=db --server ws://pico.example.com:8000"),
                 ("Two ports, one of them to a destination", $"{program} forward 5432=acme-db 8443=acme-net/wiki.corp:443 --token-file /run/secrets/pico"),
+                ("Any customer, for workers that know the key in PICO_PORTS_KEY",
+                    $"{program} forward '15432=*' --probe-addr 127.0.0.1:8004 --ports-file /var/lib/pico/ports --token-file /run/secrets/pico"),
                 ("For anyone who can reach this machine, through TLS with a token",
                     $"{program} forward 0.0.0.0:6379=cache --server wss://pico.example.com --token-file /run/secrets/pico"),
             ],
@@ -42,7 +45,7 @@ public static class ForwardVerb
         RunAsync)
         .Argument(
             "port", ForwardSettings.Listen, s => s.Forwarder.Listen, (s, v) => s.Forwarder.Listen = v,
-            "Where to listen: a port on loopback, or host:port. With =ENDPOINT or =ENDPOINT/HOST:PORT after it, more such ports may follow.")
+            "Where to listen: a port on loopback, or host:port. With =ENDPOINT, =ENDPOINT/HOST:PORT or =* after it, more such ports may follow.")
         .Argument("endpoint", Endpoint, s => s.Forwarder.EndpointId, (s, v) => s.Forwarder.EndpointId = v, "The endpoint, if the port has no =.")
         .OrArguments("port", IsWholePort, Ports, s => s.Forwarder.Ports, (s, v) => s.Forwarder.Ports = v);
 

@@ -29,26 +29,27 @@ internal sealed partial class CutReport : IDisposable
         _timer = time.CreateTimer(_ => Write(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Counts a connection that the far side has cut.</summary>
+    /// <summary>Counts a connection that the far side has cut, and gives the reason as the log has it.</summary>
     /// <param name="target">Where it led.</param>
     /// <param name="server">The server that it went through.</param>
     /// <param name="error">How its stream broke.</param>
     /// <param name="message">The words that came with that.</param>
-    public void Record(string target, string server, StreamError error, string message)
+    public string Record(string target, string server, StreamError error, string message)
     {
         var reason = Explain(error, message);
         lock (_lock)
         {
             var line = _lines.Find(line => line.Server == server && line.Reason == reason);
-            if (line is null && _lines.Count >= MaxLines)
-                (server, reason, line) = ("others", "several reasons", _lines.ElementAtOrDefault(MaxLines));
+            line ??= _lines.ElementAtOrDefault(MaxLines);
             if (line is null)
-                _lines.Add(line = new Line(server, reason));
+                _lines.Add(line = _lines.Count < MaxLines ? new Line(server, reason) : new Line("others", "several reasons"));
             line.Count++;
             line.Targets.Add(target);
             if (!_isArmed)
                 _isArmed = _timer.Change(Gathering, Timeout.InfiniteTimeSpan);
         }
+
+        return reason;
     }
 
     /// <summary>Writes what is gathered.</summary>

@@ -29,6 +29,9 @@ internal sealed class ListeningPort(ForwardedPort port, TimeProvider time, ILogg
     /// <summary>Its own, so that one port's failure or success hides nothing of another's.</summary>
     public RepeatedMessage Failure { get; } = new(time);
 
+    /// <summary>What became of its last connection; null for a fixed port, about which nobody can ask.</summary>
+    public PortOutcome? Outcome { get; init; }
+
     /// <inheritdoc/>
     public void Dispose()
     {

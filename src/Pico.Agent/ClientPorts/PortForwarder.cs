@@ -19,11 +19,15 @@ namespace Pico.Agent.ClientPorts;
 /// <summary>
 /// <c>pico forward</c>: listens on local ports, and carries each TCP connection to its port's endpoint, as a stream through the server's proxy
 /// port. All ports share one tunnel. It is opened when the first connection needs it, and again when it was lost.
+/// The ports of <c>PORT=*</c> come and go while it runs (<see cref="TargetPorts"/>).
 /// </summary>
 public sealed partial class PortForwarder : IAsyncDisposable
 {
     private const string ForwardPath = "/pico/v1/forward";
     private const int MaxConnections = 10_000;
+
+    // All workers of a pod may ask for their addresses at once, and a busy one sends its request late.
+    private const int MaxRequestsForAddresses = 256;
 
     // Longer than a dial that a server which is gone leaves unanswered, so that the next server gets its turn.
     private static readonly TimeSpan SidecarPatience = TimeSpan.FromSeconds(10);
@@ -40,6 +44,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
     private readonly StreamRoom _memory = new(MemoryPlan.OfProcess);
     private readonly SocketBudget? _sockets;
     private readonly List<ListeningPort> _ports = [];
+    private readonly TargetPorts? _targets;
     private readonly LocalServer? _probes;
 
     /// <summary>
@@ -64,24 +69,30 @@ public sealed partial class PortForwarder : IAsyncDisposable
         _cuts = new CutReport(time, _logger);
         _pump = new BytePump(new ReceiveBuffers(MemoryPlan.OfProcess.Reads), time, _traffic, servesClients: true);
         _sockets = SocketMemory.CreateBudget(MemoryPlan.OfProcess, time, _logger);
+        Socket[] probeSockets = [];
         try
         {
-            foreach (var port in options.AllPorts)
+            foreach (var port in options.AllPorts.Where(port => !port.IsForAll))
                 _ports.Add(new ListeningPort(port, time, _logger));
             if (_sockets is not null)
                 _ports.ForEach(static port => Array.ForEach(port.Sockets, SocketBudget.Prepare));
-            // Last, so that a probe passes only when all ports listen.
-            if (probeAddress is not null)
-                _probes = new LocalServer(probeAddress, new SidecarPages(_tunnel, _running, time).AnswerAsync, time, _logger);
+            if (probeAddress is null)
+                return;
+            // A forwarder that was started twice fails here, before it touches the first one's file. Probes are answered only once all ports listen.
+            probeSockets = ListeningSocket.Listen(probeAddress, _logger);
+            if (options.AllPorts.FirstOrDefault(port => port.IsForAll) is { } forAll)
+                _targets = new TargetPorts(forAll.Listen.Port, options, new ListenerRoom(MemoryPlan.OfProcess, _memory, _sockets), time, _logger);
+            _probes = ServePages(probeSockets);
         }
-        catch (SocketException)
+        catch (Exception e) when (e is SocketException or AgentConfigurationException)
         {
             CloseListeners();
+            Array.ForEach(probeSockets, static socket => socket.Dispose());
             throw;
         }
     }
 
-    /// <summary>Where its first port listens.</summary>
+    /// <summary>Where its first fixed port listens.</summary>
     public IPEndPoint LocalAddress => _ports[0].Address;
 
     /// <summary>Where it answers probes; null if it does not.</summary>
@@ -90,7 +101,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
     /// <summary>What its sessions share.</summary>
     internal SessionKeeper Sessions => _sessions.Keeper;
 
-    /// <summary>Where each port listens.</summary>
+    /// <summary>Where each fixed port listens.</summary>
     public IReadOnlyList<IPEndPoint> LocalAddresses => [.. _ports.Select(port => port.Address)];
 
     /// <summary>
@@ -102,21 +113,25 @@ public sealed partial class PortForwarder : IAsyncDisposable
         foreach (var port in _ports)
             LogListening(port.Address, port.Target, _options.Server);
         using var room = new SemaphoreSlim(MaxConnections);
-        var probes = _probes?.RunAsync(stop) ?? Task.CompletedTask;
-        try
+        _ports.ForEach(Accept);
+        if (_targets is not null)
         {
-            var loops = _ports.SelectMany(port => port.Sockets.Select(listener => AcceptAsync(port, listener, room, stop))).ToArray();
-            foreach (var loop in loops)
-                _ = loop.LogFaultAsync(_logger, "accepting clients"); // the other ports go on, and would hide it
-            await Task.WhenAll(loops);
+            _targets.Start(Accept);
+            LogListeningForAll(_targets.Port, _options.Server, _probes!.Address, _targets.Count);
         }
-        catch (OperationCanceledException)
+
+        var probes = _probes?.RunAsync(stop) ?? Task.CompletedTask;
+        await Task.Delay(Timeout.InfiniteTimeSpan, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        CloseListeners();
+        await FinishAsync();
+        _sessions.Dispose();
+        await _tunnel.CloseAsync();
+        await probes;
+
+        void Accept(ListeningPort port)
         {
-            CloseListeners();
-            await FinishAsync();
-            _sessions.Dispose();
-            await _tunnel.CloseAsync();
-            await probes;
+            foreach (var listener in port.Sockets)
+                _ = AcceptAsync(port, listener, room, stop).LogFaultAsync(_logger, "accepting clients");
         }
     }
 
@@ -130,24 +145,44 @@ public sealed partial class PortForwarder : IAsyncDisposable
         _cuts.Dispose();
     }
 
+    private LocalServer ServePages(Socket[] listeners)
+    {
+        if (_targets is null)
+            return new(listeners, new SidecarPages(_tunnel, _running, _time).AnswerAsync, _time, _logger);
+        var pages = new SidecarPages(_tunnel, _running, _time) { Targets = new TargetPage(_options.PortsKey, _targets, _time) };
+        return new(listeners, pages.AnswerAsync, _time, _logger) { MaxConnections = MaxRequestsForAddresses, WritablePath = ForwardedPort.PagePath };
+    }
+
     private void CloseListeners()
     {
+        _targets?.Dispose();
         foreach (var port in _ports)
             port.Dispose();
     }
 
     private async Task AcceptAsync(ListeningPort port, Socket listener, SemaphoreSlim room, CancellationToken stop)
     {
-        while (true)
+        Socket? waiting = null;
+        try
         {
-            await room.WaitAsync(stop);
-            var accepting = ListeningSocket.AcceptAsync(listener, _time, stop);
-            // A queue of clients that never empties must not keep the thread which serves the open connections.
-            if (accepting.IsCompleted)
-                await PoolThread.Enter();
-            var socket = await accepting;
-            _running.Begin();
-            _ = ForwardAsync(port, socket, room, stop);
+            while (true)
+            {
+                var accepting = ListeningSocket.AcceptAsync(listener, _time, stop);
+                // A queue of clients that never empties must not keep the thread which serves the open connections.
+                if (accepting.IsCompleted)
+                    await PoolThread.Enter();
+                waiting = await accepting;
+                // Only now, so that a listener without a client takes no connection's place.
+                await room.WaitAsync(stop);
+                _running.Begin();
+                _ = ForwardAsync(port, waiting, room, stop);
+                waiting = null;
+            }
+        }
+        catch (Exception e) when (e is ObjectDisposedException or OperationCanceledException)
+        {
+            // The address was deleted, or the forwarder stops.
+            waiting?.Close(timeout: 0);
         }
     }
 
@@ -168,6 +203,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
     private async Task ForwardAsync(ListeningPort port, Socket socket, SemaphoreSlim room, CancellationToken stop)
     {
         using var client = new SocketConnection(socket, _sockets);
+        IByteStream? opened = null;
         try
         {
             if (!FileDescriptors.MayKeep(socket, SocketPriority.Low))
@@ -180,6 +216,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
                 return;
             }
 
+            port.Outcome?.RecordOpen(opened = stream);
             if (port.Failure.Clear())
                 LogRecovered(port.Target);
             if (await _pump.RunAsync(stream, client) is { } broken && Cause.Of(broken) is var cause)
@@ -187,12 +224,16 @@ public sealed partial class PortForwarder : IAsyncDisposable
             // A service such as PostgreSQL resets after its client's farewell.
             var wasOver = (client.HasEnded && stream.Error == StreamError.ServiceReset) || stream is Session { HasEndedInOrder: true };
             if (!wasOver && !stop.IsCancellationRequested && stream.PeerReason is { } reason)
-                _cuts.Record(port.Target, stream.Tunnel.Remote.Id, stream.Error, reason);
+            {
+                var logged = _cuts.Record(port.Target, stream.Tunnel.Remote.Id, stream.Error, reason);
+                port.Outcome?.RecordFailure(logged);
+            }
         }
         catch (Exception e)
         {
-            client.Abort();
             var cause = Cause.Of(e);
+            port.Outcome?.RecordFailure(cause);
+            client.Abort();
             if (!stop.IsCancellationRequested && port.Failure.ShouldSay(KindOf(e)))
                 LogRefused(port.Target, cause);
             else
@@ -200,6 +241,8 @@ public sealed partial class PortForwarder : IAsyncDisposable
         }
         finally
         {
+            if (opened is not null)
+                port.Outcome?.RecordEnd(opened);
             if (!stop.IsCancellationRequested)
                 room.Release();
             _running.End();
@@ -238,6 +281,10 @@ public sealed partial class PortForwarder : IAsyncDisposable
 
     [LoggerMessage(3601, LogLevel.Information, "Forwarding {Address} to endpoint {Endpoint} through {Server}")]
     private partial void LogListening(IPEndPoint address, string endpoint, Uri server);
+
+    [LoggerMessage(3650, LogLevel.Information,
+        "Forwarding port {Port} to any endpoint through {Server}. Workers ask at {Address} for their addresses, and {Count} are known")]
+    private partial void LogListeningForAll(int port, Uri server, IPEndPoint address, int count);
 
     [LoggerMessage(3602, LogLevel.Warning, "Resetting connections to {Endpoint}: {Reason}")]
     private partial void LogRefused(string endpoint, string reason);

@@ -43,6 +43,12 @@ public sealed class PortForwarderOptions
     /// </summary>
     public string ProbeAddress { get; set; } = "";
 
+    /// <summary>The secret in the path at which <c>PORT=*</c> is asked for addresses: 16 or more letters and digits. Default: none.</summary>
+    public string PortsKey { get; set; } = "";
+
+    /// <summary>The file in which the addresses of <c>PORT=*</c> outlive a restart. Default: none.</summary>
+    public string PortsFile { get; set; } = "";
+
     /// <summary>The ports, in whichever way they were given.</summary>
     internal IReadOnlyList<ForwardedPort> AllPorts => Ports.Count > 0 ? Ports : [new(Listen, EndpointId)];
 
@@ -62,6 +68,7 @@ public sealed class PortForwarderOptions
         errors.AddRange(from port in AllPorts let wrong = port.FindProblem() where wrong is not null select $"{port} is not allowed: {wrong}.");
         foreach (var (listen, count) in Ports.Where(port => port.Listen.Port != 0).CountBy(port => port.Listen).Where(same => same.Value > 1))
             errors.Add($"{listen} is given {count} times. Give each endpoint or destination a port of its own.");
+        errors.AddRange(FindProblemsOfTargets());
         if (!Dialing.ServerUrl.TryParse(Server.OriginalString, out _, out var error))
             errors.Add(error);
         if (ProbeAddress.Length > 0 && ListenPoint.Parse(ProbeAddress) is null)
@@ -75,5 +82,26 @@ public sealed class PortForwarderOptions
         if (GracePeriod < TimeSpan.Zero)
             errors.Add($"The grace period is {GracePeriod}; give zero or more.");
         return errors;
+    }
+
+    /// <summary>True if <paramref name="text"/> can be the <see cref="PortsKey"/>.</summary>
+    internal static bool IsPortsKey(string text) => text.Length is >= 16 and <= 256 && text.All(char.IsAsciiLetterOrDigit);
+
+    private IEnumerable<string> FindProblemsOfTargets()
+    {
+        var forAll = AllPorts.Where(port => port.IsForAll).Select(port => $"{port.Listen.Port}=*").ToList();
+        if (forAll is not [var first, ..])
+        {
+            if (PortsKey.Length > 0 || PortsFile.Length > 0)
+                yield return "ports-key and ports-file are for a port such as 15432=*. Add such a port, or leave them out.";
+            yield break;
+        }
+
+        foreach (var further in forAll.Skip(1))
+            yield return $"{further} is not allowed beside {first}: {ForwardedPort.OneForAll}.";
+        if (!IsPortsKey(PortsKey))
+            yield return $"{first} needs ports-key: 16 to 256 random letters and digits, as from openssl rand -hex 16. Set it with PICO_PORTS_KEY.";
+        if (ListenPoint.Parse(ProbeAddress) is not { } probe || !IPAddress.IsLoopback(probe.Address))
+            yield return $"{first} needs a probe-addr on loopback, such as 127.0.0.1:8004. Workers ask for their addresses there.";
     }
 }

@@ -1,6 +1,7 @@
 using Pico.Agent.Forwarding;
 using Pico.Agent.Local;
 using Pico.Options;
+using Pico.Options.Addresses;
 
 namespace Pico.Agent.ClientPorts;
 
@@ -21,6 +22,9 @@ internal sealed class SidecarPages(ForwardTunnel tunnel, RunningStreams running,
 
     private readonly TroubleReport _report = new(time);
 
+    /// <summary>The page of <c>PORT=*</c>; null without that.</summary>
+    public TargetPage? Targets { get; init; }
+
     /// <summary>Null if there is no such page.</summary>
     public async Task<LocalResponse?> AnswerAsync(LocalRequest request, CancellationToken cancellationToken)
     {
@@ -36,6 +40,8 @@ internal sealed class SidecarPages(ForwardTunnel tunnel, RunningStreams running,
             case { Path: "/drain", IsOrder: true }:
                 await WhenQuietAsync(cancellationToken);
                 return LocalServer.Text(200, "drained");
+            case var _ when Targets is not null && request.Path.StartsWith(ForwardedPort.PagePath, StringComparison.Ordinal):
+                return await Targets.AnswerAsync(request, cancellationToken);
             default:
                 return null;
         }

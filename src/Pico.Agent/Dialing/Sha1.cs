@@ -4,7 +4,7 @@ using System.Numerics;
 namespace Pico.Agent.Dialing;
 
 /// <summary>
-/// SHA-1 (FIPS 180-4 section 6.1) for the one thing that the WebSocket upgrade asks of it, where nothing secret depends on it. The framework's loads
+/// SHA-1 (FIPS 180-4 section 6.1) for the WebSocket upgrade and the addresses of <c>PORT=*</c>, where a collision is of no use. The framework's loads
 /// OpenSSL: 3.7 MB of memory in an idle agent whose server is reached without TLS (measured).
 /// </summary>
 internal static class Sha1

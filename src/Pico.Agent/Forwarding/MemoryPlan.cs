@@ -21,6 +21,12 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
     /// <summary>A stream to a service with TLS also holds records in both directions, and the state of the TLS library: about 170 KiB in all.</summary>
     public const int TlsStreamBytes = 192 * 1024;
 
+    /// <summary>A listener of <c>PORT=*</c>: its socket, its pending accept, and its target. It comes out of <see cref="Streams"/>.</summary>
+    public const int ListenerBytes = 4 * 1024;
+
+    /// <summary>What the kernel holds for such a listener.</summary>
+    public const int KernelListenerBytes = 4 * 1024;
+
     private const long MiB = 1024 * 1024;
 
     /// <summary>The program at rest, the tunnels' batches, and the garbage between two collections.</summary>
@@ -52,6 +58,9 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
 
     /// <summary>What the streams share, at <see cref="StreamBytes"/> or <see cref="TlsStreamBytes"/> each.</summary>
     public long Streams => Usable - Budgets;
+
+    /// <summary>How many listeners fit. With the kernel's part, they leave two fifths of <see cref="Streams"/> to connections.</summary>
+    public long Listeners => Streams * 3 / 5 / (ListenerBytes + KernelListenerBytes);
 
     /// <summary>The limit of the whole process, of which the runtime gives the heap three quarters.</summary>
     public long Limit => Heap / 3 * 4;

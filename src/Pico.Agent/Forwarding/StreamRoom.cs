@@ -18,11 +18,13 @@ internal sealed class StreamRoom(MemoryPlan plan)
         : $"memory: a heap of {plan.Heap >> 20} MiB carries {plan.Streams / MemoryPlan.StreamBytes} connections, or fewer with TLS";
 
     /// <summary>Takes room for one stream; null if there is none. The caller disposes of it when nothing of the stream is left.</summary>
-    public Place? TryTake(bool hasTls)
+    public Place? TryTake(bool hasTls) => TryTake(hasTls ? MemoryPlan.TlsStreamBytes : MemoryPlan.StreamBytes);
+
+    /// <summary>The same for anything else that holds so many <paramref name="bytes"/>.</summary>
+    public Place? TryTake(int bytes)
     {
         if (_reserve is not null)
             return _reserve.IsReached() ? null : new Place(this, 0);
-        var bytes = hasTls ? MemoryPlan.TlsStreamBytes : MemoryPlan.StreamBytes;
         if (Interlocked.Add(ref _free, -bytes) >= 0)
             return new Place(this, bytes);
         Interlocked.Add(ref _free, bytes);

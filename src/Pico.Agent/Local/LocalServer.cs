@@ -13,7 +13,7 @@ namespace Pico.Agent.Local;
 /// What the agent's own port is asked: the path without the query, and whether it is an order of this host's (for a pod: of the pod's own): a <c>POST</c> by a program. A page in a browser can ask
 /// too, but browsers say where a POST comes from.
 /// </summary>
-internal readonly record struct LocalRequest(string Path, bool IsOrder, string Query = "");
+internal readonly record struct LocalRequest(string Path, bool IsOrder, string Query = "", string Method = "GET");
 
 /// <summary>What the agent's own port answers.</summary>
 internal readonly record struct LocalResponse(int Status, string ContentType, string Body);
@@ -25,11 +25,8 @@ internal readonly record struct LocalResponse(int Status, string ContentType, st
 internal sealed partial class LocalServer : IDisposable
 {
     private const int MaxRequestHead = 8 * 1024;
-    private const int MaxConnections = 32;
+    private const int UsualConnections = 32;
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
-
-    /// <summary>The time for a request while all connections are taken. Idle clients must not keep out a liveness probe.</summary>
-    private static readonly TimeSpan RequestTimeoutWhenFull = TimeSpan.FromMilliseconds(50);
 
     private readonly ConcurrentDictionary<Socket, byte> _withoutRequest = new();
     private readonly Socket[] _listeners;
@@ -60,6 +57,15 @@ internal sealed partial class LocalServer : IDisposable
 
     /// <summary>What it listens on in place of sockets. It owns it.</summary>
     public StatusPipe? Pipe { get; init; }
+
+    /// <summary>How many connections it serves at once. Further ones wait.</summary>
+    public int MaxConnections { get; init; } = UsualConnections;
+
+    /// <summary>The pages below this path take every method; null if there are no such pages.</summary>
+    public string? WritablePath { get; init; }
+
+    /// <summary>The time for a request while all connections are taken. Idle clients must not keep out a liveness probe.</summary>
+    private TimeSpan RequestTimeoutWhenFull => TimeSpan.FromMilliseconds(50) * MaxConnections / UsualConnections;
 
     /// <summary>Answers until <paramref name="stop"/>.</summary>
     public async Task RunAsync(CancellationToken stop)
@@ -186,10 +192,11 @@ internal sealed partial class LocalServer : IDisposable
             return Text(400, "bad request");
         // Kubelets before 1.26 put a slash before the path of a hook, which begins with one, and take any answer for the hook's success.
         var path = "/" + line[1].Split('?', 2)[0].TrimStart('/');
-        if (line[0] != "GET" && (line[0], path) != ("POST", "/drain"))
+        var isWritable = WritablePath is not null && path.StartsWith(WritablePath, StringComparison.Ordinal);
+        if (!isWritable && line[0] != "GET" && (line[0], path) != ("POST", "/drain"))
             return Text(405, "only GET, and POST for /drain");
         var isOrder = isLocal && line[0] == "POST" && !HasField(head, "Origin") && !HasField(head, "Sec-Fetch-Site");
-        return await _answer(new LocalRequest(path, isOrder, line[1].Split('?', 2) is [_, var query] ? query : ""), stop)
+        return await _answer(new LocalRequest(path, isOrder, line[1].Split('?', 2) is [_, var query] ? query : "", line[0]), stop)
             ?? Text(404, "there are /health, /ready, /metrics, /status, /check and /drain");
     }
 
@@ -197,13 +204,13 @@ internal sealed partial class LocalServer : IDisposable
 
     internal static LocalResponse Text(int status, string body) => new(status, "text/plain; charset=utf-8", body + "\n");
 
-    private static byte[] Write(LocalResponse response)
+    private byte[] Write(LocalResponse response)
     {
         var body = Encoding.UTF8.GetBytes(response.Body);
         var head = new StringBuilder()
             .Append(CultureInfo.InvariantCulture, $"HTTP/1.1 {response.Status} {Reason(response.Status)}\r\n")
             .Append(CultureInfo.InvariantCulture, $"Content-Type: {response.ContentType}\r\nContent-Length: {body.Length}\r\n")
-            .Append(response.Status == 405 ? "Allow: GET, POST\r\n" : "")
+            .Append(response.Status == 405 ? $"Allow: GET, POST{(WritablePath is null ? "" : ", DELETE")}\r\n" : "")
             .Append("Cache-Control: no-store\r\nConnection: close\r\n\r\n");
         return [.. Encoding.ASCII.GetBytes(head.ToString()), .. body];
     }
@@ -215,6 +222,8 @@ internal sealed partial class LocalServer : IDisposable
         403 => "Forbidden",
         404 => "Not Found",
         405 => "Method Not Allowed",
+        429 => "Too Many Requests",
+        502 => "Bad Gateway",
         _ => "Service Unavailable",
     };
 

@@ -1,3 +1,4 @@
+using Pico.Options.Addresses;
 using Pico.Options.Definitions;
 
 namespace Pico.Configuration.Loading;
@@ -49,6 +50,7 @@ internal static class EnvironmentSource
 
     private static bool IsSetByOthers(string variable) =>
         variable.StartsWith("PICO_TEST_", StringComparison.Ordinal)
+        || variable == ForwardedPort.UrlVariable
         || variable.Contains("_ENV_", StringComparison.Ordinal)
         || variable.Contains("_SERVICE_PORT_", StringComparison.Ordinal)
         || (LinkEndings.Any(e => variable.EndsWith(e, StringComparison.Ordinal)) && (variable.Contains("_PORT_", StringComparison.Ordinal) || variable.Contains("_SERVICE_", StringComparison.Ordinal)));

@@ -27,7 +27,7 @@ internal static class ForwardAnnotation
         var used = AgentPort.OfApplication(pod, facts);
         foreach (var port in ForwardedPort.Parse([pod.GetAnnotation(Name) ?? ""], errors))
         {
-            if (FindProblem(port, ports, used, FirstUnprivileged(pod.Spec)) is { } problem)
+            if ((FindProblem(port, ports, used, FirstUnprivileged(pod.Spec)) ?? FindProblemOfAll(port, ports, pod.Spec)) is { } problem)
                 errors.Add($"'{Write(port)}' is not allowed: {problem}");
             else
                 ports.Add(port);
@@ -60,6 +60,17 @@ internal static class ForwardAnnotation
         var number when earlier.Exists(other => other.Listen.Port == number) => $"the port {number} is given before, so give another",
         _ => earlier.Count == MaxPorts ? $"a pod can have {MaxPorts} such ports" : null,
     };
+
+    private static string? FindProblemOfAll(ForwardedPort port, List<ForwardedPort> earlier, V1PodSpec pod)
+    {
+        if (!port.IsForAll)
+            return null;
+        if (earlier.Exists(other => other.IsForAll))
+            return ForwardedPort.OneForAll;
+        return (pod.Volumes ?? []).Any(volume => volume.Name == ForwardTargets.Volume)
+            ? $"the pod's volume {ForwardTargets.Volume} has a name that the sidecar needs, so rename the volume"
+            : null;
+    }
 
     // Some runtimes open all ports to every user, but the injector does not know the pod's node.
     private static int FirstUnprivileged(V1PodSpec pod) =>

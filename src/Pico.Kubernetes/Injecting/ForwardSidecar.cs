@@ -45,7 +45,8 @@ internal static class ForwardSidecar
     };
 
     /// <summary>Adds the container, its volumes and the pod's label. It stands first, so that the pod's init containers have the ports too.</summary>
-    public static void Add(JsonPatch patch, V1Pod pod, SidecarSettings settings, IEnumerable<ForwardedPort> ports, bool isNative)
+    /// <remarks><paramref name="newKey"/> is asked only for <c>PORT=*</c>.</remarks>
+    public static void Add(JsonPatch patch, V1Pod pod, SidecarSettings settings, List<ForwardedPort> ports, bool isNative, Func<string> newKey)
     {
         var layout = SidecarLayout.Forwarder;
         patch.AddMember(["metadata", "labels"], PicoNames.Forwarder, PicoNames.Sidecar);
@@ -55,6 +56,8 @@ internal static class ForwardSidecar
         var sidecar = SidecarContainer.Create(layout, settings, [new("probe-addr", address)]);
         sidecar.Args = ["forward", .. ports.Select(ForwardAnnotation.Write)];
         sidecar.VolumeMounts.Add(SidecarContainer.Mount(layout.TokenVolume, SidecarContainer.ApiTokenFolder));
+        if (ports.Exists(port => port.IsForAll))
+            ForwardTargets.Add(patch, pod, sidecar, address, newKey());
         // While no server can be reached, a probe fails now and then to make an Event, but never the next one.
         sidecar.StartupProbe = Probe(period: 1, failures: 60);
         sidecar.LivenessProbe = Probe(LivenessPeriodSeconds, failures: 3);

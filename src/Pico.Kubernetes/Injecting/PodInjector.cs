@@ -119,7 +119,7 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
         // 5. That the agent has the port is no problem of the pod's.
         pod = patch.Read<V1Pod>();
         var fitted = Fit(patch, ForwardSidecar.Settings(annotated, template), pod, grant, sidecars: 1, grant.HasAgent ? [] : problems);
-        ForwardSidecar.Add(patch, pod, Outlasting(fitted, TerminationSeconds(pod.Spec)), grant.Ports, grant.IsNative);
+        ForwardSidecar.Add(patch, pod, Outlasting(fitted, TerminationSeconds(pod.Spec)), grant.Ports, grant.IsNative, newKey);
     }
 
     private static SidecarSettings Outlasting(SidecarSettings settings, long endSeconds) =>

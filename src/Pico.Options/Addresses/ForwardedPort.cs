@@ -1,10 +1,11 @@
+using System.Globalization;
 using System.Net;
 
 namespace Pico.Options.Addresses;
 
 /// <summary>One local port of <c>pico forward</c> or of a pod's annotation, and where its connections go.</summary>
 /// <param name="Listen">Where it listens; port 0 takes a free one.</param>
-/// <param name="EndpointId">The endpoint.</param>
+/// <param name="EndpointId">The endpoint, or <c>*</c> for any that is asked for later.</param>
 /// <param name="Destination">The host and port that a proxy endpoint is to connect to; null for none.</param>
 public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string? Destination = null)
 {
@@ -13,6 +14,21 @@ public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string?
 
     /// <summary>How a destination is written.</summary>
     public const string DestinationForm = "a host and a port, such as db.corp:5432, 10.2.0.5:443 or [fd00::5]:443";
+
+    /// <summary>How a target is written.</summary>
+    public const string TargetForm = "ENDPOINT or ENDPOINT/HOST:PORT, such as acme-db or acme-net/db.corp:5432";
+
+    /// <summary>The advice for a second <c>PORT=*</c>.</summary>
+    public const string OneForAll = "one port with * leads to all targets, so give * only once";
+
+    /// <summary>Where a forwarder with <c>PORT=*</c> is asked for addresses. Its key, a slash and the target follow.</summary>
+    public const string PagePath = "/ports/";
+
+    /// <summary>The variable in which a pod's containers get the URL of <see cref="PagePath"/>, with the key.</summary>
+    public const string UrlVariable = "PICO_FORWARD_URL";
+
+    /// <summary>True for <c>PORT=*</c>, which gives each target a loopback address of its own.</summary>
+    public bool IsForAll => Target == "*";
 
     /// <summary>The endpoint, and the destination after a slash.</summary>
     public string Target => Destination is null ? EndpointId : $"{EndpointId}/{Destination}";
@@ -34,6 +50,29 @@ public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string?
         return ports;
     }
 
+    /// <summary>The port that leads to <paramref name="target"/>, which is not checked.</summary>
+    public static ForwardedPort Of(IPEndPoint listen, string target)
+    {
+        ArgumentNullException.ThrowIfNull(target);
+        return target.Split('/', 2) is [var endpoint, var destination] ? new(listen, endpoint, destination) : new(listen, target);
+    }
+
+    /// <summary>The one spelling of a target; null if <paramref name="text"/> is not in <see cref="TargetForm"/>.</summary>
+    public static string? NormalizeTarget(string text)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        var parts = text.Split('/', 2);
+        if (!IsLabel(parts[0]))
+            return null;
+        var endpoint = parts[0].ToLowerInvariant();
+        return parts.Length == 1 ? endpoint : Addresses.Destination.Parse(parts[1]) switch
+        {
+            null or { Port: 0 } => null,
+            { IsAbsolute: true } absolute => string.Create(CultureInfo.InvariantCulture, $"{endpoint}/{absolute.Name}.:{absolute.Port}"),
+            var destination => $"{endpoint}/{destination}",
+        };
+    }
+
     /// <summary>True if <paramref name="text"/> is in <see cref="DestinationForm"/>.</summary>
     public static bool IsDestination(string text)
     {
@@ -47,6 +86,10 @@ public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string?
     /// <summary>What is wrong with the endpoint or the destination; null if nothing is.</summary>
     public string? FindProblem()
     {
+        if (IsForAll)
+            return Listen is LocalhostEndPoint { Port: > 0 } ? null : "* chooses its own addresses, so give only a port from 1 to 65535, such as 15432=*";
+        if (EndpointId.Contains('*', StringComparison.Ordinal))
+            return "* stands alone, as in 15432=*, and each request then names its endpoint and destination";
         if (!IsLabel(EndpointId))
             return "an endpoint ID has 1 to 63 of a-z, 0-9 and '-', beginning and ending with a letter or digit, and a destination follows it after a slash";
         return Destination is null || IsDestination(Destination) ? null : $"a destination is {DestinationForm}";
@@ -60,6 +103,6 @@ public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string?
     {
         if (text.Split('=', 2) is not [{ Length: > 0 } local, var target] || ListenPoint.ParseForwarded(local) is not { } listen)
             return null;
-        return target.Split('/', 2) is [var endpoint, var destination] ? new(listen, endpoint, destination) : new(listen, target);
+        return Of(listen, target);
     }
 }

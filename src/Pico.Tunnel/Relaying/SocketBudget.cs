@@ -52,6 +52,9 @@ public sealed class SocketBudget(long total, long growth, Action<int> onReset, T
     /// <summary>To be called for a socket before it connects, or for a listener. A window that was offered cannot be taken back.</summary>
     public static void Prepare(Socket socket) => KernelBuffer.BeginSmall(socket, LeastBuffer);
 
+    /// <summary>Counts what listeners hold as open connections count. Negative <paramref name="bytes"/> give it back.</summary>
+    public void Reserve(int bytes) => Interlocked.Add(ref _open, bytes);
+
     internal SocketShare Add(RelayedSocket owner, Socket socket, TimeSpan roundTrip, int ownBytes)
     {
         var share = new SocketShare(this, owner, socket, roundTrip) { OpenBytes = OpenBytes + ownBytes };

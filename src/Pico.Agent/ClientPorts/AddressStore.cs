@@ -1,0 +1,102 @@
+using System.Net;
+using Microsoft.Extensions.Logging;
+using Pico.Options;
+
+namespace Pico.Agent.ClientPorts;
+
+/// <summary>An <see cref="AddressTable"/> together with its file, if it has one. It decides what a fault of the file means. One thread at a time.</summary>
+internal sealed partial class AddressStore
+{
+    private const string Remedy = "Give ports-file a file in a folder that this user may write, on a volume with room";
+
+    private readonly AddressFile? _file;
+    private readonly RepeatedMessage _unwritable;
+    private readonly ILogger _logger;
+
+    /// <summary>
+    /// Reads the <paramref name="file"/>. Throws <see cref="AgentConfigurationException"/> if it is of no use at all.
+    /// One that can only be read still serves the pools that wait for their addresses.
+    /// </summary>
+    public AddressStore(string key, AddressFile? file, TimeProvider time, ILogger logger)
+    {
+        (_file, _unwritable, _logger) = (file, new RepeatedMessage(time), logger);
+        StoredAddresses? stored = null;
+        try
+        {
+            stored = file?.Read();
+            var counter = stored?.Counter ?? new AddressCounter(First: Random.Shared.Next(AddressPermutation.Size), Used: 0);
+            Table = new AddressTable(key, counter, stored?.Addresses ?? new Dictionary<string, IPAddress>());
+            if (stored is not null)
+                WarnOfDamage(stored);
+            file?.Write(Table);
+        }
+        catch (Exception e) when (IsOfFile(e))
+        {
+            if (Table is not { Addresses.Count: > 0 })
+                throw new AgentConfigurationException([$"The ports file {file!.Path} cannot be used: {Cause.Of(e)}. {Remedy}."]);
+            WarnOfUnwritable(e);
+        }
+    }
+
+    /// <summary>The table. Targets are added and removed through this store.</summary>
+    public AddressTable Table { get; }
+
+    /// <summary>Gives <paramref name="target"/> the table's next address, once that is in the file. Throws <see cref="PortRefusalException"/>.</summary>
+    public void Add(string target, IPAddress address)
+    {
+        try
+        {
+            _file?.RecordAdded(Table, target, address);
+        }
+        catch (Exception e) when (IsOfFile(e))
+        {
+            WarnOfUnwritable(e);
+            throw new PortRefusalException($"the ports file {_file!.Path} cannot be written: {Cause.Of(e)}. {Remedy}", isLimit: false);
+        }
+
+        Table.Add(target, address);
+    }
+
+    /// <summary>Forgets <paramref name="target"/>, also if the file cannot. At worst, a restart then gives it its own address again.</summary>
+    public void Remove(string target)
+    {
+        try
+        {
+            if (Table.Remove(target) is { } address)
+                _file?.RecordDeleted(Table, target, address);
+        }
+        catch (Exception e) when (IsOfFile(e))
+        {
+            WarnOfUnwritable(e);
+        }
+    }
+
+    private static bool IsOfFile(Exception failure) => failure is IOException or UnauthorizedAccessException;
+
+    private void WarnOfDamage(StoredAddresses stored)
+    {
+        var damage = stored switch
+        {
+            { DamagedLines: [var only] } => $"its line {only} is damaged, or was written for another port",
+            { DamagedLines: [var first, ..] all } => $"{all.Count} of its lines, from line {first} on, are damaged, or were written for another port",
+            { Counter: null, Addresses.Count: 0 } => "it is empty",
+            { Counter: null } => "its beginning is lost",
+            _ => null,
+        };
+        if (damage is not null)
+            LogDamaged(_file!.Path, damage, stored.Addresses.Count);
+    }
+
+    private void WarnOfUnwritable(Exception failure)
+    {
+        if (Cause.Of(failure) is var cause && _unwritable.ShouldSay(cause))
+            LogUnwritable(_file!.Path, cause, Remedy);
+    }
+
+    [LoggerMessage(3651, LogLevel.Warning,
+        "The ports file {File} is not whole: {Damage}. {Count} targets keep their addresses. Workers must POST the others again, and get new addresses.")]
+    private partial void LogDamaged(string file, string damage, int count);
+
+    [LoggerMessage(3652, LogLevel.Warning, "No new target gets an address while the ports file {File} cannot be written: {Reason}. {Remedy}.")]
+    private partial void LogUnwritable(string file, string reason, string remedy);
+}

@@ -1,0 +1,70 @@
+using System.Net;
+
+namespace Pico.Agent.ClientPorts;
+
+/// <summary>The counter from which addresses are made.</summary>
+/// <param name="First">Its random first value.</param>
+/// <param name="Used">How many values from there on are spent. At <see cref="AddressPermutation.Size"/>, none is left.</param>
+internal readonly record struct AddressCounter(int First, int Used);
+
+/// <summary>
+/// Which target of <c>PORT=*</c> has which address. An address never leads to a second target, since a pool would send it the first one's password.
+/// So the counter only rises, and what is removed is not given out again. Pure; one thread at a time.
+/// </summary>
+internal sealed class AddressTable
+{
+    /// <summary>How many targets may have an address at once.</summary>
+    public const int MaxTargets = 5_000;
+
+    private readonly AddressPermutation _permutation;
+    private readonly Dictionary<string, IPAddress> _addresses;
+    private readonly HashSet<IPAddress> _taken;
+
+    /// <summary>Goes on from <paramref name="counter"/>, with the <paramref name="known"/> targets.</summary>
+    public AddressTable(string key, AddressCounter counter, IReadOnlyDictionary<string, IPAddress> known)
+    {
+        _permutation = new(key);
+        _addresses = new(known, StringComparer.Ordinal);
+        _taken = [.. known.Values];
+        Counter = counter;
+    }
+
+    /// <summary>Where the counter stands.</summary>
+    public AddressCounter Counter { get; private set; }
+
+    /// <summary>The addresses by their targets.</summary>
+    public IReadOnlyDictionary<string, IPAddress> Addresses => _addresses;
+
+    /// <summary>The address for the next new target; null if all are spent. It stays the next one until <see cref="Add"/> or <see cref="Skip"/>.</summary>
+    public IPAddress? FindNext()
+    {
+        for (; Counter.Used < AddressPermutation.Size; Skip())
+        {
+            // An address can be taken if the key has changed, or if the file has lost the counter.
+            var address = _permutation.Map(Counter.First + Counter.Used);
+            if (AddressPermutation.IsUsable(address) && !_taken.Contains(address))
+                return address;
+        }
+
+        return null;
+    }
+
+    /// <summary>Spends the next address.</summary>
+    public void Skip() => Counter = Counter with { Used = Counter.Used + 1 };
+
+    /// <summary>Gives <paramref name="target"/> the <paramref name="address"/> that <see cref="FindNext"/> has found.</summary>
+    public void Add(string target, IPAddress address)
+    {
+        _addresses.Add(target, address);
+        _taken.Add(address);
+        Skip();
+    }
+
+    /// <summary>Forgets <paramref name="target"/>, and gives the address that it had; null if it had none.</summary>
+    public IPAddress? Remove(string target)
+    {
+        if (_addresses.Remove(target, out var address))
+            _taken.Remove(address);
+        return address;
+    }
+}

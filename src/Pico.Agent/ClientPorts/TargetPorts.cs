@@ -1,0 +1,252 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using Pico.Agent.Forwarding;
+using Pico.Agent.Net;
+using Pico.Options.Addresses;
+using Pico.Tunnel;
+
+namespace Pico.Agent.ClientPorts;
+
+/// <summary>
+/// The listeners of <c>PORT=*</c>: one for each target, on a loopback address of its own. Any thread.
+/// <code>
+///   POST ─▶ 1 the table's next address ─▶ 2 listen ─▶ 3 the file ─▶ 4 accept ─▶ the answer
+/// </code>
+/// Changes take turns on the thread pool, because they write the file. A target that listens is found without a turn, so a slow disk does not delay it.
+/// </summary>
+internal sealed partial class TargetPorts : IDisposable
+{
+    /// <summary>Only another forwarder with the same port can hold a single address.</summary>
+    private const int MaxTries = 4;
+
+    /// <summary>No target gets it, so it is free unless a program has the port on all addresses.</summary>
+    private static readonly IPAddress TrialAddress = new([127, 0, 83, 1]);
+
+    private static readonly TimeSpan LongestTurn = TimeSpan.FromSeconds(10);
+
+    private readonly ConcurrentDictionary<string, Listener> _listeners = new(StringComparer.Ordinal);
+    private readonly SemaphoreSlim _turn = new(1);
+    private readonly AddressStore _store; // in a turn, as the next
+    private readonly ListenerRoom _room;
+    private readonly RepeatedMessage _refused;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private Action<ListeningPort>? _accept;
+    private volatile bool _isClosed;
+
+    /// <summary>
+    /// Listens for the targets in the file. Throws <see cref="SocketException"/> if the port cannot be had,
+    /// and <see cref="AgentConfigurationException"/> if the file cannot be used.
+    /// </summary>
+    public TargetPorts(int port, PortForwarderOptions options, ListenerRoom room, TimeProvider time, ILogger logger)
+    {
+        (Port, _room, _refused, _time, _logger) = (port, room, new RepeatedMessage(time), time, logger);
+        if (TryPort() is { } failure)
+            throw new SocketException((int)failure.SocketErrorCode, Explain(failure));
+        _store = new AddressStore(options.PortsKey, options.PortsFile.Length > 0 ? new AddressFile(options.PortsFile, port) : null, time, logger);
+        ListenForKnown();
+    }
+
+    /// <summary>The port of all addresses.</summary>
+    public int Port { get; }
+
+    /// <summary>How many targets listen.</summary>
+    public int Count => _listeners.Count;
+
+    /// <summary>Calls <paramref name="accept"/> for each listener, now and whenever one is added. Call it before <see cref="AddAsync"/>.</summary>
+    public void Start(Action<ListeningPort> accept)
+    {
+        _accept = accept;
+        foreach (var (_, listener) in _listeners)
+            accept(listener.Port);
+    }
+
+    /// <summary>What became of the last connection to <paramref name="target"/>; null if that has no address.</summary>
+    public PortOutcome? FindOutcome(string target) => _listeners.GetValueOrDefault(target)?.Port.Outcome;
+
+    /// <summary>The address of <paramref name="target"/>, which listens from now on. Throws <see cref="PortRefusalException"/>.</summary>
+    public async Task<IPAddress> AddAsync(string target, CancellationToken cancellationToken)
+    {
+        if (_listeners.TryGetValue(target, out var known))
+            return known.Address;
+        await TakeTurnAsync(cancellationToken);
+        try
+        {
+            await PoolThread.Enter();
+            return (_listeners.GetValueOrDefault(target) ?? Add(target)).Address;
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    /// <summary>Closes the listener of <paramref name="target"/>. Its connections go on. Throws <see cref="PortRefusalException"/>.</summary>
+    public async Task RemoveAsync(string target, CancellationToken cancellationToken)
+    {
+        await TakeTurnAsync(cancellationToken);
+        try
+        {
+            await PoolThread.Enter();
+            if (_listeners.TryRemove(target, out var listener))
+                Close(listener);
+            _store.Remove(target);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    /// <summary>Closes all listeners. The file keeps their addresses.</summary>
+    [System.Diagnostics.CodeAnalysis.SuppressMessage("Usage", "CA2213", Justification = "A turn may still run. The semaphore has no handle.")]
+    public void Dispose()
+    {
+        _isClosed = true;
+        foreach (var listener in _listeners.Values)
+            listener.Port.Dispose();
+    }
+
+    private async Task TakeTurnAsync(CancellationToken cancellationToken)
+    {
+        if (!await _turn.WaitAsync(LongestTurn, cancellationToken))
+            throw new PortRefusalException($"the ports file has not been written for {LongestTurn.TotalSeconds} s. Check its disk", isLimit: false);
+    }
+
+    // A target that finds no room keeps its address, and its next POST tries again.
+    private void ListenForKnown()
+    {
+        var (failed, reason) = (0, "");
+        foreach (var (target, address) in _store.Table.Addresses)
+        {
+            try
+            {
+                _listeners[target] = Listen(target, address);
+            }
+            catch (Exception e) when (e is PortRefusalException or SocketException)
+            {
+                (failed, reason) = (failed + 1, e.Message);
+            }
+        }
+
+        if (failed > 0)
+            LogNotRestored(failed, reason);
+    }
+
+    private Listener Add(string target)
+    {
+        var known = _store.Table.Addresses.GetValueOrDefault(target);
+        var listener = ListenOrRefuse(target, known); // 1, 2
+        try
+        {
+            if (known is null)
+                _store.Add(target, listener.Address); // 3
+        }
+        catch (PortRefusalException)
+        {
+            Close(listener);
+            throw;
+        }
+
+        _listeners[target] = listener;
+        if (_isClosed)
+            listener.Port.Dispose();
+        _accept!(listener.Port); // 4
+        LogAdded(listener.Address, target);
+        return listener;
+    }
+
+    private Listener ListenOrRefuse(string target, IPAddress? known)
+    {
+        try
+        {
+            return known is null ? ListenAtNext(target) : Listen(target, known);
+        }
+        catch (Exception e) when (e is PortRefusalException or SocketException)
+        {
+            var refusal = e as PortRefusalException ?? Refuse((SocketException)e);
+            if (_refused.ShouldSay(refusal.Message))
+                LogRefused(refusal.Message);
+            throw refusal;
+        }
+    }
+
+    private Listener ListenAtNext(string target)
+    {
+        var table = _store.Table;
+        if (table.Addresses.Count >= AddressTable.MaxTargets)
+            throw new PortRefusalException($"a forwarder holds {AddressTable.MaxTargets} targets. DELETE those that you no longer need", isLimit: true);
+        for (var tries = 1; table.FindNext() is { } address; tries++)
+        {
+            try
+            {
+                return Listen(target, address);
+            }
+            catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse && tries < MaxTries && TryPort() is null)
+            {
+                table.Skip();
+            }
+        }
+
+        throw new PortRefusalException("all 16 million addresses are spent. Replace the pod, or restart the workers with a new ports-file", isLimit: true);
+    }
+
+    private Listener Listen(string target, IPAddress address)
+    {
+        var port = new ListeningPort(ForwardedPort.Of(new IPEndPoint(address, Port), target), _time, _logger) { Outcome = new() };
+        try
+        {
+            return new Listener(address, port, _room.Take(port.Sockets[0]));
+        }
+        catch (PortRefusalException)
+        {
+            port.Dispose();
+            throw;
+        }
+    }
+
+    private void Close(Listener listener)
+    {
+        listener.Port.Dispose();
+        _room.Return(listener.Place);
+    }
+
+    /// <summary>Why no address can have the port; null if they can.</summary>
+    private SocketException? TryPort()
+    {
+        try
+        {
+            ListeningSocket.Listen(new IPEndPoint(TrialAddress, Port), _logger)[0].Dispose();
+            return null;
+        }
+        catch (SocketException e)
+        {
+            return e;
+        }
+    }
+
+    private PortRefusalException Refuse(SocketException failure) =>
+        new(Explain(failure), isLimit: failure.SocketErrorCode is SocketError.TooManyOpenSockets or SocketError.NoBufferSpaceAvailable);
+
+    private string Explain(SocketException failure) => $"cannot listen for {Port}=*: " + failure.SocketErrorCode switch
+    {
+        SocketError.AddressAlreadyInUse => $"another program, such as your application, has the port {Port}. Give * a port that nothing else uses",
+        SocketError.AddressNotAvailable => "this system's loopback does not have all addresses of 127.0.0.0/8. Give each endpoint a port of its own",
+        SocketError.AccessDenied => "this user may not use that port. Give one from 1024 on",
+        SocketError.TooManyOpenSockets => "this process has no file descriptor left. Raise its limit (ulimit -n)",
+        _ => failure.Message,
+    };
+
+    [LoggerMessage(3653, LogLevel.Debug, "{Address} leads to {Endpoint}")]
+    private partial void LogAdded(IPAddress address, string endpoint);
+
+    [LoggerMessage(3654, LogLevel.Warning, "A target gets no address: {Reason}")]
+    private partial void LogRefused(string reason);
+
+    [LoggerMessage(3655, LogLevel.Warning, "{Count} addresses of the ports file do not listen until their next POST: {Reason}")]
+    private partial void LogNotRestored(int count, string reason);
+
+    private sealed record Listener(IPAddress Address, ListeningPort Port, StreamRoom.Place Place);
+}

@@ -1,0 +1,44 @@
+using System.Globalization;
+using k8s.Models;
+using Pico.Options.Addresses;
+
+namespace Pico.Kubernetes.Injecting;
+
+/// <summary>What <c>PORT=*</c> adds to a pod: the sidecar's key, a place for its file, and the URL at which the application asks for addresses.</summary>
+internal static class ForwardTargets
+{
+    /// <summary>The volume in which the addresses outlive a restart of the sidecar. No other container sees it.</summary>
+    public const string Volume = "pico-forward-ports";
+
+    private const string Folder = "/var/lib/pico";
+
+    /// <summary>Changes <paramref name="sidecar"/>, which is not in the pod yet, and patches the pod's own containers.</summary>
+    /// <param name="patch">The pod's patch.</param>
+    /// <param name="pod">The pod with that patch.</param>
+    /// <param name="sidecar">The forwarder's container.</param>
+    /// <param name="address">Its <c>probe-addr</c>.</param>
+    /// <param name="key">A key that the pod uses for nothing else.</param>
+    public static void Add(JsonPatch patch, V1Pod pod, V1Container sidecar, string address, string key)
+    {
+        // In memory, it works on a node whose disk is full, and does not keep the cluster autoscaler from removing the node.
+        patch.AddItem(["spec", "volumes"], new V1Volume { Name = Volume, EmptyDir = new() { Medium = "Memory", SizeLimit = new("16Mi") } });
+        sidecar.VolumeMounts.Add(new() { Name = Volume, MountPath = Folder });
+        sidecar.Env.Add(new() { Name = AgentOptionRules.Variable("ports-file"), Value = $"{Folder}/ports" });
+        sidecar.Env.Add(new() { Name = AgentOptionRules.Variable("ports-key"), Value = key });
+
+        var url = new V1EnvVar { Name = ForwardedPort.UrlVariable, Value = $"http://{address}{ForwardedPort.PagePath}{key}" };
+        var initContainers = pod.Spec.InitContainers ?? [];
+        AddVariable(patch, "initContainers", initContainers.Index().Skip(ServiceMesh.AfterProxy(initContainers)), url);
+        AddVariable(patch, "containers", pod.Spec.Containers.Index(), url);
+    }
+
+    // It stands first, so that a container's own variables can refer to it. A container that sets it keeps its own value.
+    private static void AddVariable(JsonPatch patch, string list, IEnumerable<(int Index, V1Container Container)> containers, V1EnvVar variable)
+    {
+        foreach (var (index, container) in containers)
+        {
+            if (container.Name != SidecarLayout.Agent.Container && (container.Env ?? []).All(own => own.Name != variable.Name))
+                patch.AddItem(["spec", list, index.ToString(CultureInfo.InvariantCulture), "env"], variable, index: 0);
+        }
+    }
+}
