@@ -233,15 +233,6 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
         }
     }
 
-    /// <summary>A token that is cancelled when the stream breaks. It takes the place of an <see cref="OnBroken"/> callback, and the reverse.</summary>
-    public CancellationToken CancelWhenBroken()
-    {
-        // Not disposed of: the callback may come at any time, and there is no timer in it.
-        var broken = new CancellationTokenSource();
-        OnBroken(static source => ((CancellationTokenSource)source!).Cancel(), broken);
-        return broken.Token;
-    }
-
     /// <summary>
     /// The same stream as a <see cref="Stream"/> (reads, writes, flush; disposing it disposes of this), for libraries that need one.
     /// </summary>

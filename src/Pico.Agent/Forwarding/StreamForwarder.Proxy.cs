@@ -1,10 +1,10 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Endpoints;
+using Pico.Agent.Proxying;
 using Pico.Options.Addresses;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Proxying;
-using Pico.Tunnel.Splicing;
 using Pico.Tunnel.Streams;
 using Pico.Tunnel.Transports;
 
@@ -34,16 +34,15 @@ internal sealed partial class StreamForwarder
     }
 
     /// <summary>
-    /// Serves a stream that has no destination yet: (1) accept, (2) read the request, (3) judge and connect, (4) answer, (5) move the bytes.
+    /// Serves a stream or session that was accepted without a destination: (1) read the request, (2) judge and connect, (3) answer, (4) move the bytes.
     /// A failure is told in the client's protocol. The server sees no refusal, so one dead destination never ejects the endpoint.
     /// Returns null for a client that has said nothing, as a probe does.
     /// </summary>
-    private async Task<Outcome?> ServeProxyAsync(TunnelStream stream, Endpoint endpoint, StreamLease lease, ConnectionEntry? entry)
+    private async Task<Outcome?> ServeProxyAsync(IByteStream stream, Endpoint endpoint, StreamLease lease, ConnectionEntry? entry)
     {
         await using var owned = stream;
-        stream.Accept(); // (1)
-        var client = new ProxyClient(new TunnelStreamEnd(stream));
-        if (await ReadRequestAsync(client) is not { } request) // (2)
+        var client = new ProxyClient(new ProxyTalk(stream));
+        if (await ReadRequestAsync(client) is not { } request) // (1)
         {
             Outcome? unfinished = client.HasSpoken ? new(ConnectionResult.Invalid, "the client did not finish its request") : null;
             return await RejectAsync(stream, [], entry, unfinished);
@@ -53,15 +52,15 @@ internal sealed partial class StreamForwarder
             return await RejectAsync(stream, refusal.Answer, entry, new(ConnectionResult.Invalid, refusal.Reason));
 
         entry?.Destination = request.Target;
-        var (service, failure) = await ConnectToTargetAsync(stream, endpoint, request.Target!, lease); // (3)
+        var (service, failure) = await ConnectToTargetAsync(stream, endpoint, request.Target!, lease); // (2)
         if (service is null)
             return await RejectAsync(stream, client.Answer(CodesOf(failure).ForClient), entry, failure);
-        await AnswerAsync(stream, client.Answer(ProxyReply.Connected)); // (4)
-        return await PumpAsync(stream, endpoint, service, delivered: null, entry); // (5)
+        await AnswerAsync(stream, client.Answer(ProxyReply.Connected)); // (3)
+        return await PumpAsync(stream, endpoint, service, delivered: null, entry); // (4)
     }
 
     private async Task<(ServiceConnection? Service, Outcome Failure)> ConnectToTargetAsync(
-        TunnelStream stream, Endpoint endpoint, string target, StreamLease lease)
+        IByteStream stream, Endpoint endpoint, string target, StreamLease lease)
     {
         var destination = Destination.Parse(target);
         var (service, failure) = destination is not null
@@ -105,12 +104,12 @@ internal sealed partial class StreamForwarder
     }
 
     // If the answer cannot be sent, the stream is broken afterwards, and whatever follows ends at once.
-    private async Task AnswerAsync(TunnelStream stream, byte[] answer)
+    private async Task AnswerAsync(IByteStream stream, byte[] answer)
     {
         using var timeout = new CancellationTokenSource(ProxyTimeout, time);
         try
         {
-            await stream.WriteAsync(answer, timeout.Token);
+            await stream.WriteAsync(answer).AsTask().WaitAsync(timeout.Token);
         }
         catch (Exception e) when (e is StreamException or OperationCanceledException)
         {
@@ -118,7 +117,7 @@ internal sealed partial class StreamForwarder
         }
     }
 
-    private async Task<Outcome?> RejectAsync(TunnelStream stream, byte[] answer, ConnectionEntry? entry, Outcome? outcome)
+    private async Task<Outcome?> RejectAsync(IByteStream stream, byte[] answer, ConnectionEntry? entry, Outcome? outcome)
     {
         // The line does not wait for a client that keeps the stream open.
         if (entry is not null)

@@ -57,7 +57,7 @@ internal sealed partial class StreamForwarder(
             else if (endpoint.Spec.Allow is not null && open.Destination is not null)
                 outcome = await ServeDestinationAsync(stream, open, endpoint, lease, Accept, entry);
             else if (endpoint.Spec.Allow is not null)
-                outcome = await ServeProxyAsync(stream, endpoint, lease, entry);
+                outcome = await ServeProxyAsync(Accept(), endpoint, lease, entry);
             else
                 outcome = await ServeAsync(stream, open, endpoint, running.Kind, Accept, entry);
         }
@@ -140,7 +140,7 @@ internal sealed partial class StreamForwarder(
     /// It does not connect for a caller that has left: the result is <see cref="ConnectionResult.Reset"/> then.
     /// </summary>
     private async Task<(ServiceConnection? Service, Outcome Failure)> ConnectAsync(
-        TunnelStream stream, Endpoint endpoint, Destination? destination, SocketPriority priority)
+        IByteStream stream, Endpoint endpoint, Destination? destination, SocketPriority priority)
     {
         if (stream.Error != StreamError.None)
             return (null, new(ConnectionResult.Reset, "the caller had left, so the agent did not connect"));
