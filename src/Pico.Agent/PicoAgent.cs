@@ -82,7 +82,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
         var (agentId, tunnelOptions) = (Guid.NewGuid().ToString("N"), DialedTunnels.CreateOptions(options) with { Timers = TimerThread.For(time) });
         _forwarder = new StreamForwarder(pump, _traffic, _destinations, _connections, options, time, _logger)
         {
-            Sessions = new SessionTable(agentId, new SessionKeeper(tunnelOptions, time)),
+            Sessions = new SessionTable(agentId, new SessionKeeper(tunnelOptions, time) { Unprotected = new UnprotectedReport(time, _logger).Record }),
         };
         _tunnels = new TunnelSet(options, dialer, _table, _forwarder, _readiness, time, _logger) { AgentId = agentId, TunnelOptions = tunnelOptions };
         if (_credentials is CredentialSource source)

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
+using Pico.Agent.Forwarding;
 using Pico.Options;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -18,16 +19,14 @@ internal sealed partial class ForwardSessions : IDisposable
     private readonly Dictionary<Way, (DialTurns Turns, int Users)> _turns = []; // under _lock
     private readonly CancellationTokenSource _over = new();
     private readonly SessionKeeper _keeper;
-    private readonly RepeatedMessage _unprotected;
     private readonly RepeatedMessage _lost;
     private readonly ILogger _logger;
 
     public ForwardSessions(ForwardTunnel tunnel, TimeProvider time, ILogger logger)
     {
         (Tunnel, Time, _logger, Over) = (tunnel, time, logger, _over.Token);
-        (_unprotected, _lost) = (new RepeatedMessage(time), new RepeatedMessage(time));
-        _keeper = new SessionKeeper(tunnel.Options, time);
-        _keeper.Unprotected += OnUnprotected;
+        _lost = new RepeatedMessage(time);
+        _keeper = new SessionKeeper(tunnel.Options, time) { Unprotected = new UnprotectedReport(time, logger).Record };
         tunnel.FellSilent += OnSilent;
     }
 
@@ -50,7 +49,7 @@ internal sealed partial class ForwardSessions : IDisposable
         var stream = await Tunnel.OpenAsync(open with { Session = asked }, Tunnel.Patience, cancellationToken);
         if (stream.Leg?.Ticket is not { } answer)
             return stream;
-        var session = new Session(stream, _keeper, answer.Room, isAgent: false);
+        var session = new Session(stream, _keeper, answer.Room, isAgent: false, open.EndpointId);
         var name = asked with { Number = answer.Number, Agent = answer.Agent, FirstToken = answer.FirstToken };
         var resumer = new SessionResumer(this, session.Legs, open, name, proof: answer.Secret, _logger);
         session.Legs.Troubled = resumer.Request;
@@ -102,16 +101,6 @@ internal sealed partial class ForwardSessions : IDisposable
         foreach (var session in _keeper.All.Where(session => session.Tunnel == tunnel))
             session.Legs.Troubled?.Invoke();
     }
-
-    private void OnUnprotected(Session session)
-    {
-        if (_unprotected.ShouldSay(""))
-            LogUnprotected();
-    }
-
-    [LoggerMessage(3623, LogLevel.Warning,
-        "More bytes wait for their services than there is memory to keep. Until those have caught up, the loss of a server resets their connections.")]
-    private partial void LogUnprotected();
 
     [LoggerMessage(3626, LogLevel.Information, "Open connections wait for another way to their agent: {Reason}")]
     private partial void LogLost(string reason);

@@ -27,7 +27,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
     /// <summary>A node that drains asks all of its sessions at once. Their moves begin a millisecond apart, but within this many.</summary>
     private const int LongestSpread = 2000;
 
-    /// <summary>While a move is under way, the log drops nothing, so a transfer on the old leg may have to wait.</summary>
+    /// <summary>While a move is under way, the log drops nothing, so other transfers may have to wait.</summary>
     private static readonly TimeSpan LongestMove = TimeSpan.FromSeconds(10);
 
     private int _requests;
@@ -120,7 +120,6 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
     /// <summary>Null if the session needs no further try.</summary>
     private async Task<IOException?> TryAsync(CancellationToken over)
     {
-        var refusal = StreamError.Cancelled;
         try
         {
             // A silent tunnel may be heard again while another is dialled.
@@ -140,12 +139,11 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
         }
         catch (IOException e)
         {
-            refusal = (e as StreamException)?.Error ?? refusal;
             return e;
         }
         finally
         {
-            legs.EndAsking(refusal);
+            legs.EndAsking();
         }
     }
 

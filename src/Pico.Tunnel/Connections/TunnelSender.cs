@@ -189,8 +189,8 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
         if (leg?.Unsent is not { } progress)
             return;
         leg.Unsent = null;
-        Span<byte> payload = stackalloc byte[SessionCodec.ProgressLength];
-        SessionCodec.WriteProgress(payload, progress);
+        Span<byte> payload = stackalloc byte[SessionCodec.MaxProgress];
+        payload = payload[..SessionCodec.WriteProgress(payload, progress)];
         AppendControl(FrameType.Progress, leg.Stream.Id, payload, progress.AsksToMove ? SessionCodec.MoveFlag : default);
     }
 

@@ -11,11 +11,13 @@ internal static class SessionCodec
     /// <summary>The greatest length of a ticket as this implementation writes it.</summary>
     public const int MaxTicket = 128 + MessageCodec.MaxName + MaxFirstToken;
 
-    /// <summary>The length of PROGRESS's payload.</summary>
-    public const int ProgressLength = 2 * sizeof(long);
+    /// <summary>The greatest length of PROGRESS's payload as this implementation writes it.</summary>
+    public const int MaxProgress = ProgressLength + sizeof(long);
 
     /// <summary>The flag of PROGRESS for <see cref="SessionProgress.AsksToMove"/>.</summary>
     public const byte MoveFlag = 0x01;
+
+    private const int ProgressLength = 2 * sizeof(long);
 
     private static class TicketField
     {
@@ -78,10 +80,12 @@ internal static class SessionCodec
         };
     }
 
-    public static void WriteProgress(Span<byte> target, SessionProgress progress)
+    public static int WriteProgress(Span<byte> target, SessionProgress progress)
     {
         BinaryPrimitives.WriteInt64BigEndian(target, progress.Taken);
         BinaryPrimitives.WriteInt64BigEndian(target[sizeof(long)..], progress.End);
+        BinaryPrimitives.WriteInt64BigEndian(target[ProgressLength..], progress.Urgent);
+        return progress.Urgent == 0 ? ProgressLength : MaxProgress;
     }
 
     public static SessionProgress ReadProgress(byte flags, ReadOnlySpan<byte> payload) => payload.Length < ProgressLength
@@ -89,7 +93,8 @@ internal static class SessionCodec
         : new(
             Position(BinaryPrimitives.ReadUInt64BigEndian(payload)),
             Position(BinaryPrimitives.ReadUInt64BigEndian(payload[sizeof(long)..])),
-            AsksToMove: (flags & MoveFlag) != 0);
+            AsksToMove: (flags & MoveFlag) != 0,
+            Urgent: payload.Length < MaxProgress ? 0 : Position(BinaryPrimitives.ReadUInt64BigEndian(payload[ProgressLength..])));
 
     private static long Position(ulong value) => (long)Math.Min(value, long.MaxValue);
 }

@@ -41,8 +41,10 @@ public sealed record SessionTicket
 /// <param name="Taken">How many of the peer's bytes the sender has taken. The peer's end counts as one more.</param>
 /// <param name="End">The count that takes the sender's own end: one more than its bytes. 0 while it has not ended.</param>
 /// <param name="AsksToMove">From a node to the forwarder: this leg's node drains.</param>
-public readonly record struct SessionProgress(long Taken, long End = 0, bool AsksToMove = false)
+/// <param name="Urgent">The sender waits for room, so its bytes up to this position are to be acknowledged without delay. Nodes of 0.5.0 leave it out.</param>
+public readonly record struct SessionProgress(long Taken, long End = 0, bool AsksToMove = false, long Urgent = 0)
 {
     /// <summary>What this and <paramref name="other"/> say together.</summary>
-    public SessionProgress Merge(SessionProgress other) => new(Math.Max(Taken, other.Taken), Math.Max(End, other.End), AsksToMove || other.AsksToMove);
+    public SessionProgress Merge(SessionProgress other) =>
+        new(Math.Max(Taken, other.Taken), Math.Max(End, other.End), AsksToMove || other.AsksToMove, Math.Max(Urgent, other.Urgent));
 }

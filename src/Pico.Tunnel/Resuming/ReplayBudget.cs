@@ -1,8 +1,9 @@
 namespace Pico.Tunnel.Resuming;
 
 /// <summary>
-/// The memory that the tunnels of a process may keep for a resume. A tunnel may hold as much as is still free, so at most half.
+/// The memory that the tunnels and sessions of a process may keep for a resume. A tunnel may hold as much as the tunnels leave free, so at most half.
 /// The last quarter goes in shares of 1 MiB only, so that a few peers that acknowledge slowly leave the others enough for a usual line.
+/// Like a session (<see cref="Sessions.SessionBudget"/>), it gets at most three quarters of what all other logs leave, and takes nothing from them.
 /// Beyond the budget each tunnel may hold 64 KiB and one batch. Any thread.
 /// </summary>
 /// <param name="total">In bytes.</param>
@@ -15,31 +16,34 @@ public sealed class ReplayBudget(long total)
     private const long GreatestShare = 32 * 1024 * 1024;
 
     private long _held;
+    private long _heldBySessions;
 
     /// <summary>The bytes that tunnels hold.</summary>
     public long Held => Volatile.Read(ref _held);
 
+    /// <summary>The bytes that sessions hold.</summary>
+    internal long HeldBySessions => Volatile.Read(ref _heldBySessions);
+
     /// <summary>The whole budget.</summary>
     internal long Total => total;
 
-    /// <summary>Called when a tunnel holds more, with that tunnel's lock held. Sessions use what is left, and have to make room.</summary>
-    internal Action? Grown { get; set; }
+    /// <summary>The bytes that no log holds.</summary>
+    internal long Free => total - Held - HeldBySessions;
 
     /// <summary>What one tunnel may hold at this moment.</summary>
     internal long Share
     {
         get
         {
-            var free = total - Held;
-            return Math.Clamp(Math.Max(free - (total / 4), Math.Min(free, UsualShare)), LeastShare, GreatestShare);
+            var left = total - Held;
+            var amongTunnels = Math.Max(left - (total / 4), Math.Min(left, UsualShare));
+            return Math.Clamp(Math.Min(amongTunnels, 3 * Free), LeastShare, GreatestShare);
         }
     }
 
     /// <summary>A tunnel holds <paramref name="bytes"/> more, or fewer if that is negative.</summary>
-    internal void Add(int bytes)
-    {
-        Interlocked.Add(ref _held, bytes);
-        if (bytes > 0)
-            Grown?.Invoke();
-    }
+    internal void Add(int bytes) => Interlocked.Add(ref _held, bytes);
+
+    /// <summary>A session holds <paramref name="bytes"/> more, or fewer if that is negative.</summary>
+    internal void AddForSessions(int bytes) => Interlocked.Add(ref _heldBySessions, bytes);
 }

@@ -53,8 +53,10 @@ internal sealed class ReplayLog(ReplayBudget budget)
     /// <summary>Adds a batch's bytes. True if the log has taken the block itself, which stays readable until <see cref="Trim"/>.</summary>
     public bool Add(Block batch, int start, int end)
     {
-        var size = batch.Bytes.Length;
-        if (end - start < (Held < Little ? size / 8 : size / 2))
+        // Near the end of its share, wasted room would slow the tunnel down.
+        var share = budget.Share;
+        var usedEighths = Held < Math.Min(Little, share / 8) ? 1 : Held < share / 2 ? 4 : 7;
+        if (end - start < batch.Bytes.Length / 8 * usedEighths)
         {
             Copy(batch.Bytes.AsSpan(start..end));
             return false;

@@ -11,7 +11,7 @@ namespace Pico.Tunnel.Sessions;
 /// <code>
 ///   forwarder ══ leg ══ node ══ leg ══ agent       a leg is an ordinary stream; the nodes keep nothing
 ///
-///   1 a write goes into the log and to the leg, and stays in the log until the peer has taken it
+///   1 a write goes into the log and to the leg, and stays in the log until the peer has taken it; it waits while the log is full
 ///   2 the leg is lost: reads and writes wait, for as long as <see cref="SessionWait"/> says
 ///   3 the forwarder opens another, and both ends say what they have taken (<see cref="SessionLegs"/>)
 ///   4 each end sends the rest from its log, and skips what it has had already
@@ -36,12 +36,13 @@ public sealed class Session : IByteStream
     /// <param name="keeper">What the sessions of this end share.</param>
     /// <param name="peerRoom">The <see cref="SessionTicket.Room"/> of the other end.</param>
     /// <param name="isAgent">This end has accepted the stream.</param>
-    public Session(TunnelStream leg, SessionKeeper keeper, int peerRoom, bool isAgent)
+    /// <param name="endpoint">In a forwarder: the endpoint whose part of the budget its log uses.</param>
+    public Session(TunnelStream leg, SessionKeeper keeper, int peerRoom, bool isAgent, string endpoint = SessionBudget.AnyEndpoint)
     {
         ArgumentNullException.ThrowIfNull(leg);
         ArgumentNullException.ThrowIfNull(keeper);
         _state = new SessionState(peerRoom);
-        (_keeper, _sender) = (keeper, new SessionSender(_state, keeper));
+        (_keeper, _sender) = (keeper, new SessionSender(_state, keeper.Budget, endpoint));
         Legs = new SessionLegs(leg, _lock, _state, _sender, keeper.Time) { PeerRoom = peerRoom, IsAgent = isAgent };
         keeper.Add(this);
         lock (_lock)
@@ -78,7 +79,7 @@ public sealed class Session : IByteStream
         }
     }
 
-    internal int DroppableBytes => _sender.DroppableBytes;
+    internal SessionSender Sender => _sender;
 
     /// <inheritdoc/>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
@@ -152,22 +153,28 @@ public sealed class Session : IByteStream
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     public async ValueTask WriteAsync(ReadOnlyMemory<byte> data)
     {
-        TunnelStream? leg;
-        while ((leg = TryLog(data.Span, out var changed)) is null) // 1
-            await changed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // 2
-        Traffic?.AddSent(data.Length);
-        _keeper.Trim();
-        try
+        do
         {
-            await leg.WriteAsync(data);
+            var count = Log(data.Span, out var leg, out var changed); // 1
+            Traffic?.AddSent(count);
+            try
+            {
+                if (leg is not null)
+                    await leg.WriteAsync(data[..count]);
+            }
+            catch (StreamException)
+            {
+                // Unless that is final, the next leg gets these bytes from the log.
+                Legs.OnLegBroken(leg!);
+                lock (_lock)
+                    Legs.ThrowIfBroken();
+            }
+
+            data = data[count..];
+            if (changed is not null)
+                await changed; // 1, 2
         }
-        catch (StreamException)
-        {
-            // Unless that is final, the next leg gets these bytes from the log.
-            Legs.OnLegBroken(leg);
-            lock (_lock)
-                Legs.ThrowIfBroken();
-        }
+        while (!data.IsEmpty);
     }
 
     /// <inheritdoc/>
@@ -198,11 +205,12 @@ public sealed class Session : IByteStream
         _keeper.Remove(this);
     }
 
-    /// <inheritdoc cref="SessionSender.Shrink"/>
-    internal bool ShrinkLog()
+    /// <inheritdoc cref="SessionSender.Drop"/>
+    internal bool DropLog()
     {
+        // Behind a silent node every reader seems stalled, and the log is about to be needed.
         lock (_lock)
-            return _sender.Shrink();
+            return !Tunnel.IsSilent && _sender.Drop();
     }
 
     /// <summary>Tells the peer what could wait until now.</summary>
@@ -216,22 +224,26 @@ public sealed class Session : IByteStream
         }
     }
 
-    /// <summary>Gives the leg for bytes that are now in the log. Null if the caller has to wait for <paramref name="changed"/>.</summary>
-    private TunnelStream? TryLog(ReadOnlySpan<byte> data, out Task changed)
+    /// <summary>Puts as many bytes into the log as it takes, and gives their number.</summary>
+    /// <param name="data">What is to be written.</param>
+    /// <param name="leg">Where the caller has to write those bytes; null if there are none, or a replay sends them.</param>
+    /// <param name="changed">What the rest has to wait for; null if there is none.</param>
+    private int Log(ReadOnlySpan<byte> data, out TunnelStream? leg, out Task? changed)
     {
+        int count;
         lock (_lock)
         {
             Legs.ThrowIfBroken();
-            if (_sender.FindWait(data.Length) is { } wait)
-            {
-                changed = Legs.Changed.WaitAsync(wait, _keeper.Time);
-                return null;
-            }
-
-            _sender.Write(data);
-            changed = Task.CompletedTask;
-            return Legs.Current;
+            count = _sender.Write(data);
+            leg = count == 0 || _sender.IsReplaying ? null : Legs.Current;
+            changed = count == data.Length ? null : Legs.Changed;
+            if (changed is not null && _state.Urge())
+                Legs.Tell();
         }
+
+        if (_sender.IsHeldBack)
+            _keeper.MakeRoom(_sender.Endpoint);
+        return count;
     }
 
     /// <summary>False if <paramref name="result"/> has nothing new, and the reader has to read again.</summary>

@@ -4,7 +4,7 @@ namespace Pico.Tunnel.Sessions;
 
 /// <summary>
 /// What the sessions of one agent or forwarder share: the memory for their logs, and one tick for acknowledgements that can wait.
-/// The logs get what the tunnels' own leave of the budget. If they need more, the largest drop their bytes, so that no transfer is held up. Any thread.
+/// A sender whose log is full waits. Only the logs of stalled readers are ever dropped, as <see cref="SessionBudget"/> decides. Any thread.
 /// </summary>
 public sealed class SessionKeeper : IDisposable
 {
@@ -16,29 +16,26 @@ public sealed class SessionKeeper : IDisposable
     private readonly ReplayBudget _budget;
     private readonly ITimer _tick;
     private List<Session> _untold = [];
-    private long _held;
     private long _unprotected;
-    private int _isTrimQueued;
 
     /// <summary>Makes the keeper for the tunnels that have <paramref name="options"/>.</summary>
     public SessionKeeper(TunnelOptions options, TimeProvider time)
     {
         ArgumentNullException.ThrowIfNull(options);
-        (_budget, Time) = (options.ReplayBudget, time);
+        (_budget, Budget) = (options.ReplayBudget, new SessionBudget(options.ReplayBudget, time));
         Room = options.HasMemoryLimit ? (int)_budget.Total : 0;
         _tick = (options.Timers ?? time).CreateTimer(
             static keeper => ((SessionKeeper)keeper!).Tick(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        _budget.Grown = TrimSoon;
     }
 
-    /// <summary>Raised when a session has dropped bytes that its peer lacks. Until that has caught up, the loss of its leg resets it.</summary>
-    public event Action<Session>? Unprotected;
+    /// <summary>Is told how many sessions have just dropped bytes that their peers lack. Until those have caught up, the loss of a leg resets them.</summary>
+    public Action<int>? Unprotected { get; init; }
 
     /// <inheritdoc cref="Protocol.SessionTicket.Room"/>
     public int Room { get; }
 
     /// <summary>The bytes of the budget that the logs hold.</summary>
-    public long Held => Volatile.Read(ref _held);
+    public long Held => _budget.HeldBySessions;
 
     /// <summary>How often a session has become <see cref="Unprotected"/>.</summary>
     public long UnprotectedCount => Interlocked.Read(ref _unprotected);
@@ -63,10 +60,9 @@ public sealed class SessionKeeper : IDisposable
         }
     }
 
-    internal TimeProvider Time { get; }
+    internal SessionBudget Budget { get; }
 
-    /// <summary>What the logs may still take; negative if they hold too much.</summary>
-    internal long Free => _budget.Total - _budget.Held - Held;
+    internal TimeProvider Time => Budget.Time;
 
     /// <summary>Resets the sessions that are left.</summary>
     public void Dispose()
@@ -88,13 +84,6 @@ public sealed class SessionKeeper : IDisposable
             _sessions.Remove(session);
     }
 
-    /// <summary>A log holds <paramref name="bytes"/> more, or fewer if that is negative.</summary>
-    internal void Account(int bytes)
-    {
-        if (bytes != 0)
-            Interlocked.Add(ref _held, bytes);
-    }
-
     /// <summary>Has <see cref="Session.Tick"/> called once, within <see cref="TickInterval"/>.</summary>
     internal void TickSoon(Session session)
     {
@@ -106,44 +95,18 @@ public sealed class SessionKeeper : IDisposable
         }
     }
 
-    /// <summary>Shrinks the largest logs until the rest fits. The caller holds no session's lock.</summary>
-    internal void Trim()
+    /// <summary>A transfer of <paramref name="endpoint"/> is held back. Drops the logs that are in its way. The caller holds no session's lock.</summary>
+    internal void MakeRoom(string endpoint)
     {
-        while (Free < 0 && FindLargest() is { } largest)
-        {
-            if (!largest.ShrinkLog())
-                continue;
-            Interlocked.Increment(ref _unprotected);
-            Unprotected?.Invoke(largest);
-        }
-    }
-
-    private Session? FindLargest()
-    {
-        var (largest, most) = (default(Session), 0);
-        lock (_lock)
-        {
-            foreach (var session in _sessions)
-            {
-                if (session.DroppableBytes is var bytes && bytes > most)
-                    (largest, most) = (session, bytes);
-            }
-        }
-
-        return largest;
-    }
-
-    // On the pool, since the tunnel that needs the room holds its own lock.
-    private void TrimSoon()
-    {
-        if (Held > 0 && Free < 0 && Interlocked.Exchange(ref _isTrimQueued, 1) == 0)
-            ThreadPool.UnsafeQueueUserWorkItem(static keeper => keeper.TrimQueued(), this, preferLocal: false);
-    }
-
-    private void TrimQueued()
-    {
-        Volatile.Write(ref _isTrimQueued, 0);
-        Trim();
+        if (!Budget.TryBeginSearch(endpoint))
+            return;
+        var sessions = All;
+        var chosen = Budget.ChooseDropped(Array.ConvertAll(sessions, static session => session.Sender)).ToHashSet();
+        var count = sessions.Count(session => chosen.Contains(session.Sender) && session.DropLog());
+        if (count == 0)
+            return;
+        Interlocked.Add(ref _unprotected, count);
+        Unprotected?.Invoke(count);
     }
 
     private void Tick()

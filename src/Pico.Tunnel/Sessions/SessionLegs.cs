@@ -50,7 +50,7 @@ public sealed class SessionLegs
     /// <summary>True if the forwarder should open a leg: it has none, or that passes a node which drains or is silent.</summary>
     public bool NeedsLeg => IsWaiting || (!IsOver && (Volatile.Read(ref _isAskedToMove) || Current.Tunnel.IsSilent));
 
-    /// <summary>Completes when the session next loses or gets a leg, is asked to move, or ends. Take it before reading the state.</summary>
+    /// <summary>Completes when the session next loses or gets a leg, is asked to move, has room again, or ends. Take it before reading the state.</summary>
     public Task Changed
     {
         get
@@ -78,14 +78,12 @@ public sealed class SessionLegs
         }
     }
 
-    /// <summary>The forwarder's try is over. If it has failed, with <paramref name="error"/>, the session stays as it is.</summary>
-    public void EndAsking(StreamError error)
+    /// <summary>The forwarder's try is over. If it has failed, the session stays as it is.</summary>
+    public void EndAsking()
     {
         lock (_lock)
         {
             _sender.RecordAsking(isAsking: false);
-            if (error == StreamError.SessionBehind)
-                _sender.RecordBehind();
             RaiseChanged();
         }
     }
@@ -126,8 +124,6 @@ public sealed class SessionLegs
         lock (_lock)
         {
             refusal = _error != StreamError.None || _isClosed ? StreamError.UnknownSession : _state.Judge(asked, _sender.KeptFrom);
-            if (refusal == StreamError.SessionBehind)
-                _sender.RecordBehind();
             if (refusal == StreamError.None)
             {
                 leg.Accept(_state.Answer(session));
@@ -327,9 +323,11 @@ public sealed class SessionLegs
             hasEnded = wasOpen && _state.LeftToTake == 0;
             isAsked = progress.AsksToMove && !_isAskedToMove;
             (_isConfirmed, _isAskedToMove) = (true, _isAskedToMove || isAsked);
-            _sender.Trim();
+            var hasRoom = _sender.Trim();
+            if (_state.IsAwaited)
+                Tell();
             finishing = _state.IsComplete ? _acknowledged : null;
-            if (isAsked || hasEnded || (_state.IsComplete && finishing is null))
+            if (isAsked || hasEnded || hasRoom || (_state.IsComplete && finishing is null))
                 RaiseChanged();
         }
 

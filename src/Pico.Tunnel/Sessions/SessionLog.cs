@@ -23,25 +23,47 @@ internal sealed class SessionLog
     /// <summary>What its blocks take of the budget.</summary>
     public int Held => Math.Max(0, _capacity - FreeBytes);
 
-    /// <summary>Adds the next bytes.</summary>
-    public void Append(ReadOnlySpan<byte> data)
+    private bool MayCompact => _head > 0 && Length < FreeBytes && _blocks.Count == 1;
+
+    /// <summary>How much more of the budget it needs for the next <paramref name="count"/> bytes.</summary>
+    public int FindGrowth(int count)
     {
-        if (_head > 0 && Length + data.Length <= FreeBytes && _blocks.Count == 1 && _tail + data.Length > _last!.Bytes.Length)
+        var lacking = Math.Max(0, count - (_last is null ? 0 : _last.Bytes.Length - (MayCompact ? Length : _tail)));
+        var size = PoolFor(Length + count).MaxBufferSize;
+        return GrowthBy((lacking + size - 1) / size * size);
+    }
+
+    /// <summary>
+    /// Adds as many of the next bytes as fit into <paramref name="spare"/> more of the budget, and gives their number.
+    /// It leaves some out only if it has <see cref="FreeBytes"/> or more then.
+    /// </summary>
+    public int Append(ReadOnlySpan<byte> data, int spare)
+    {
+        if (MayCompact && _tail + data.Length > _last!.Bytes.Length)
         {
             _last.Bytes.AsSpan(_head, Length).CopyTo(_last.Bytes);
             (_head, _tail) = (0, Length);
         }
 
-        Length += data.Length;
-        while (!data.IsEmpty)
+        var (added, pool) = (0, PoolFor(Length + data.Length));
+        while (added < data.Length)
         {
             if (_last is null || _tail == _last.Bytes.Length)
-                Add(Length > 4 * FreeBytes ? BlockPool.Medium.Rent() : BlockPool.Small.Rent());
-            var count = Math.Min(data.Length, _last!.Bytes.Length - _tail);
-            data[..count].CopyTo(_last.Bytes.AsSpan(_tail));
-            _tail += count;
-            data = data[count..];
+            {
+                if (GrowthBy(pool.MaxBufferSize) > spare)
+                    pool = BlockPool.Small;
+                if ((spare -= GrowthBy(pool.MaxBufferSize)) < 0)
+                    break;
+                Add(pool.Rent());
+            }
+
+            var count = Math.Min(data.Length - added, _last!.Bytes.Length - _tail);
+            data.Slice(added, count).CopyTo(_last.Bytes.AsSpan(_tail));
+            (_tail, added) = (_tail + count, added + count);
         }
+
+        Length += added;
+        return added;
     }
 
     /// <summary>Forgets the bytes before <paramref name="position"/>.</summary>
@@ -62,17 +84,6 @@ internal sealed class SessionLog
             _blocks.TrimExcess(); // a pool's connection may be idle for hours after one large answer
     }
 
-    /// <summary>Drops the oldest bytes, until it takes nothing of the budget.</summary>
-    public void Shrink()
-    {
-        Span<byte> newest = stackalloc byte[Math.Min(Length, FreeBytes)];
-        var start = Start + Length - newest.Length;
-        Read(start, newest);
-        Trim(long.MaxValue);
-        Start = start;
-        Append(newest);
-    }
-
     /// <summary>Copies the bytes from <paramref name="position"/> on, which it must have. Gives how many fit.</summary>
     public int Read(long position, Span<byte> target)
     {
@@ -91,6 +102,10 @@ internal sealed class SessionLog
 
         return total;
     }
+
+    private static BlockPool PoolFor(int length) => length > 4 * FreeBytes ? BlockPool.Medium : BlockPool.Small;
+
+    private int GrowthBy(int capacity) => Math.Max(0, _capacity + capacity - FreeBytes) - Held;
 
     private void Add(Block block)
     {

@@ -18,7 +18,7 @@ internal sealed class SessionState(int peerRoom = 0)
 
     /// <summary>
     /// A long transfer is acknowledged less often, since each PROGRESS is a message on every hop. The sender then keeps at most this part of what
-    /// it has just sent, or of its room, and no more than <see cref="MaxUntold"/>.
+    /// it has just sent, or of its room, and no more than <see cref="MaxUntold"/>. One that waits for room is told sooner.
     /// </summary>
     private const int RunParts = 32;
 
@@ -27,6 +27,8 @@ internal sealed class SessionState(int peerRoom = 0)
     private long _run; // the bytes taken since this end's last write or tick
     private long _peerEnd;
     private long _told;
+    private long _urgent; // this end has asked to be told without delay up to here
+    private long _peerUrgent;
     private uint _attempt;
 
     /// <summary>How many bytes this end has written.</summary>
@@ -56,6 +58,9 @@ internal sealed class SessionState(int peerRoom = 0)
     /// <summary>True if the peer lacks something that can wait for the next tick.</summary>
     public bool HasUntold => OwesConfirmation || _told != Position;
 
+    /// <summary>True if the peer waits for room, and this end has taken enough to give it some.</summary>
+    public bool IsAwaited => _told < _peerUrgent && Position - _told >= TellAfter;
+
     /// <summary>How many bytes the peer has sent before its end, beyond <see cref="Taken"/>; null while it has not ended.</summary>
     public long? LeftToTake => _peerEnd == 0 ? null : _peerEnd - 1 - Taken;
 
@@ -65,6 +70,17 @@ internal sealed class SessionState(int peerRoom = 0)
 
     /// <summary>This end writes <paramref name="count"/> bytes.</summary>
     public void Write(int count) => (Written, OwesConfirmation, _run) = (Written + count, false, 0);
+
+    /// <summary>
+    /// This end waits for room in its log. True if the peer is to be told at once. That holds for as many bytes again as are under way, which saves frames.
+    /// </summary>
+    public bool Urge()
+    {
+        if (Written <= _urgent || Written <= Acknowledged)
+            return false;
+        _urgent = Written + (Written - Acknowledged);
+        return true;
+    }
 
     /// <summary>This end ends its direction. The peer is to be told at once.</summary>
     public void End() => HasEnded = true;
@@ -77,7 +93,7 @@ internal sealed class SessionState(int peerRoom = 0)
         (Taken, HasTakenEnd, _run) = (Taken + count, HasTakenEnd || isEnd, _run + count);
         var untold = Math.Clamp(Math.Min(_run, peerRoom == 0 ? long.MaxValue : peerRoom) / RunParts, TellAfter, MaxUntold);
         // The peer cannot finish before this end has ended too, which usually follows at once. One PROGRESS then tells both.
-        return (isEnd && HasEnded) || OwesConfirmation || Position - _told >= untold;
+        return (isEnd && HasEnded) || OwesConfirmation || IsAwaited || Position - _told >= untold;
     }
 
     /// <summary>The time for what could wait has come. True if the peer is to be told.</summary>
@@ -91,7 +107,7 @@ internal sealed class SessionState(int peerRoom = 0)
     public SessionProgress Tell()
     {
         (_told, OwesConfirmation) = (Position, false);
-        return new(Position, HasEnded ? Length : 0);
+        return new(Position, HasEnded ? Length : 0, Urgent: _urgent > Acknowledged ? _urgent : 0);
     }
 
     /// <summary>Takes what the peer has told. False if that cannot be true.</summary>
@@ -101,6 +117,7 @@ internal sealed class SessionState(int peerRoom = 0)
         if (progress.Taken > Length || isEndWrong)
             return false;
         (Acknowledged, _peerEnd) = (Math.Max(Acknowledged, progress.Taken), Math.Max(_peerEnd, progress.End));
+        _peerUrgent = Math.Max(_peerUrgent, progress.Urgent);
         return true;
     }
 

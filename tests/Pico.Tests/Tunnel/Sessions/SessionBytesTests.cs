@@ -14,17 +14,15 @@ public sealed class SessionBytesTests(ITestOutputHelper output)
         {
             var bytes = new byte[random.Next(random.Next(4) == 0 ? 80_000 : 1_500)];
             random.NextBytes(bytes);
-            log.Append(bytes);
-            kept.AddRange(bytes);
+            var (needed, held) = (log.FindGrowth(bytes.Length), log.Held);
+            var spare = random.Next(3) switch { 0 => 0, 1 => random.Next(needed + 1), _ => needed };
+            var added = log.Append(bytes, spare);
+            Assert.InRange(log.Held - held, 0, spare);
+            Assert.True(added == bytes.Length || (spare < needed && log.Length >= SessionLog.FreeBytes));
+            kept.AddRange(bytes.AsSpan(0, added));
             var dropped = random.Next(3) == 0 ? kept.Count : random.Next(kept.Count + 1);
             log.Trim(log.Start + dropped);
             kept.RemoveRange(0, dropped);
-            if (random.Next(10) == 0)
-            {
-                log.Shrink();
-                kept.RemoveRange(0, Math.Max(0, kept.Count - SessionLog.FreeBytes));
-                Assert.Equal(0, log.Held);
-            }
 
             var (skipped, read) = (random.Next(kept.Count + 1), new byte[kept.Count + 1]);
             Assert.Equal(kept[skipped..].ToArray(), read[..log.Read(log.Start + skipped, read)]);
@@ -63,6 +61,21 @@ public sealed class SessionBytesTests(ITestOutputHelper output)
             written[random.Next(written.Length)] = (byte)random.Next(256);
             var failure = Record.Exception(() => read = SessionCodec.ReadTicket(written.AsSpan(0, random.Next(written.Length + 1))));
             Assert.True(failure is ProtocolViolationException || (failure is null && read is { Taken: >= 0, From: >= 0, Room: >= 0 }), failure?.ToString());
+        }
+    }
+
+    [Fact]
+    public void Progress_IsReadAsWritten_AndIsLongerOnlyForASenderThatWaits()
+    {
+        var (random, buffer) = (NewRandom(), new byte[SessionCodec.MaxProgress]);
+        for (var round = 0; round < 200; round++)
+        {
+            var progress = new SessionProgress(random.NextInt64(), random.NextInt64(), Urgent: random.Next(2) * random.NextInt64(1, long.MaxValue));
+            var length = SessionCodec.WriteProgress(buffer, progress);
+
+            Assert.Equal(progress.Urgent == 0 ? 16 : 24, length);
+            Assert.Equal(progress, SessionCodec.ReadProgress(flags: 0, buffer.AsSpan(0, length)));
+            Assert.Equal(progress with { Urgent = 0 }, SessionCodec.ReadProgress(flags: 0, buffer.AsSpan(0, random.Next(16, 24))));
         }
     }
 

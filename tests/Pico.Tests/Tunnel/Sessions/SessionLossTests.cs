@@ -68,21 +68,6 @@ public sealed class SessionLossTests
         Assert.Equal(StreamError.ServiceReset, (await Assert.ThrowsAsync<StreamException>(() => SessionPair.ReadAsync(pair.Agent))).Error);
     }
 
-    [Fact]
-    public async Task Move_WhileALogLacksBytes_IsRefused_AndSucceedsWhenTheReaderHasCaughtUp()
-    {
-        await using var pair = await SessionPair.CreateAsync(new Wire(), budget: 0);
-        var dump = new byte[3 * SessionLog.FreeBytes];
-        await pair.Agent.WriteAsync(dump);
-        Assert.Equal(1, pair.AgentKeeper.UnprotectedCount);
-
-        Assert.Equal(StreamError.SessionBehind, await pair.ResumeAsync(new Wire()));
-        Assert.Equal(dump, await SessionPair.ReadAsync(pair.Forwarder, dump.Length));
-        Assert.Equal(StreamError.None, await pair.ResumeAsync(new Wire()));
-        await pair.Agent.WriteAsync("next"u8.ToArray());
-        Assert.Equal("next"u8.ToArray(), await SessionPair.ReadAsync(pair.Forwarder, count: 4));
-    }
-
     [Theory]
     [InlineData(TunnelError.TransportLost, 0, 60, 60)]
     [InlineData(TunnelError.PingTimeout, 26, 34, 34)]

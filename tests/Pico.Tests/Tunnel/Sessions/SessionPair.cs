@@ -35,15 +35,22 @@ internal sealed class SessionPair : IAsyncDisposable
     public static async Task<SessionPair> CreateAsync(Wire wire, long budget = 16 * 1024 * 1024)
     {
         var pair = new SessionPair(budget);
-        var tunnel = await pair.ConnectAsync(wire);
+        (pair.Forwarder, pair.Agent) = await pair.BeginAsync(wire);
+        return pair;
+    }
+
+    /// <summary>Begins a session whose logs share the budgets of this pair.</summary>
+    public async Task<(Session Forwarder, Session Agent)> BeginAsync(Wire wire)
+    {
+        var tunnel = await ConnectAsync(wire);
         var opening = tunnel.Server.OpenAsync(TunnelPair.Tcp with { Session = new() { Secret = 3 } }, CancellationToken.None);
         var (first, _) = await tunnel.ClientHandler.Opened.Reader.ReadAsync();
         first.Accept(Name);
-        pair.Agent = new Session(first, pair.AgentKeeper, peerRoom: 0, isAgent: true);
-        pair.Forwarder = new Session(await opening, pair.ForwarderKeeper, peerRoom: 0, isAgent: false);
-        await pair.Forwarder.WriteAsync(new byte[1]);
-        await ReadAsync(pair.Agent, count: 1);
-        return pair;
+        var agent = new Session(first, AgentKeeper, peerRoom: 0, isAgent: true);
+        var forwarder = new Session(await opening, ForwarderKeeper, peerRoom: 0, isAgent: false);
+        await forwarder.WriteAsync(new byte[1]);
+        await ReadAsync(agent, count: 1);
+        return (forwarder, agent);
     }
 
     /// <summary>Takes <paramref name="count"/> bytes, or all up to the end.</summary>
@@ -73,7 +80,7 @@ internal sealed class SessionPair : IAsyncDisposable
     public SessionTicket AskInVain()
     {
         var ticket = Forwarder.Legs.Ask(Name);
-        Forwarder.Legs.EndAsking(StreamError.Cancelled);
+        Forwarder.Legs.EndAsking();
         return ticket;
     }
 
@@ -83,7 +90,7 @@ internal sealed class SessionPair : IAsyncDisposable
         var (leg, error) = await SendAsync(Forwarder.Legs.Ask(Name), wire);
         if (leg is not null)
             Forwarder.Legs.Resume(leg);
-        Forwarder.Legs.EndAsking(error);
+        Forwarder.Legs.EndAsking();
         return error;
     }
 

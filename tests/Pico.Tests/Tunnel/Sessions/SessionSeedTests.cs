@@ -12,22 +12,16 @@ public sealed class SessionSeedTests(ITestOutputHelper output)
 {
     private const int Seeds = 300;
 
-    [Fact]
-    public async Task Session_WithRoomForItsLogs_DeliversExactlyWhatWasSent()
+    [Theory]
+    [InlineData(16 * 1024 * 1024)]
+    [InlineData(100 * 1024)]
+    [InlineData(0)]
+    public async Task Session_WithAnyRoomForItsLogs_DeliversExactlyWhatWasSent(int budget)
     {
-        var outcomes = await RunAllAsync(budget: 16 * 1024 * 1024);
+        var outcomes = await RunAllAsync(budget);
 
         Assert.All(outcomes, static outcome => Assert.True(outcome.IsWhole, $"seed {outcome.Seed}"));
         Assert.InRange(outcomes.Sum(static outcome => outcome.Resumes), Seeds, int.MaxValue);
-    }
-
-    [Fact]
-    public async Task Session_WithoutRoom_GoesOnOrIsReset_AndNeverSkipsAByte()
-    {
-        var outcomes = await RunAllAsync(budget: 0);
-
-        Assert.Contains(outcomes, static outcome => outcome is { IsWhole: true, Resumes: > 0 });
-        Assert.Contains(outcomes, static outcome => !outcome.IsWhole);
     }
 
     private async Task<List<Outcome>> RunAllAsync(long budget)
@@ -54,8 +48,7 @@ public sealed class SessionSeedTests(ITestOutputHelper output)
         var forwarder = TransferAsync(pair.Forwarder, up, down, new Random(random.Next()));
         var agent = TransferAsync(pair.Agent, down, up, new Random(random.Next()));
 
-        // A move without room would wait for the clock.
-        var resumes = await KeepGoingAsync(pair, forwarder, moves: budget > 0 ? random.Next(3) : 0, random);
+        var resumes = await KeepGoingAsync(pair, forwarder, moves: random.Next(3), random);
 
         // The forwarder's last word may be lost.
         for (var changed = pair.Agent.Legs.Changed; !agent.IsCompleted; changed = pair.Agent.Legs.Changed)
