@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
@@ -26,8 +27,9 @@ internal sealed partial class TargetPorts : IDisposable
 
     private static readonly TimeSpan LongestTurn = TimeSpan.FromSeconds(10);
 
-    private readonly ConcurrentDictionary<string, Listener> _listeners = new(StringComparer.Ordinal);
+    [SuppressMessage("Usage", "CA2213", Justification = "A turn may still run when the forwarder stops. The semaphore has no handle.")]
     private readonly SemaphoreSlim _turn = new(1);
+    private readonly ConcurrentDictionary<string, Listener> _listeners = new(StringComparer.Ordinal);
     private readonly AddressStore _store; // in a turn, as the next
     private readonly ListenerRoom _room;
     private readonly RepeatedMessage _refused;
@@ -101,7 +103,6 @@ internal sealed partial class TargetPorts : IDisposable
     }
 
     /// <summary>Closes all listeners. The file keeps their addresses.</summary>
-    [System.Diagnostics.CodeAnalysis.SuppressMessage("Usage", "CA2213", Justification = "A turn may still run. The semaphore has no handle.")]
     public void Dispose()
     {
         _isClosed = true;
