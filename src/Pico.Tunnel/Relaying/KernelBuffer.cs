@@ -4,6 +4,9 @@ using Pico.Tunnel.Transports;
 namespace Pico.Tunnel.Relaying;
 
 /// <summary>Sizes a socket's receive buffer, and measures its send queue, on Linux. All sizes include the kernel's own overhead.</summary>
+/// <remarks>
+/// A larger buffer gives no larger window until the window's clamp rises too. Only a low-water mark raises that safely: see <see cref="LinuxOptions"/>.
+/// </remarks>
 internal static class KernelBuffer
 {
     private const int Unlocked = 0;
@@ -24,32 +27,34 @@ internal static class KernelBuffer
     /// </summary>
     public static void BeginSmall(Socket socket, int size)
     {
-        if (!socket.TrySet(LinuxOptions.BufferLock, Unlocked))
+        if (!TryUnlock(socket))
             return;
         socket.TrySet(LinuxOptions.ReceiveBuffer, size / 2);
         socket.TrySet(LinuxOptions.BufferLock, Unlocked);
         socket.TrySet(LinuxOptions.MaxSegment, SmallSegment);
     }
 
-    /// <summary>Gives a connection's buffer about <paramref name="size"/>, and keeps the kernel from tuning it. Returns the size that it has.</summary>
-    public static int Resize(Socket socket, int size)
+    /// <summary>
+    /// Gives a connection's buffer about <paramref name="size"/>, and keeps the kernel from tuning it. Returns the size that it has.
+    /// Null if its window could never grow afterwards: the kernel then goes on tuning it.
+    /// </summary>
+    public static int? TakeOver(Socket socket, int size)
     {
-        if (size > UsualMax && socket.TrySet(LinuxOptions.BufferLock, Unlocked))
+        var canUnlock = TryUnlock(socket);
+        if (!canUnlock)
         {
-            // The kernel makes room for a low-water mark up to tcp_rmem, whatever rmem_max is.
-            socket.TrySet(LinuxOptions.ReceiveLowWater, size / 2);
-            socket.TrySet(LinuxOptions.ReceiveLowWater, 1);
-            socket.TrySet(LinuxOptions.BufferLock, ReceiveLocked);
-        }
-        else
-        {
-            socket.TrySet(LinuxOptions.ReceiveBuffer, size / 2);
+            // A locked buffer's clamp stays as it is, so this is the last chance to raise it.
+            var before = SizeOf(socket);
+            MakeRoom(socket, int.MaxValue);
+            if (SizeOf(socket) is not { } after || after == before)
+                return null;
         }
 
-        var actual = SizeOf(socket) ?? size;
-        socket.TrySet(LinuxOptions.WindowClamp, actual); // the kernel raises that only with a size of its own choice
-        return actual;
+        return Lock(socket, size, canUnlock);
     }
+
+    /// <summary>Gives a buffer about <paramref name="size"/>, after <see cref="TakeOver"/>. Returns the size that it has.</summary>
+    public static int Resize(Socket socket, int size) => Lock(socket, size, TryUnlock(socket));
 
     /// <summary>
     /// Gives a buffer that has overflowed some room, up to three times its intended <paramref name="size"/>. Small packets can take more memory than
@@ -71,5 +76,40 @@ internal static class KernelBuffer
     {
         Span<int> memory = stackalloc int[QueuedAt + 1];
         return socket.TryRead(LinuxOptions.MemoryInfo, memory) ? memory[QueuedAt] : null;
+    }
+
+    /// <summary>The memory of what is received and not read; null if the kernel does not tell.</summary>
+    public static int? MeasureReceived(Socket socket)
+    {
+        Span<int> memory = stackalloc int[ReceivedAt + 1];
+        return socket.TryRead(LinuxOptions.MemoryInfo, memory) ? memory[ReceivedAt] : null;
+    }
+
+    // gVisor accepts the option and ignores it, but does not pretend that it can be read.
+    private static bool TryUnlock(Socket socket) => socket.TrySet(LinuxOptions.BufferLock, Unlocked) && socket.Read(LinuxOptions.BufferLock) == Unlocked;
+
+    private static int Lock(Socket socket, int size, bool isUnlocked)
+    {
+        if (isUnlocked && size > UsualMax)
+        {
+            MakeRoom(socket, size / 2);
+            socket.TrySet(LinuxOptions.BufferLock, ReceiveLocked);
+        }
+        else
+        {
+            // With room to spare, so that the buffer bounds the window, and not the clamp.
+            if (isUnlocked)
+                MakeRoom(socket, size);
+            socket.TrySet(LinuxOptions.ReceiveBuffer, size / 2);
+        }
+
+        return SizeOf(socket) ?? size;
+    }
+
+    /// <summary>The kernel raises an unlocked buffer and its clamp until a low-water mark fits: up to <c>tcp_rmem</c>, whatever <c>rmem_max</c> is.</summary>
+    private static void MakeRoom(Socket socket, int window)
+    {
+        socket.TrySet(LinuxOptions.ReceiveLowWater, window);
+        socket.TrySet(LinuxOptions.ReceiveLowWater, 1);
     }
 }

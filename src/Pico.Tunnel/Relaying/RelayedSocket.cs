@@ -68,7 +68,7 @@ public sealed class RelayedSocket(Socket socket)
         if (budget is not null)
             Share = budget.Add(this, socket, roundTrip, ownBytes);
         else if (roundTrip <= NearRoundTrip)
-            _fixedBuffer = KernelBuffer.Resize(socket, NearBuffer);
+            _fixedBuffer = KernelBuffer.TakeOver(socket, NearBuffer) ?? 0;
     }
 
     /// <summary>The last byte is written. From now on a close is an ordinary one.</summary>
@@ -147,7 +147,7 @@ public sealed class RelayedSocket(Socket socket)
 
     private void RelieveBuffer()
     {
-        if ((Share?.Size ?? _fixedBuffer) is > 0 and var size)
+        if ((Share is { IsSteered: true } share ? share.Size : _fixedBuffer) is > 0 and var size)
             KernelBuffer.Relieve(socket, size);
     }
 

@@ -54,14 +54,20 @@ public sealed class SocketShare : IDisposable
         (_budget, _owner, _socket) = (budget, owner, socket);
         _isNear = roundTrip <= RelayedSocket.NearRoundTrip;
         _period = TimeSpan.FromTicks(Math.Clamp(2 * roundTrip.Ticks, ShortestPeriod.Ticks, LongestPeriod.Ticks));
-        _maxSize = _isNear ? RelayedSocket.NearBuffer : FarBuffer;
-        _size = LeastSize = KernelBuffer.Resize(socket, Math.Min(KernelBuffer.SizeOf(socket) ?? DefaultBuffer, DefaultBuffer));
+        var least = KernelBuffer.TakeOver(socket, Math.Min(KernelBuffer.SizeOf(socket) ?? DefaultBuffer, DefaultBuffer));
+        IsSteered = least is not null;
+        _size = LeastSize = least ?? DefaultBuffer;
+        var wanted = _isNear ? RelayedSocket.NearBuffer : FarBuffer;
+        _maxSize = IsSteered ? wanted : LeastSize;
     }
 
     /// <summary>True if the kernel holds more for the peer than a few small messages. After a close, no budget would count that.</summary>
     public bool HasBacklog => KernelBuffer.MeasureQueued(_socket) > WindowBytes;
 
     internal int OpenBytes { get; init; }
+
+    /// <summary>False if the kernel tunes the receive buffer. Its size is then only a guess.</summary>
+    internal bool IsSteered { get; }
 
     internal int LeastSize { get; }
 

@@ -7,6 +7,34 @@ namespace Pico.Tunnel.Transports;
 /// Sets and reads socket options that only Linux has. Another system, an old kernel or a sandbox may refuse them, which is no error.
 /// The socket's own methods would take it for disconnected after a refusal.
 /// </summary>
+/// <remarks>
+/// All that Pico asks of a kernel beyond POSIX. It never asks for the version, since distributions add and mend things in old kernels.
+/// gVisor accepts options that it lacks, and refuses only to read them. So what Pico depends on, it reads back.
+/// <code>
+/// option or call        since  4.18  5.4  5.10  5.15  gVisor    without it
+/// SO_RCVBUF             2.2    yes   yes  yes   yes   yes       (set only where the window can still grow)
+/// SO_RCVLOWAT grows it  4.18   yes   yes  yes   yes   ignored   the kernel tunes receive buffers, outside any budget
+/// SO_BUF_LOCK           5.15   no    no   no    yes   ignored   under a memory limit, a buffer begins at 128 KiB, and ends at twice rmem_max
+/// TCP_WINDOW_CLAMP      2.4    yes   yes  yes   HANGS yes       never set: 5.15 keeps the window of that moment for good, even one of zero
+/// SO_MEMINFO            4.12   yes   yes  yes   yes   no        backlogs are guessed, and an overflowed buffer gets no room
+/// TCP_INFO, counters    4.9    yes   yes  yes   yes   zeros     no socket budget, no figures of a line, and deliveries are awaited by the clock
+/// TCP_NOTSENT_LOWAT     3.12   yes   yes  yes   yes   ignored   a tunnel's queue lies in the kernel, and the next three are not used
+/// MSG_EOR               4.7    yes   yes  yes   yes   unused    small messages wait longer on a thin line
+/// TCP_CONGESTION, bbr   4.9    yes   yes  yes   yes   unused    the system's algorithm; also if the module is not loaded or not allowed
+/// SO_MAX_PACING_RATE    4.13   yes   yes  yes   yes   unused    BBR is not braked; before 4.13, only the queue fq obeys it
+/// TCP_MAXSEG            2.2    yes   yes  yes   yes   yes       a path that drops large packets stays broken
+/// TCP_KEEPIDLE and kin  2.4    yes   yes  yes   yes   yes       the system's times
+/// SO_LINGER of zero     2.2    yes   yes  yes   yes   yes       (always there)
+/// TCP_QUICKACK          2.4    yes   yes  yes   yes   ignored   a service sees the connections of health checks
+/// SO_ATTACH_FILTER      2.2    yes   yes  yes   yes   ignored   a connect in the instant in which a port closes is reset
+/// openat2, from cache   5.12   no    no   no    yes   no        a token's file is read each time, on the thread pool
+/// statx                 4.11   yes   yes  yes   yes   yes       the same; and no file counts as a regular one or a socket
+/// getrandom             3.17   yes   yes  yes   yes   yes       OpenSSL's generator
+/// MADV_DONTNEED         2.4    yes   yes  yes   yes   yes       idle blocks keep their memory
+/// F_DUPFD_CLOEXEC       2.6.24 yes   yes  yes   yes   yes       the table of descriptors grows under load
+/// getxattr, fsetxattr   2.4    yes   yes  yes   yes   partly    a file that is replaced loses its access list
+/// </code>
+/// </remarks>
 internal static class LinuxOptions
 {
     private const int SocketLevel = 1;
@@ -21,17 +49,14 @@ internal static class LinuxOptions
     /// <summary><c>SO_MAX_PACING_RATE</c>, in bytes per second, without a sign.</summary>
     public static Option MaxPacingRate => new(SocketLevel, 47);
 
-    /// <summary><c>SO_MEMINFO</c>, since Linux 4.12.</summary>
+    /// <summary><c>SO_MEMINFO</c>.</summary>
     public static Option MemoryInfo => new(SocketLevel, 55);
 
-    /// <summary><c>SO_BUF_LOCK</c>, since Linux 5.14: which of the two buffers the kernel must not tune.</summary>
+    /// <summary><c>SO_BUF_LOCK</c>: which of the two buffers the kernel must not tune.</summary>
     public static Option BufferLock => new(SocketLevel, 72);
 
     /// <summary><c>TCP_MAXSEG</c>.</summary>
     public static Option MaxSegment => new(TcpLevel, 2);
-
-    /// <summary><c>TCP_WINDOW_CLAMP</c>.</summary>
-    public static Option WindowClamp => new(TcpLevel, 10);
 
     /// <summary><c>TCP_CONGESTION</c>: the algorithm's name.</summary>
     public static Option Congestion => new(TcpLevel, 13);
