@@ -49,23 +49,23 @@ internal static class TlsPort
     {
         listening.Use(next => connection =>
         {
-            var reader = checksClients ? new HandshakeReader(connection.Transport.Input) : null;
-            if (reader is not null)
-                connection.Features.Set(reader);
+            var reader = new HandshakeReader(connection.Transport.Input) { IsOver = !checksClients };
+            connection.Features.Set(reader);
             var records = new RecordWriter(connection.Transport.Output);
             connection.Features.Set(records);
-            connection.Transport = new DuplexPipe(reader ?? connection.Transport.Input, records);
+            connection.Transport = new DuplexPipe(reader, records);
             return next(connection);
         });
         var queue = new HandshakeQueue(threads: (Environment.ProcessorCount + 1) / 2, PipeScheduler.ThreadPool);
         listening.UseHttps(new TlsHandshakeCallbackOptions
         {
-            // The client's hello has come, and the dear part of the handshake follows.
+            // The client's hello has come, and the dear part of the handshake follows: at once, or after a second hello.
             OnConnection = async context =>
             {
-                await queue.WaitAsync(context.CancellationToken);
-                // In a storm most of the queue has given up and dialled again. Their handshakes would use the time that the others need.
-                return HasLeft(context.Connection) ? throw new IOException("The client has left.") : handshakeOf(context.Connection);
+                var connection = context.Connection;
+                await WaitForTurnAsync(queue, connection, context.CancellationToken);
+                connection.Features.GetRequiredFeature<HandshakeReader>().HoldSecondHello(token => WaitForTurnAsync(queue, connection, token));
+                return handshakeOf(connection);
             },
         });
         if (!checksClients)
@@ -75,6 +75,14 @@ internal static class TlsPort
             connection.Features.GetRequiredFeature<HandshakeReader>().IsOver = true;
             return next(connection);
         });
+    }
+
+    private static async ValueTask WaitForTurnAsync(HandshakeQueue queue, ConnectionContext connection, CancellationToken cancellationToken)
+    {
+        await queue.WaitAsync(cancellationToken);
+        // In a storm most of the queue has given up and dialled again. Their handshakes would use the time that the others need.
+        if (HasLeft(connection))
+            throw new IOException("The client has left.");
     }
 
     // A handshake needs another message of the client, so one that has only half-closed has left too.
