@@ -42,10 +42,16 @@ public static class AgentVerb
         RunAsync)
         .ListArgument("endpoints");
 
+    /// <summary>True if an agent with <paramref name="options"/> speaks TLS, whatever its endpoints file holds.</summary>
+    internal static bool NeedsTls(AgentOptions options) =>
+        options.Servers.Any(server => TlsStart.IsNeededFor(server, options.HttpProxy)) || options.Endpoints.Any(endpoint => endpoint.Tls is not null);
+
     private static async Task<int> RunAsync(AgentSettings settings, VerbContext context)
     {
         WarmUp.Agent(settings.Agent.ServerTls, hasPublicServices: settings.Agent.Endpoints.Any(endpoint => endpoint.Tls is { TrustsSystem: true }));
         using var loggers = Logging.Start(settings.Log, context);
+        if (NeedsTls(settings.Agent) && TlsStart.FindError(loggers) is { } error)
+            return context.Fail(error, ExitCode.Usage);
         if (context.ConfigFile is { } file && settings.Agent.StatusSocket.Length > 0)
             settings.Agent.Config = new(Path.GetFullPath(file), ConfigDigest.Of(context.ConfigContent.Span));
         PicoAgent agent;

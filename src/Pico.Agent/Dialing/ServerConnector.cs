@@ -48,8 +48,10 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
     /// <param name="server">The server.</param>
     /// <param name="proxy">The proxy to it, or null.</param>
     /// <param name="onAnswer">Called after each step that the far end has answered.</param>
+    /// <param name="trace">Follows the TLS handshake with the server.</param>
     /// <param name="cancellationToken">Ends the handshakes.</param>
-    public async Task<ServerConnection> OpenAsync(Socket socket, Uri server, HttpProxy? proxy, Action? onAnswer, CancellationToken cancellationToken)
+    public async Task<ServerConnection> OpenAsync(
+        Socket socket, Uri server, HttpProxy? proxy, Action? onAnswer, HandshakeTrace trace, CancellationToken cancellationToken)
     {
         var remote = proxy is null ? socket.RemoteEndPoint!.ToString()! : $"{server.Authority} through the proxy {proxy}";
         var line = new LineStream(socket, ownsSocket: true);
@@ -67,7 +69,7 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
 
             DateTimeOffset? certificateEnd = null;
             if (server.Scheme == "wss")
-                (stream, certificateEnd) = await SecureAsync(stream, server, cancellationToken);
+                (stream, certificateEnd) = await SecureAsync(stream, server, trace, cancellationToken);
             onAnswer?.Invoke();
             return new ServerConnection(stream, remote, line) { CertificateEnd = certificateEnd };
         }
@@ -78,9 +80,10 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
         }
     }
 
-    private async Task<(Stream Stream, DateTimeOffset? CertificateEnd)> SecureAsync(Stream stream, Uri server, CancellationToken cancellationToken)
+    private async Task<(Stream Stream, DateTimeOffset? CertificateEnd)> SecureAsync(
+        Stream stream, Uri server, HandshakeTrace trace, CancellationToken cancellationToken)
     {
-        var secure = await TlsClient.AuthenticateAsync(new RecordStream(stream), server.IdnHost, tls, TlsAdvice.Server, cancellationToken);
+        var secure = await TlsClient.AuthenticateAsync(new RecordStream(stream), server.IdnHost, tls, TlsAdvice.Server, cancellationToken, trace: trace);
         // Once it was asked for, the stream no longer disposes of it.
         using var certificate = secure.RemoteCertificate as X509Certificate2;
         return (new BatchedTls(secure), certificate?.NotAfter.ToUniversalTime());

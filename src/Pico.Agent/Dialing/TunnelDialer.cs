@@ -19,6 +19,8 @@ namespace Pico.Agent.Dialing;
 internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, ServerConnector connector, ICredentialSource credentials, TimeProvider time)
     : ITunnelDialer
 {
+    private const string SmallerPackets = "; the next dials use smaller packets, in case the path drops large ones (MTU)";
+
     /// <summary>With this time-out, a name waits for its resolver as long as a dial waits for an address, and then gives its last addresses.</summary>
     private static readonly TimeSpan HastyLookUp = 4 * TcpConnector.AttemptDelay;
 
@@ -136,10 +138,17 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
         var connectedAt = time.GetTimestamp();
         using var timeout = new CancellationTokenSource(answerTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        var trace = new HandshakeTrace();
+        var mayReduce = SegmentSize.IsSupported && target.Server.Scheme == "wss" && !Segments.IsSmall(attempt.IsBesideAnother);
+        var losesLargePackets = false;
         Stream? stream = null;
         try
         {
-            var connection = await connector.OpenAsync(socket, target.Server, target.Proxy, OnAnswer, either.Token);
+            var opening = connector.OpenAsync(socket, target.Server, target.Proxy, OnAnswer, trace, either.Token);
+            losesLargePackets = mayReduce && await HandshakeWatch.LosesLargePacketsAsync(opening, socket, trace, time);
+            if (losesLargePackets)
+                await either.CancelAsync();
+            var connection = await opening;
             stream = connection.Stream;
             await WebSocketUpgrade.UpgradeAsync(stream, target.Server, path, credential.Token, either.Token, connection.CertificateEnd, connector.Tls);
             return new WebSocketTransport(stream, isClient: true, connection.Remote) { Line = connection.Line, Limit = _messageLimit };
@@ -149,12 +158,18 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
             if (stream is not null)
                 await stream.DisposeAsync();
             cancellationToken.ThrowIfCancellationRequested();
+            if (losesLargePackets)
+            {
+                Segments.Reduce();
+                throw Explain(new IOException("the TLS handshake hangs"), [target], answerTimeout, SmallerPackets);
+            }
+
+            var advice = trace.Advice is { } text ? $". {text}" : "";
             if (e is TunnelException || !timeout.IsCancellationRequested)
-                throw e as TunnelException ?? Explain(e, [target], answerTimeout);
+                throw e as TunnelException ?? Explain(e, [target], answerTimeout, advice);
             // A certificate or a token fills a packet too.
             var isReduced = Segments.RecordStall(connectedAt) && SegmentSize.IsSupported;
-            var note = isReduced ? "; the next dials use smaller packets, in case the path drops large ones (MTU)" : "";
-            throw Explain(new TimeoutException(e.Message, e), [target], answerTimeout, note);
+            throw Explain(new TimeoutException(e.Message, e), [target], answerTimeout, (isReduced ? SmallerPackets : "") + advice);
         }
 
         // The node has paid for a handshake that it has answered, so that must not run out of time just then.
@@ -172,7 +187,7 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
         {
             TimeoutException => $"{places} did not answer within {timeout.TotalSeconds:0.#} s{note}",
             AuthenticationException => $"TLS with {places} failed: {e.Message}",
-            _ => $"{(targets[0].Proxy is null ? names : places)} cannot be reached: {Cause.Of(e)}",
+            _ => $"{(targets[0].Proxy is null ? names : places)} cannot be reached: {Cause.Of(e)}{note}",
         }, e);
 
         string List(Func<Target, string> words) => string.Join(", ", targets.Select(words).Distinct());

@@ -20,14 +20,15 @@ internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time)
     /// Throws what <see cref="TcpConnector"/> throws. <paramref name="timeout"/> is for each address; the caller bounds the whole time.
     /// </summary>
     public async Task<ServiceConnection> ConnectAsync(
-        TimeSpan timeout, CancellationToken cancellationToken, SocketPriority priority = SocketPriority.Own, SocketBudget? budget = null)
+        TimeSpan timeout, CancellationToken cancellationToken, SocketPriority priority = SocketPriority.Own, SocketBudget? budget = null,
+        HandshakeTrace? trace = null)
     {
         var socket = await ConnectAsync(timeout, TcpConnector.Admitting(priority, budget), cancellationToken);
         if (spec.Tls is null)
             return new SocketConnection(socket, budget);
         var isHttp2 = spec.Protocol == EndpointProtocol.H2C;
         var stream = new NetworkStream(socket, ownsSocket: true);
-        var tls = await TlsClient.AuthenticateAsync(stream, spec.Host, spec.Tls, TlsAdvice.Service, cancellationToken, isHttp2);
+        var tls = await TlsClient.AuthenticateAsync(stream, spec.Host, spec.Tls, TlsAdvice.Service, cancellationToken, isHttp2, trace: trace);
         return new TlsConnection(socket, tls, isHttp2 ? new Http2Scheme() : null, budget);
     }
 

@@ -34,6 +34,7 @@ internal static class HealthCheck
     {
         using var timeout = new CancellationTokenSource(settings.Timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        var trace = endpoint.Spec.Tls is null ? null : new HandshakeTrace();
         try
         {
             if (settings.Path.Length == 0 && endpoint.Spec.Tls is null)
@@ -42,7 +43,7 @@ internal static class HealthCheck
                 return null;
             }
 
-            using var service = await endpoint.Connector.ConnectAsync(settings.Timeout, either.Token);
+            using var service = await endpoint.Connector.ConnectAsync(settings.Timeout, either.Token, trace: trace);
             using var abort = either.Token.UnsafeRegister(static s => ((ServiceConnection)s!).Abort(), service);
             if (settings.Path.Length > 0)
                 return await GetAsync(service, endpoint.Spec, settings.Path) is { } failure ? new(failure) : null;
@@ -54,8 +55,11 @@ internal static class HealthCheck
             cancellationToken.ThrowIfCancellationRequested();
             var isResolverSilent = e is SocketException { SocketErrorCode: SocketError.TryAgain };
             var isLate = e is TimeoutException || (timeout.IsCancellationRequested && !isResolverSilent);
+            var silence = $"no answer within {settings.Timeout.TotalSeconds:0.#} s";
+            if (isLate && trace is { IsUnderWay: true })
+                return new(silence + trace.ToWhat + (trace.Advice is { } advice ? $". {advice}" : ""), TlsFault.Silence);
             if (isLate)
-                return new($"no answer within {settings.Timeout.TotalSeconds:0.#} s");
+                return new(silence);
             return endpoint.Spec.Tls is { } tls && TlsAdvice.Service.FindClientRefusal(e, tls) is { } refusal
                 ? new(refusal, TlsFault.ClientCertificate)
                 : new(Cause.Of(e), (e as TlsException)?.Fault);

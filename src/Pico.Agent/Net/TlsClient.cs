@@ -27,19 +27,22 @@ internal static class TlsClient
     /// <remarks>It calls <paramref name="onTrusted"/> with the server's chain, unless the settings trust anybody.</remarks>
     public static async Task<SslStream> AuthenticateAsync(
         Stream inner, string host, TlsSettings settings, TlsAdvice advice, CancellationToken cancellationToken, bool isHttp2 = false,
-        Action<X509Chain>? onTrusted = null)
+        Action<X509Chain>? onTrusted = null, HandshakeTrace? trace = null)
     {
-        var below = new HandshakeStream(inner);
+        var below = new HandshakeStream(inner) { OnWrite = trace is null ? null : trace.RecordWrite };
         var tls = new SslStream(below, leaveInnerStreamOpen: false);
         try
         {
             await below.RunAsync(() =>
             {
+                if (OpenSslConfiguration.OfProcess?.Error is { } error)
+                    throw new TlsException(TlsFault.Configuration, error);
                 var options = Options(host, settings, onTrusted);
                 if (isHttp2)
                     options.ApplicationProtocols = [SslApplicationProtocol.Http2];
                 return tls.AuthenticateAsClientAsync(options, cancellationToken);
             });
+            trace?.RecordSuccess();
             return !isHttp2 || tls.NegotiatedApplicationProtocol == SslApplicationProtocol.Http2
                 ? tls
                 : throw new TlsException(TlsFault.Handshake, TlsAdvice.NoHttp2);

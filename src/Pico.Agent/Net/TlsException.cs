@@ -20,6 +20,12 @@ internal enum TlsFault
 
     /// <summary>The peer does not speak TLS.</summary>
     NoTls,
+
+    /// <summary>The peer takes the connection, and the handshake gets no answer.</summary>
+    Silence,
+
+    /// <summary>The machine's <c>openssl.cnf</c> cannot be used.</summary>
+    Configuration,
 }
 
 /// <summary>TLS with a peer has failed. The message has the cause, and the setting that helps.</summary>

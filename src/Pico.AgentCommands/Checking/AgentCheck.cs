@@ -5,6 +5,7 @@ using Pico.Agent.Endpoints;
 using Pico.Agent.Health;
 using Pico.Agent.Net;
 using Pico.AgentCommands.Endpoints;
+using Pico.Options.Net;
 using Pico.Tunnel.Lines;
 
 namespace Pico.AgentCommands.Checking;
@@ -24,6 +25,9 @@ internal static class AgentCheck
         Endpoint[] endpoints = [.. table.Endpoints.Values];
 
         var report = new CheckReport(output);
+        var needsTls = AgentVerb.NeedsTls(options) || endpoints.Any(endpoint => endpoint.Spec.Tls is not null);
+        if (needsTls && !CheckOpenSsl(report))
+            return report;
         foreach (var server in options.Servers)
         {
             using var check = new ServerCheck(options, server, report, time, cancellationToken);
@@ -36,6 +40,17 @@ internal static class AgentCheck
         if (options.CongestionControl == CongestionControl.Default && await LacksBbrAsync(cancellationToken))
             report.Note(CheckStep.Kernel, "BBR is not available, so a line that loses packets is slower. install loads it, as does: modprobe tcp_bbr");
         return report;
+    }
+
+    /// <summary>False if the agent would not start.</summary>
+    private static bool CheckOpenSsl(CheckReport report)
+    {
+        var openSsl = OpenSslConfiguration.OfProcess;
+        if (openSsl?.Warning is { } warning)
+            report.Note(CheckStep.Tls, warning);
+        if (openSsl?.Fault is { } fault)
+            report.Fail(CheckStep.Tls, fault, Remedies.OfOpenSsl);
+        return openSsl?.Fault is null;
     }
 
     private static async Task CheckServicesAsync(

@@ -20,6 +20,9 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
     /// <summary>The remedy for an endpoint that the server refuses.</summary>
     public const string OfPermission = "Correct the endpoint in the file, or ask the server's operator to permit it.";
 
+    /// <summary>The remedy for an <c>openssl.cnf</c> that cannot be used.</summary>
+    public const string OfOpenSsl = $"Correct that file, or {OpenSslConfiguration.WayOut}.";
+
     private const string ProxyHint = "If this network needs a proxy, add to the file: http-proxy: http://HOST:PORT";
     private const string OfFile = "Correct that file, or its path in the agent's file.";
     private const string OfClientCertificate =
@@ -40,6 +43,7 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
     {
         null => "Start the service, let this machine reach it, or correct the endpoint's address.",
         TlsFault.File => OfFile,
+        TlsFault.Silence => "The port takes connections. Check that the service speaks TLS there, and let TLS to it pass the firewall unchanged.",
         TlsFault.ClientCertificate => "Give the endpoint a certificate that the service accepts, as client-certificate and client-key.",
         _ => "The service runs. Correct the endpoint's settings or the service's TLS, as the line above says.",
     };
@@ -58,6 +62,7 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
     public string Of(string step, Exception failure) => failure switch
     {
         TlsException { Fault: TlsFault.File } => OfFile,
+        TlsException { Fault: TlsFault.Configuration } => OfOpenSsl,
         TlsException { Refusal: { Fault: CertificateFault.Expired, Certificate: { } certificate } } => OfDates(certificate),
         TlsException when step == CheckStep.Proxy => "Correct http-proxy or http-proxy-ca-file in the file, or ask the proxy's operator.",
         TlsException { Refusal: { Certificate: { } certificate } refusal } => OfCertificate(refusal.Fault, certificate),

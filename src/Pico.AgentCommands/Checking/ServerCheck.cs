@@ -27,6 +27,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
 
     private readonly ServerConnector _connector = new(options.ServerTls, options.HttpProxy, options.ServerConnectTimeout, time);
     private readonly CancellationTokenSource _deadline = new(Timeout.InfiniteTimeSpan, time);
+    private readonly HandshakeTrace _handshake = new();
     private string _step = CheckStep.Proxy;
     private HttpProxy? _proxy;
     private Stream? _stream;
@@ -42,8 +43,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         await using var stopping = stop.UnsafeRegister(_ => _deadline.Cancel(), null);
         try
         {
-            await ConnectAsync();
-            await SecureAsync();
+            await SecureAsync(await ConnectAsync());
             await using var tunnel = await OpenTunnelAsync();
             await PacketProbe.StartAsync(tunnel, ProbeKilobytes * 1024, Begin(CheckStep.Packets));
             report.Pass(_step, $"{ProbeKilobytes} KB have passed each way");
@@ -70,7 +70,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         return _deadline.Token;
     }
 
-    private async Task ConnectAsync()
+    private async Task<Socket> ConnectAsync()
     {
         _proxy = _connector.ProxyTo(server);
         var first = _proxy?.Address ?? server;
@@ -89,9 +89,10 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         if (_proxy is not null)
             await ProxyConnect.ConnectAsync(_stream, _proxy, server, cancellationToken);
         report.Pass(_step, _proxy is null ? "none is used" : $"{_proxy} connects to {server.Host}:{server.Port}");
+        return socket;
     }
 
-    private async Task SecureAsync()
+    private async Task SecureAsync(Socket socket)
     {
         if (server.Scheme != "wss")
         {
@@ -100,9 +101,16 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         }
 
         string? unsent = null;
-        var tls = await TlsClient.AuthenticateAsync(
+        var securing = TlsClient.AuthenticateAsync(
             _stream!, server.IdnHost, options.ServerTls, TlsAdvice.Server, Begin(CheckStep.Tls),
-            onTrusted: chain => unsent = FindUnsentIssuer(chain, options.ServerTls));
+            onTrusted: chain => unsent = FindUnsentIssuer(chain, options.ServerTls), trace: _handshake);
+        if (await HandshakeWatch.LosesLargePacketsAsync(securing, socket, _handshake, time))
+        {
+            _step = CheckStep.Packets;
+            await _deadline.CancelAsync();
+        }
+
+        var tls = await securing;
         _stream = tls;
         if (options.ServerTls.Insecure)
             report.Note(_step, $"not verified, because of server-tls.insecure; the certificate is issued by {tls.RemoteCertificate?.Issuer}");
@@ -152,7 +160,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
     private void Report(Exception failure)
     {
         var timeout = _step == CheckStep.Tls ? TlsTimeout : StepTimeout;
-        var text = failure is OperationCanceledException ? $"no answer within {timeout.TotalSeconds:0.#} s" : Cause.Of(failure);
+        var text = failure is OperationCanceledException ? $"no answer within {timeout.TotalSeconds:0.#} s{_handshake.ToWhat}" : Cause.Of(failure);
         var cause = DialRefusalException.Of(failure);
         if (failure is TunnelException { IsRejection: true })
         {
@@ -163,9 +171,12 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         }
 
         if (_step == CheckStep.Packets && failure is OperationCanceledException)
-            text = $"small messages pass, but {ProbeKilobytes} KB got {text}";
+            text = "small messages pass, but " + (_handshake.IsUnderWay ? "the TLS handshake loses its large ones" : $"{ProbeKilobytes} KB got {text}");
         var remedies = new Remedies(server, options.ServerTls, _proxy, time.GetUtcNow(), OperatingSystem.IsWindows());
-        report.Fail(cause == DialCause.ClientCertificate ? CheckStep.Tls : _step, text, remedies.Of(_step, failure));
+        var remedy = remedies.Of(_step, failure);
+        if (failure is not AuthenticationException && _handshake.Advice is { } advice)
+            remedy = $"{advice}. If that does not help: {remedy}";
+        report.Fail(cause == DialCause.ClientCertificate ? CheckStep.Tls : _step, text, remedy);
     }
 
     /// <summary>The issuer of the server's certificate, if that is an intermediate authority which neither the server nor a CA file has given.</summary>

@@ -36,6 +36,8 @@ internal static class ControllerVerb
     private static async Task<int> RunAsync(ControllerSettings settings, VerbContext context)
     {
         using var loggers = Logging.Start(settings.Log, context);
+        if (TlsStart.FindError(loggers) is { } error)
+            return context.Fail(error, ExitCode.Usage);
         PicoController controller;
         try
         {

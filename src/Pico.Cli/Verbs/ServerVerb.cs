@@ -56,11 +56,19 @@ internal static class ServerVerb
         .Where(v => ((string)v.Key).StartsWith(TracingOptions.Prefix, StringComparison.Ordinal))
         .ToDictionary(v => (string)v.Key, v => (string?)v.Value ?? "");
 
+    private static bool NeedsTls(ServerOptions options)
+    {
+        var hasLinks = options.Cluster.Join.Count > 0 || options.Cluster.Key.Length > 0 || options.Cluster.KeyFiles.Count > 0;
+        return hasLinks || new[] { options.Proxy.Tls, options.Upstream.Tls, options.Admin.Tls }.Any(static tls => tls.CertificateFile.Length > 0);
+    }
+
     private static async Task<int> RunAsync(ServerSettings settings, VerbContext context)
     {
         var warming = WarmUp.ServerAsync();
         var levels = new LogLevels(settings.Log.Level, TimeProvider.System);
         using var loggers = Logging.Start(settings.Log, levels, context);
+        if (NeedsTls(settings.Server) && TlsStart.FindError(loggers) is { } error)
+            return context.Fail(error, ExitCode.Usage);
         settings.Server.Admin.LogLevels = new ServerLogLevels(levels);
         settings.Server.Proxy.ReadPortsFile = YamlMapping.ToJson;
         settings.Server.Upstream.Auth.ReadDocuments = YamlDocuments.Read;

@@ -11,6 +11,9 @@ public sealed class HandshakeStream(Stream connection) : AsyncStream
 {
     private bool _isShaking;
 
+    /// <summary>Is told the size of each write of the handshake.</summary>
+    public Action<int>? OnWrite { get; init; }
+
     /// <summary>Runs <paramref name="handshake"/>, which is that of the TLS above this stream.</summary>
     public async Task RunAsync(Func<Task> handshake)
     {
@@ -26,8 +29,13 @@ public sealed class HandshakeStream(Stream connection) : AsyncStream
         _isShaking ? EndOnPoolAsync(connection.ReadAsync(buffer, cancellationToken)) : connection.ReadAsync(buffer, cancellationToken);
 
     /// <inheritdoc/>
-    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-        _isShaking ? new(EndOnPoolAsync(connection.WriteAsync(buffer, cancellationToken).AsTask())) : connection.WriteAsync(buffer, cancellationToken);
+    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        if (!_isShaking)
+            return connection.WriteAsync(buffer, cancellationToken);
+        OnWrite?.Invoke(buffer.Length);
+        return new(EndOnPoolAsync(connection.WriteAsync(buffer, cancellationToken).AsTask()));
+    }
 
     /// <inheritdoc/>
     public override Task FlushAsync(CancellationToken cancellationToken) =>

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net.Sockets;
 using Pico.Tunnel.Lines;
+using Pico.Tunnel.Relaying;
 
 namespace Pico.Tunnel.Transports;
 
@@ -126,6 +127,23 @@ public static class TcpState
         return TryReadCounters(socket, info)
             ? BinaryPrimitives.ReadInt64LittleEndian(info[AcknowledgedAt..]) + BinaryPrimitives.ReadInt64LittleEndian(info[ReceivedAt..])
             : null;
+    }
+
+    /// <summary>True if bytes are unacknowledged on a connection that has had to repeat some. Null if the kernel does not tell.</summary>
+    public static bool? IsRetransmitting(Socket socket) => ReadDelivery(socket) is { } delivery ? delivery is { IsPending: true, Retransmissions: > 0 } : null;
+
+    /// <summary>True if the kernel holds bytes that cannot be read, because earlier ones are missing. False if it does not tell.</summary>
+    public static bool HasGap(Socket socket)
+    {
+        ArgumentNullException.ThrowIfNull(socket);
+        try
+        {
+            return KernelBuffer.MeasureReceived(socket) > 0 && socket.Available == 0;
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            return false;
+        }
     }
 
     /// <summary>Null if the kernel does not tell.</summary>
