@@ -39,7 +39,7 @@ public static class ForwardVerb
                 ("For anyone who can reach this machine, through TLS with a token",
                     $"{program} forward 0.0.0.0:6379=cache --server wss://pico.example.com --token-file /run/secrets/pico"),
             ],
-            Docs = "docs/expose.md, docs/configuration.md",
+            Docs = "docs/expose.md, docs/workers.md, docs/configuration.md",
         },
         () => ForwardSettings.Definitions,
         RunAsync)

@@ -21,6 +21,7 @@ public sealed class DocumentedCommandsTests
         ["docs/remote-services.md"] = "needs a cluster: RemoteServiceTests of Pico.ClusterTests",
         ["docs/sign-up.md"] = "needs a cluster: SignUpTests of Pico.ClusterTests",
         ["docs/door.md"] = "needs a customer's network: DoorGuideTests",
+        ["docs/workers.md"] = "needs a database with TLS: WorkersGuideTests",
         ["docs/rolls.md"] = "needs an old server behind a balancer",
         ["docs/install.md"] = "needs the files of a release",
         ["docs/customers.md"] = "installs a service: ServiceTests run its commands in a root of their own",

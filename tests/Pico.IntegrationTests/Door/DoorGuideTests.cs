@@ -21,7 +21,6 @@ public sealed class DoorGuideTests
         await network.AddNodeAsync("secure", "127.0.0.2:443", release: null, "--proxy.tls.certificate-file", tls.Certificate, "--proxy.tls.key-file", tls.Key);
         var (acme, agent) = await network.AddCustomerAsync("acme");
         await StartSshAsync(network, acme);
-        await StartPostgresAsync(acme);
 
         Assert.Equal("acme", await network.OutputAsync(Guide.Script("Give a job a token")));
         var token = await network.OutputAsync(Guide.Script("End sessions at expiry") + "echo $TOKEN");
@@ -32,19 +31,15 @@ public sealed class DoorGuideTests
         Assert.Equal("acme", await network.OutputAsync($"{Tool.Python.Require()} wiki.py", token));
         network.Vendor.Folder.Write("Wiki.java", Guide.Blocks("Java", "java")[0]);
         Assert.Equal("acme", await network.OutputAsync(TrustWikiInJava(network) + Guide.Script("Java"), token));
-        var postgres = Guide.Blocks("PostgreSQL");
-        var forward = postgres[0].Replace("pico-agent", $"exec {string.Join(' ', PicoProgram.Pico)}", StringComparison.Ordinal);
-        await network.Vendor.StartAsync("Forwarding ", "env", $"TOKEN={token}", Tool.Bash.Require(), "-c", forward);
-        Assert.Equal("postgres", await network.OutputAsync(postgres[1]));
 
-        await network.Door.WaitForLogAsync("\"destination\":\"db.corp:5432\"");
+        await network.Door.WaitForLogAsync("\"destination\":\"build.corp:22\"");
         var logged = Lines(network.Door)[0];
         foreach (var shown in JsonElement.Parse(Guide.Blocks("See who came", "json")[0]).EnumerateObject())
             Assert.Equal(shown.Name == "client" ? "127.0.0.1" : shown.Value.GetString(), logged.GetProperty(shown.Name).GetString());
         Assert.All(Lines(network.Door), line => Assert.Equal("hub", line.GetProperty("relayNode").GetString()));
 
         // Only the node with TLS lacks proxy.send-subject.
-        await agent.WaitForLogAsync("\"destination\":\"db.corp:5432\"");
+        await agent.WaitForLogAsync("\"destination\":\"build.corp:22\"");
         var subjects = Lines(agent).Select(line => line.TryGetProperty("subject", out var subject) ? subject.GetString()! : "");
         Assert.Equal(["job-42", ""], subjects.Where(subject => subject != "ann@example.com"));
         Assert.Contains("ann@example.com", subjects);
@@ -76,7 +71,7 @@ public sealed class DoorGuideTests
 
     private static async Task RequireClientsAsync()
     {
-        foreach (var tool in new[] { Java, Ncat, Tool.Psql, Tool.Ssh, Tool.Sshd })
+        foreach (var tool in new[] { Java, Ncat, Tool.Ssh, Tool.Sshd })
             tool.Require();
         if ((await Command.RunAsync(Tool.Python, "-c", "import requests")).ExitCode != 0)
             throw Tool.Missing("The module requests", "python3-requests");
@@ -111,26 +106,5 @@ public sealed class DoorGuideTests
             """);
         Directory.CreateDirectory("/run/sshd"); // root's sshd needs it, and leaves it to systemd to make
         await customer.StartAsync("Server listening", Tool.Sshd.Require(), "-D", "-e", "-f", configuration);
-    }
-
-    // PostgreSQL refuses to run as root. With these settings, a killed server leaves no shared memory behind.
-    private static async Task StartPostgresAsync(Site customer)
-    {
-        if (!Directory.Exists("/usr/lib/postgresql"))
-            throw Tool.Missing("PostgreSQL", "postgresql");
-        var programs = Directory.GetDirectories("/usr/lib/postgresql").Order(StringComparer.Ordinal).Last() + "/bin";
-        var asPostgres = $"{Tool.SetPriv.Require()} --reuid postgres --regid postgres --init-groups";
-        (await customer.RunAsync($"""
-            set -e
-            chmod o+x . && install -d -o postgres -m 700 data
-            {asPostgres} {programs}/initdb -D data -U postgres -A trust --no-sync -E UTF8 --locale=C
-            echo 'host all all 10.2.0.0/24 trust' >> data/pg_hba.conf
-            """)).Succeeded();
-        await customer.StartAsync(
-            "ready to accept connections",
-            [
-                "unshare", "--ipc", .. asPostgres.Split(' '), $"{programs}/postgres", "-D", "data", "-c", "listen_addresses=10.2.0.5",
-                "-c", "unix_socket_directories=", "-c", "fsync=off", "-c", "shared_buffers=16MB", "-c", "dynamic_shared_memory_type=mmap",
-            ]);
     }
 }

@@ -3,13 +3,13 @@ using Pico.Tests;
 
 namespace Pico.IntegrationTests.Door;
 
-/// <summary>The code blocks of the door's page, as a reader would copy them.</summary>
+/// <summary>The code blocks of the door's page, or of another, as a reader would copy them.</summary>
 internal static partial class Guide
 {
     /// <summary>The blocks in <paramref name="language"/> between <paramref name="heading"/> and the next heading. There is at least one.</summary>
-    public static string[] Blocks(string heading, string language = "sh")
+    public static string[] Blocks(string heading, string language = "sh", string page = "door.md")
     {
-        var text = File.ReadAllText(Path.Combine(Repository.Root, "docs", "door.md"));
+        var text = File.ReadAllText(Path.Combine(Repository.Root, "docs", page));
         var section = Assert.Single(Heading().Split(text), section => section.StartsWith(heading + "\n", StringComparison.Ordinal));
         string[] blocks = [.. Block().Matches(section).Where(block => block.Groups["language"].Value == language).Select(block => block.Groups["text"].Value)];
         Assert.NotEmpty(blocks);

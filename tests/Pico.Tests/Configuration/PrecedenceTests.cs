@@ -118,6 +118,7 @@ public sealed class PrecedenceTests
             ["PICO_MEDIA_PORT_9000_SCTP"] = "sctp://10.0.0.1:9000",
             ["PICO_ENV_PATH"] = "/usr/bin",
             ["PICO_TEST_SEED"] = "1",
+            ["PICO_FORWARD_URL"] = "http://127.0.0.1:8004/ports/0123456789abcdef",
             ["PICOLO"] = "1",
         });
 

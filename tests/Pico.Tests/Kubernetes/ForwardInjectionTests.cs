@@ -67,6 +67,52 @@ public sealed class ForwardInjectionTests
         Assert.Equal(InjectionResult.NotAsked, Injector().Inject(JsonNode.Parse(KubernetesJson.Serialize(pod))!.AsObject(), "shop", new(1, 34)));
     }
 
+    [Theory]
+    [InlineData(34)]
+    [InlineData(25)]
+    public void Pod_WithAPortForAll_GivesItsOwnContainersTheUrl_AndOnlyTheSidecarTheFile_AndOnlyOnce(int minor)
+    {
+        const string Spec = "initContainers: [{name: migrate}], containers: [{name: app, env: [{name: ACME, value: $(PICO_FORWARD_URL)/acme-db}]}, "
+            + "{name: own, env: [{name: PICO_FORWARD_URL, value: elsewhere}]}]";
+
+        var (pod, result) = Inject("pico.dev/forward: '5432=acme-db,15432=*', pico.dev/endpoints: web/8080", Spec, minor);
+
+        Assert.Empty(result.Problems);
+        var containers = PodResources.Containers(pod.Spec).ToDictionary(c => c.Name);
+        var (sidecar, agent) = (containers["pico-forward"], containers["pico-agent"]);
+        var url = $"http://127.0.0.1:8005/ports/{Variable(sidecar, "PICO_PORTS_KEY")}";
+        Assert.Equal(["forward", "5432=acme-db", "15432=*"], sidecar.Args);
+        Assert.Equal([url, "$(PICO_FORWARD_URL)/acme-db"], containers["app"].Env.Select(e => e.Value));
+        Assert.Equal((url, "elsewhere"), (Variable(containers["migrate"], "PICO_FORWARD_URL"), Variable(containers["own"], "PICO_FORWARD_URL")));
+        Assert.DoesNotContain(agent.Env, e => e.Value?.Contains(Variable(sidecar, "PICO_PORTS_KEY"), StringComparison.Ordinal) == true);
+        var volume = Assert.Single(pod.Spec.Volumes, v => v.EmptyDir is { Medium: "Memory" });
+        var mount = Assert.Single(containers.Values.SelectMany(c => c.VolumeMounts ?? []), m => m.Name == volume.Name);
+        Assert.Equal(($"{mount.MountPath}/ports", null), (Variable(sidecar, "PICO_PORTS_FILE"), mount.ReadOnlyProperty));
+        Assert.Contains(mount, sidecar.VolumeMounts);
+        Assert.Equal(InjectionResult.NotAsked, Injector().Inject(JsonNode.Parse(KubernetesJson.Serialize(pod))!.AsObject(), "shop", new(1, minor)));
+    }
+
+    [Fact]
+    public void Pod_WithOnlyFixedPorts_GetsNoUrl_AndMayHaveAnyVolumeOfItsOwn()
+    {
+        var (pod, result) = Inject(Forwards, "volumes: [{name: pico-forward-ports}], " + App);
+
+        Assert.Empty(result.Problems);
+        Assert.Null(pod.Spec.Containers[0].Env);
+    }
+
+    [Theory]
+    [InlineData("15432=*,15433=*", "", "15432=*", "'15433=*' is not allowed: one port with * leads to all targets, so give * only once")]
+    [InlineData("9090=*,15432=*", "", "15432=*", "'9090=*' is not allowed: the pod uses the port 9090 itself")]
+    [InlineData("15432=*,5432=acme-db", "volumes: [{name: pico-forward-ports}], ", "5432=acme-db", "so rename the volume")]
+    public void WrongPortForAll_IsToldInThePod_AndTheOtherWorks(string ports, string spec, string granted, string advice)
+    {
+        var (pod, _) = Inject($"pico.dev/forward: '{ports}'", spec + "containers: [{name: app, ports: [{containerPort: 9090}]}]");
+
+        Assert.Equal(["forward", granted], pod.Spec.InitContainers[0].Args);
+        Assert.Contains(advice, pod.GetAnnotation("pico.dev/problems"), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Sidecar_BesideAnAgentThatWasMoved_AvoidsTheUsualPortToo()
     {
@@ -207,7 +253,7 @@ public sealed class ForwardInjectionTests
 
     private static string Variable(V1Container container, string name) => container.Env.Single(e => e.Name == name).Value;
 
-    private PodInjector Injector() => new(_template, new InjectionPolicy([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef");
+    private PodInjector Injector() => new(_template, new InjectionPolicy([]), ControllerVerb.AgentOptions, static () => $"{Guid.NewGuid():N}");
 
     private (V1Pod Pod, InjectionResult Result) Inject(
         string annotations, string spec, int minor = 34, NamespaceFacts? facts = null, string owner = "ReplicaSet")
