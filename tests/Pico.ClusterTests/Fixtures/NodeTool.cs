@@ -26,8 +26,11 @@ internal sealed class NodeTool
     public Task RestoreAsync(string node) => RunAsync("restore", node);
 
     /// <summary>The first container of <paramref name="pod"/> gets SIGKILL, by <c>crash NAME CONTAINER-ID</c>.</summary>
-    public Task CrashAsync(JsonNode pod) =>
-        RunAsync("crash", $"{pod["spec"]!["nodeName"]}", $"{pod["status"]!["containerStatuses"]![0]!["containerID"]}".Split("://")[1]);
+    public Task CrashAsync(JsonNode pod) => CrashContainerAsync(pod, pod["status"]!["containerStatuses"]![0]!);
+
+    /// <summary>The same for the container that has <paramref name="status"/>.</summary>
+    public Task CrashContainerAsync(JsonNode pod, JsonNode status) =>
+        RunAsync("crash", $"{pod["spec"]!["nodeName"]}", $"{status["containerID"]}".Split("://")[1]);
 
     private async Task RunAsync(params string[] arguments) => (await Command.RunAsync(_program, arguments)).Succeeded();
 }

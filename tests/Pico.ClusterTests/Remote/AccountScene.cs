@@ -18,12 +18,14 @@ internal sealed class AccountScene(PicoRelease pico) : IAsyncDisposable
     /// <summary>A script that keeps a pod running.</summary>
     public const string Stay = "exec node -e 'setInterval(() => {}, 1e9)'";
 
-    private const string Guide = "docs/remote-services.md";
-
-    private const string Restricted = "securityContext: {runAsNonRoot: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, "
+    /// <summary>What a container needs to meet the namespace's standard.</summary>
+    public const string Restricted = "securityContext: {runAsNonRoot: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, "
         + "seccompProfile: {type: RuntimeDefault}}";
 
-    private const string Resources = "resources: {requests: {cpu: 100m, memory: 32Mi}, limits: {memory: 256Mi}}";
+    /// <summary>What a container needs under the namespace's quota.</summary>
+    public const string Resources = "resources: {requests: {cpu: 100m, memory: 32Mi}, limits: {memory: 256Mi}}";
+
+    private const string Guide = "docs/remote-services.md";
 
     private readonly TempFolder _folder = new();
     private readonly List<BackgroundProcess> _agents = [];
@@ -62,19 +64,29 @@ internal sealed class AccountScene(PicoRelease pico) : IAsyncDisposable
     }
 
     /// <summary>Invites a customer with the guide's command, and with a web application too. Starts its agent, and waits until it is ready.</summary>
-    public async Task ConnectAsync(string name)
+    public async Task ConnectAsync(string name, string? account = null)
+    {
+        await InviteAsync(name, account);
+        StartAgent(name);
+        await UntilReadyAsync(name);
+    }
+
+    /// <summary>Only invites it. Its record lists <paramref name="account"/>, or else one that is named after it.</summary>
+    public async Task InviteAsync(string name, string? account = null)
     {
         var command = DocumentedCommand.Of(Guide).First(shown => shown.Text.Contains(" --client ", StringComparison.Ordinal)).Text
             .Replace("acme", name, StringComparison.Ordinal)
             .Replace("localhost:5432", $"localhost:{Customer.DatabasePort} web/localhost:{Customer.WebPort}", StringComparison.Ordinal)
-            .Replace("jobs/", $"{Jobs.Name}/", StringComparison.Ordinal)
+            .Replace($"jobs/{name}-sync", $"{Jobs.Name}/{account ?? $"{name}-sync"}", StringComparison.Ordinal)
             .Replace("wss://agents.example.com", _upstream, StringComparison.Ordinal)
             .Replace(" --ca-file ca.pem", "", StringComparison.Ordinal)
             .Replace("| kubectl", $"| tee {name}-record.yaml | kubectl", StringComparison.Ordinal);
         await ShellAsync(command);
-        _agents.Add(BackgroundProcess.Start(Tool.Bash.Require(), ["-c", $"cd {_folder.Path} && exec pico-agent agent --config {name}.yaml"], _environment));
-        await UntilReadyAsync(name);
     }
+
+    /// <summary>Starts the agent of a customer who is invited.</summary>
+    public void StartAgent(string name) =>
+        _agents.Add(BackgroundProcess.Start(Tool.Bash.Require(), ["-c", $"cd {_folder.Path} && exec pico-agent agent --config {name}.yaml"], _environment));
 
     /// <summary>Applies a customer's record as it was at its invitation.</summary>
     public async Task ApplyRecordAsync(string name)
@@ -142,10 +154,10 @@ internal sealed class AccountScene(PicoRelease pico) : IAsyncDisposable
     public BackgroundProcess Start(string pod, string script) => Kubectl.Start(Exec(pod, script));
 
     /// <summary>Opens a transaction at acme's database. The process prints "ended" when the connection is lost.</summary>
-    public async Task<BackgroundProcess> BeginTransactionAsync(string pod)
+    public async Task<BackgroundProcess> BeginTransactionAsync(string pod, string address = "localhost")
     {
         var name = Guid.NewGuid().ToString("N");
-        var script = $"psql 'postgres://postgres@localhost?application_name={name}' -c begin -c 'select pg_sleep(1800)'; echo ended";
+        var script = $"psql \"postgres://postgres@{address}?application_name={name}\" -c begin -c 'select pg_sleep(1800)'; echo ended";
         var session = Start(pod, script);
         var count = $"select count(*) from pg_stat_activity where application_name = '{name}' and query like '%pg_sleep%'";
         await session.WaitUntilAsync("the transaction is open", async _ => await Customer.QueryAsync(count) == "1", Patience);
