@@ -63,6 +63,15 @@ internal sealed class AddressFile(string path, int port)
     /// <summary>Writes all of it anew.</summary>
     public void Write(AddressTable table) => Replace(table, table.Counter.Used, lastLine: "");
 
+    /// <summary>Copies it as it is, and gives the copy's path.</summary>
+    public string KeepCopy()
+    {
+        var copy = path + ".damaged";
+        File.Delete(copy);
+        File.Copy(path, copy);
+        return copy;
+    }
+
     private bool TryAppend(string line)
     {
         var (expected, bytes) = (_length, Encoding.UTF8.GetBytes(line));

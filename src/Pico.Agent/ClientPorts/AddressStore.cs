@@ -9,6 +9,9 @@ internal sealed partial class AddressStore
 {
     private const string Remedy = "Give ports-file a file in a folder that this user may write, on a volume with room";
 
+    /// <summary>The file may be an older copy. So each start goes on a random way further, and most likely not where an earlier one has.</summary>
+    private const int LongestJump = 4096;
+
     private readonly AddressFile? _file;
     private readonly RepeatedMessage _unwritable;
     private readonly ILogger _logger;
@@ -36,6 +39,9 @@ internal sealed partial class AddressStore
                 throw new AgentConfigurationException([$"The ports file {file!.Path} cannot be used: {Cause.Of(e)}. {Remedy}."]);
             WarnOfUnwritable(e);
         }
+
+        // It reaches the file with the next new target, so a forwarder that only restarts spends nothing.
+        Table.Skip(Random.Shared.Next(LongestJump));
     }
 
     /// <summary>The table. Targets are added and removed through this store.</summary>
@@ -83,8 +89,12 @@ internal sealed partial class AddressStore
             { Counter: null } => "its beginning is lost",
             _ => null,
         };
-        if (damage is not null)
-            LogDamaged(_file!.Path, damage, stored.Addresses.Count);
+        if (damage is null)
+            return;
+        LogDamaged(_file!.Path, damage, stored.Addresses.Count);
+        // It may be another program's file, named by mistake.
+        if (stored.DamagedLines.Count > 0 && _file.KeepCopy() is var copy)
+            LogCopied(copy);
     }
 
     private void WarnOfUnwritable(Exception failure)
@@ -96,6 +106,9 @@ internal sealed partial class AddressStore
     [LoggerMessage(3651, LogLevel.Warning,
         "The ports file {File} is not whole: {Damage}. {Count} targets keep their addresses. Workers must POST the others again, and get new addresses.")]
     private partial void LogDamaged(string file, string damage, int count);
+
+    [LoggerMessage(3656, LogLevel.Information, "What the ports file held is kept in {File}")]
+    private partial void LogCopied(string file);
 
     [LoggerMessage(3652, LogLevel.Warning, "No new target gets an address while the ports file {File} cannot be written: {Reason}. {Remedy}.")]
     private partial void LogUnwritable(string file, string reason, string remedy);

@@ -49,8 +49,8 @@ internal sealed class AddressTable
         return null;
     }
 
-    /// <summary>Spends the next address.</summary>
-    public void Skip() => Counter = Counter with { Used = Counter.Used + 1 };
+    /// <summary>Spends the next <paramref name="count"/> values of the counter.</summary>
+    public void Skip(int count = 1) => Counter = Counter with { Used = Math.Min(Counter.Used + count, AddressPermutation.Size) };
 
     /// <summary>Gives <paramref name="target"/> the <paramref name="address"/> that <see cref="FindNext"/> has found.</summary>
     public void Add(string target, IPAddress address)

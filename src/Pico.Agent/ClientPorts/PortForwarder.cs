@@ -211,8 +211,10 @@ public sealed partial class PortForwarder : IAsyncDisposable
             using var place = _memory.TryTake(hasTls: false) ?? throw new IOException($"this process is near its limit of {_memory.Limit}");
             if (await OpenAsync(port, socket, stop) is not { } stream)
             {
+                const string Left = "the client left while it waited for its service";
+                port.Outcome?.RecordFailure(Left);
                 client.Abort();
-                LogBroken("the client left while it waited for its service");
+                LogBroken(Left);
                 return;
             }
 
@@ -220,7 +222,13 @@ public sealed partial class PortForwarder : IAsyncDisposable
             if (port.Failure.Clear())
                 LogRecovered(port.Target);
             if (await _pump.RunAsync(stream, client) is { } broken && Cause.Of(broken) is var cause)
+            {
                 LogBroken(cause);
+                // The forwarder's own reset of a stalled transfer. A client's reset is a SocketException.
+                if (broken is IOException and not StreamException)
+                    port.Outcome?.RecordFailure(cause);
+            }
+
             // A service such as PostgreSQL resets after its client's farewell.
             var wasOver = (client.HasEnded && stream.Error == StreamError.ServiceReset) || stream is Session { HasEndedInOrder: true };
             if (!wasOver && !stop.IsCancellationRequested && stream.PeerReason is { } reason)
