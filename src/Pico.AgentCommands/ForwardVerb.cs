@@ -56,6 +56,8 @@ public static class ForwardVerb
     {
         WarmUp.Agent(settings.Forwarder.ServerTls);
         using var loggers = Logging.Start(settings.Log, context);
+        if (TlsStart.IsNeededFor(settings.Forwarder.Server, settings.Forwarder.HttpProxy) && TlsStart.FindError(loggers) is { } error)
+            return context.Fail(error, ExitCode.Usage);
         PortForwarder forwarder;
         try
         {

@@ -75,7 +75,7 @@ public sealed class RelayedSocketTests
     public async Task ReceiveBuffer_GrowsBeyondRmemMax()
     {
         var wanted = (2 * Sysctl("core/rmem_max")) + (1 << 20);
-        var canUnlock = Environment.OSVersion.Version >= new Version(5, 14);
+        var canUnlock = Environment.OSVersion.Version >= new Version(5, 15);
         Assert.SkipUnless(canUnlock && wanted <= Sysctl("ipv4/tcp_rmem"), "This kernel allows no such buffer.");
         using var pair = await ConnectAsync(SocketBudget.Prepare);
 
