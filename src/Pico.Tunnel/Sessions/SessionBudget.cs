@@ -12,6 +12,7 @@ namespace Pico.Tunnel.Sessions;
 ///   3 in forward, one endpoint can get five eighths of the budget       so beside a customer who is away, a log has over half of its usual size
 ///   4 stalled logs that hold over seven eighths of either are dropped   but only for a transfer that waits, and the largest first
 /// </code>
+/// An agent leaves a sixteenth to its tunnels in any case, since nothing is dropped for their other streams.
 /// </summary>
 /// <param name="budget">What the logs of sessions and tunnels may hold together.</param>
 /// <param name="time">The clock.</param>
@@ -42,7 +43,8 @@ internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
         lock (_lock)
         {
             var ofEndpoint = _byEndpoint.GetValueOrDefault(endpoint);
-            var free = Math.Min(budget.Free, LimitOf(endpoint) - ofEndpoint); // 3
+            var most = endpoint == AnyEndpoint ? budget.Total / 16 * 15 : LimitOf(endpoint); // 3
+            var free = Math.Min(budget.Free, most - ofEndpoint);
             var share = Math.Min((budget.Total - ofEndpoint + held) / 2, (free + held) / 4 * 3); // 1, 2
             var allowed = Math.Max(share - held, Math.Min(earned, free));
             var unit = (held < SmallLog ? BlockPool.Small : BlockPool.Medium).MaxBufferSize;

@@ -160,6 +160,21 @@ public sealed class SessionShareTests(ITestOutputHelper output)
         Assert.False(stalled.WasDropped);
     }
 
+    [Fact]
+    public void StalledLogs_LeaveRoomForTheOtherStreamsOfATunnel()
+    {
+        var sender = new SimulatedSender(Budget);
+        for (var i = 0; i < 50; i++)
+            sender.Start(Far, rate: 0);
+        sender.Run(6000);
+
+        sender.HasBusyTunnel = true;
+        sender.Run(1000);
+
+        Assert.InRange(sender.HeldByTunnel, Budget / 24, Budget / 8);
+        Assert.DoesNotContain(sender.Transfers, static transfer => transfer.WasDropped);
+    }
+
     private static void AssertWritesOn(SimulatedSender sender, SimulatedTransfer slow)
     {
         for (var i = 0; i < 5; i++)

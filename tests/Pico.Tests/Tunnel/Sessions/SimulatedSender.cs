@@ -28,7 +28,7 @@ internal sealed class SimulatedSender
     public int Now { get; private set; }
 
     /// <summary>A tunnel with other traffic fills its log as far as it may.</summary>
-    public bool HasBusyTunnel { get; init; }
+    public bool HasBusyTunnel { get; set; }
 
     public long HeldBySessions => _memory.HeldBySessions;
 
