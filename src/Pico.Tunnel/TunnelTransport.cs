@@ -16,6 +16,9 @@ public abstract class TunnelTransport : IAsyncDisposable
     /// <summary>Where the frames of a batch begin in its block: behind room for the framing of two transports, one around the other.</summary>
     internal const int BatchStart = 2 * Headroom;
 
+    /// <summary>How many streams had more to send than fitted into the last batch.</summary>
+    internal int WaitingStreams { get; set; }
+
     /// <summary>The peer's address, for logs and status.</summary>
     public abstract string RemoteAddress { get; }
 

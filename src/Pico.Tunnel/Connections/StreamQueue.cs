@@ -11,10 +11,14 @@ internal struct StreamQueue
     /// <summary>True if no stream waits.</summary>
     public readonly bool IsEmpty => _first is null;
 
+    /// <summary>How many streams wait.</summary>
+    public int Count { get; private set; }
+
     /// <summary>Adds a stream that is in no queue.</summary>
     public void Enqueue(TunnelStream stream)
     {
         stream.IsQueued = true;
+        Count++;
         if (_last is null)
             _first = stream;
         else
@@ -26,6 +30,7 @@ internal struct StreamQueue
     public void Prepend(TunnelStream stream)
     {
         stream.IsQueued = true;
+        Count++;
         stream.NextQueued = _first;
         _first = stream;
         _last ??= stream;
@@ -42,6 +47,7 @@ internal struct StreamQueue
             _last = null;
         stream.NextQueued = null;
         stream.IsQueued = false;
+        Count--;
         return true;
     }
 }

@@ -239,6 +239,7 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
         batch = TakeBatch(ref served, out length);
         if (batch is not null)
         {
+            transport.WaitingStreams = _ahead.Count + _inTurn.Count;
             if (_state == SenderState.Lent || EventRound.IsOn)
                 _sentOnBorrowedThread = sent + length;
             if (_state == SenderState.Lent)

@@ -3,7 +3,7 @@ namespace Pico.Tunnel.Resuming;
 /// <summary>
 /// The memory that the tunnels and sessions of a process may keep for a resume. A tunnel may hold as much as the tunnels leave free, so at most half.
 /// The last quarter goes in shares of 1 MiB only, so that a few peers that acknowledge slowly leave the others enough for a usual line.
-/// Like a session (<see cref="Sessions.SessionBudget"/>), it gets at most three quarters of what all other logs leave, and takes nothing from them.
+/// It takes nothing from sessions. Of what is free, it gets as much as a session does (<see cref="Sessions.SessionBudget"/>) for each of its busy streams.
 /// Beyond the budget each tunnel may hold 64 KiB and one batch. Any thread.
 /// </summary>
 /// <param name="total">In bytes.</param>
@@ -31,14 +31,12 @@ public sealed class ReplayBudget(long total)
     internal long Free => total - Held - HeldBySessions;
 
     /// <summary>What one tunnel may hold at this moment.</summary>
-    internal long Share
+    /// <param name="waitingStreams">How many streams wait for it. Their sessions would else fill the budget with bytes that it has no room to send.</param>
+    internal long ShareOf(int waitingStreams)
     {
-        get
-        {
-            var left = total - Held;
-            var amongTunnels = Math.Max(left - (total / 4), Math.Min(left, UsualShare));
-            return Math.Clamp(Math.Min(amongTunnels, 3 * Free), LeastShare, GreatestShare);
-        }
+        var left = total - Held;
+        var amongTunnels = Math.Max(left - (total / 4), Math.Min(left, UsualShare));
+        return Math.Clamp(Math.Min(amongTunnels, 3 * Free * Math.Max(waitingStreams, 1)), LeastShare, GreatestShare);
     }
 
     /// <summary>A tunnel holds <paramref name="bytes"/> more, or fewer if that is negative.</summary>

@@ -32,13 +32,16 @@ internal sealed class ReplayLog(ReplayBudget budget)
     /// <summary>The memory of its blocks.</summary>
     public long Held { get; private set; }
 
+    /// <inheritdoc cref="TunnelTransport.WaitingStreams"/>
+    public int WaitingStreams { get; set; }
+
     /// <summary>False while the sender has to wait for an acknowledgement.</summary>
     public bool HasRoom => Held < Bound;
 
     /// <summary>True from a quarter of its bound on.</summary>
     public bool IsFilling => Held >= Bound / 4;
 
-    private long Bound => Math.Min(budget.Share, Math.Max(_need, LeastNeed));
+    private long Bound => Math.Min(budget.ShareOf(WaitingStreams), Math.Max(_need, LeastNeed));
 
     /// <summary>An acknowledgement has taken so long. The quickest one sets the bound, because the others have waited in queues.</summary>
     public void RecordRoundTrip(TimeSpan roundTrip)
@@ -54,7 +57,7 @@ internal sealed class ReplayLog(ReplayBudget budget)
     public bool Add(Block batch, int start, int end)
     {
         // Near the end of its share, wasted room would slow the tunnel down.
-        var share = budget.Share;
+        var share = budget.ShareOf(WaitingStreams);
         var usedEighths = Held < Math.Min(Little, share / 8) ? 1 : Held < share / 2 ? 4 : 7;
         if (end - start < batch.Bytes.Length / 8 * usedEighths)
         {

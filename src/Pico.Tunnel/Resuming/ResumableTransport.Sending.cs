@@ -125,6 +125,7 @@ internal sealed partial class ResumableTransport
             var mayGo = connection is null ? _log.End - _written + length <= MaxUnwritten : _writing is null && _written == _log.End;
             if ((connection is null && _isLast) || (_records.HasEnded && !_log.HasRoom))
                 throw new IOException("the tunnel has no connection");
+            _log.WaitingStreams = WaitingStreams;
             var hasRoom = _log.HasRoom;
             if (!hasRoom)
                 AskFor(_log.End); // other tunnels may have taken the room since the last write

@@ -349,11 +349,11 @@ public sealed class ResumeTests
 
         for (var tunnels = 0; tunnels < 64; tunnels++)
         {
-            for (var held = 0; held < budget.Share; held += Batch)
+            for (var held = 0; held < budget.ShareOf(waitingStreams: 1); held += Batch)
                 budget.Add(Batch);
         }
 
-        Assert.Equal(1024 * 1024, budget.Share);
+        Assert.Equal(1024 * 1024, budget.ShareOf(waitingStreams: 1));
     }
 
     [Fact(Timeout = 180_000)]

@@ -151,7 +151,7 @@ public sealed class SessionShareTests(ITestOutputHelper output)
     [Fact]
     public void BusyTunnel_TakesNothingFromStalledLogs_AndLeavesRoomForATransfer()
     {
-        var sender = new SimulatedSender(Budget) { HasBusyTunnel = true };
+        var sender = new SimulatedSender(Budget) { WaitingStreams = 1 };
         var stalled = sender.Start(Far, rate: 0);
         sender.Run(6000);
 
@@ -168,11 +168,25 @@ public sealed class SessionShareTests(ITestOutputHelper output)
             sender.Start(Far, rate: 0);
         sender.Run(6000);
 
-        sender.HasBusyTunnel = true;
+        sender.WaitingStreams = 1;
         sender.Run(1000);
 
         Assert.InRange(sender.HeldByTunnel, Budget / 24, Budget / 8);
         Assert.DoesNotContain(sender.Transfers, static transfer => transfer.WasDropped);
+    }
+
+    [Fact]
+    public void ManyTransfers_LeaveTheirTunnelTheRoomToSendTheirBytes()
+    {
+        var sender = new SimulatedSender(Budget);
+        for (var i = 0; i < 100; i++)
+            sender.Start(Far, rate: 400_000);
+        sender.Run(1000);
+
+        sender.WaitingStreams = 50;
+        sender.Run(2000);
+
+        Assert.InRange(sender.HeldByTunnel, Budget / 4, Budget / 2);
     }
 
     private static void AssertWritesOn(SimulatedSender sender, SimulatedTransfer slow)
@@ -187,7 +201,7 @@ public sealed class SessionShareTests(ITestOutputHelper output)
 
     private static void RunMix(Random random)
     {
-        var sender = new SimulatedSender(Pick(random, 0, 1280 * KiB, Budget, 20 * MiB)) { HasBusyTunnel = random.Next(2) == 0 };
+        var sender = new SimulatedSender(Pick(random, 0, 1280 * KiB, Budget, 20 * MiB)) { WaitingStreams = Pick(random, 0, 1, 40) };
         var (count, endpoints) = (Pick(random, 1, 4, 16, 40), Pick<string[]>(random, [""], ["a"], ["a", "b", "c"]));
         HashSet<SimulatedTransfer> haveStalled = [];
         for (var round = 0; round < 8; round++)

@@ -27,8 +27,8 @@ internal sealed class SimulatedSender
     /// <summary>In milliseconds.</summary>
     public int Now { get; private set; }
 
-    /// <summary>A tunnel with other traffic fills its log as far as it may.</summary>
-    public bool HasBusyTunnel { get; set; }
+    /// <summary>While streams wait for it, a tunnel fills its log as far as it may.</summary>
+    public int WaitingStreams { get; set; }
 
     public long HeldBySessions => _memory.HeldBySessions;
 
@@ -77,7 +77,7 @@ internal sealed class SimulatedSender
     {
         for (; _batches.TryPeek(out var due) && due <= Now; _batches.Dequeue())
             _memory.Add(-Batch);
-        for (; HasBusyTunnel && _memory.Held < _memory.Share; _batches.Enqueue(Now + 80))
+        for (; WaitingStreams > 0 && _memory.Held < _memory.ShareOf(WaitingStreams); _batches.Enqueue(Now + 80))
             _memory.Add(Batch);
     }
 }
