@@ -38,9 +38,21 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
             ? ["--server", $"wss://127.0.0.1:{proxy}", .. clients.AgentArguments]
             : ["--server", $"ws://127.0.0.1:{proxy}", "--token-file", clients.Token, "--http-proxy", "none"];
         string[] forward = ["forward", $"127.0.0.1:{local}={Endpoint}", "--probe-addr", $"127.0.0.1:{probe}", .. server];
-        // In a container, the runtime gives the heap three quarters of the limit.
-        var limit = IsAsChart ? new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "0x6000000" } : null;
+        // In a container, the runtime gives the heap three quarters of the limit. The number is hexadecimal, and a native program ignores it with "0x".
+        var limit = IsAsChart ? new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "6000000" } : null;
         return new(Name, local, [new("forward", Programs.Agent, forward, context.Time, limit), new("agent", Programs.Agent, agent, context.Time), .. nodes]);
+    }
+
+    /// <summary>Throws if the limit of a way that <see cref="IsAsChart"/> has no effect. A heap without one reserves addresses for all of the machine's memory.</summary>
+    /// <param name="way">What <see cref="Start"/> has returned, once it works.</param>
+    public static void CheckLimit(RunningTarget way)
+    {
+        var (limited, unlimited) = (ProcessUsage.ReadReservedBytes(way.Processes[0].Id), ProcessUsage.ReadReservedBytes(way.Processes[1].Id));
+        if (limited > unlimited / 2)
+        {
+            throw new BenchmarkException(
+                $"The memory limit of forward has no effect: it has reserved {limited >> 20} MiB of addresses, and the agent without one {unlimited >> 20} MiB.");
+        }
     }
 
     private ManagedProcess[] StartNodes(TargetContext context, int proxy, int upstream, Queue<int> ports, string[] options)

@@ -26,6 +26,9 @@ internal readonly record struct ProcessUsage(double CpuSeconds, long ResidentByt
     /// <summary>The process and all that descend from it.</summary>
     public static int[] ListFamily(int processId) => [processId, .. ChildrenOf(processId).SelectMany(ListFamily)];
 
+    /// <summary>The size of the process's address space.</summary>
+    public static long ReadReservedBytes(int processId) => StatusBytes(File.ReadAllLines($"/proc/{processId}/status"), "VmSize:");
+
     private static ProcessUsage ReadOne(int processId)
     {
         var fields = StatFields(processId);
