@@ -68,6 +68,22 @@ internal sealed class RawConnection(Socket socket) : IAsyncDisposable
         return Take(count);
     }
 
+    /// <summary>Reads one byte as text. The connection may rest for as long as the test runs.</summary>
+    public async Task<string> ReadPatientlyAsync()
+    {
+        while (true)
+        {
+            try
+            {
+                return await ReadTextAsync(1);
+            }
+            catch (OperationCanceledException) when (!TestContext.Current.CancellationToken.IsCancellationRequested)
+            {
+                // It has rested for longer than one read waits.
+            }
+        }
+    }
+
     /// <summary>Reads a chunked body and gives it with its trailer section (up to and including the last empty line).</summary>
     public async Task<(string Body, string Trailers)> ReadChunkedAsync()
     {

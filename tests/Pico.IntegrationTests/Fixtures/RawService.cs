@@ -49,28 +49,13 @@ internal sealed class RawService : IAsyncDisposable
     public static RawService Echoing() => Start(async connection =>
     {
         while (true)
-            await connection.SendAsync(await ReadPatientlyAsync(connection));
+            await connection.SendAsync(await connection.ReadPatientlyAsync());
     });
 
     public async ValueTask DisposeAsync()
     {
         _listener.Dispose();
         await _accepting;
-    }
-
-    private static async Task<string> ReadPatientlyAsync(RawConnection connection)
-    {
-        while (true)
-        {
-            try
-            {
-                return await connection.ReadTextAsync(1);
-            }
-            catch (OperationCanceledException) when (!TestContext.Current.CancellationToken.IsCancellationRequested)
-            {
-                // It has rested for longer than one read waits.
-            }
-        }
     }
 
     private async Task AcceptAsync()

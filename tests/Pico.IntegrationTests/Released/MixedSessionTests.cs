@@ -1,13 +1,12 @@
+using System.Security.Cryptography;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Released;
 
-/// <summary>A connection of <c>forward</c> whose only server is killed, with a program of 0.4.0 in one place.</summary>
+/// <summary>A connection of <c>forward</c> whose only server is killed, with a program of an earlier release in one place.</summary>
 [Slow(OnlyWaits = true)]
 public sealed class MixedSessionTests
 {
-    private const int Kill = 9;
-
     [Theory(Timeout = 900_000)]
     [InlineData("nowhere")]
     [InlineData("forward")]
@@ -16,37 +15,60 @@ public sealed class MixedSessionTests
     [InlineData("second server")]
     public async Task Connection_GoesOnOnlyIfAllKnowSessions_AndTheServiceNeverSeesASecond(string oldPlace)
     {
-        var (old, addresses) = (await ReleasedPrograms.GetAsync(ReleasedPrograms.Fifth), ServerAddresses.Free([]));
+        var old = await ReleasedPrograms.GetAsync(ReleasedPrograms.Fifth);
         await using var service = RawService.Echoing();
-        await using var first = await StartServerAsync("first server");
-        await using var agent = AgentProcess.Launch(first.Upstream, $"db/tcp://127.0.0.1:{service.Port}", Of("agent"));
-        await first.Process.WaitForLogAsync("registered db");
-        await using var forward = await ForwardProcess.StartAsync(first.Proxy, "db", Of("forward"));
-        await using var client = await RawConnection.ConnectAsync(new($"tcp://127.0.0.1:{forward.Port}"));
+        await using var scene = new CrashScene();
+        await scene.StartAsync($"tcp://127.0.0.1:{service.Port}", Of("first server"), Of("agent"), Of("forward"));
+        await using var client = await scene.ConnectAsync();
         await EchoAsync();
         var served = service.Connections;
 
-        first.Process.Signal(Kill);
-        await first.Process.DisposeAsync();
-        await using var second = await StartServerAsync("second server");
-        await second.Process.WaitForLogAsync("registered db");
+        await scene.CrashAsync(Of("second server"));
 
         await (oldPlace == "nowhere" ? EchoAsync() : Assert.ThrowsAnyAsync<IOException>(EchoAsync));
         Assert.Equal(served, service.Connections);
 
         Surroundings Of(string place) => place == oldPlace ? old : Surroundings.Here;
 
-        async Task<ServerProcess> StartServerAsync(string place)
-        {
-            var server = ServerProcess.Launch(addresses, Of(place), "--cluster.bind-addr", "127.0.0.1:0");
-            await server.WaitUntilReadyAsync();
-            return server;
-        }
-
         async Task EchoAsync()
         {
             await client.SendAsync("ping");
             Assert.Equal("ping", await client.ReadTextAsync(4));
         }
+    }
+
+    /// <summary>The dump is smaller than the budget of 0.5.0, which could else drop it.</summary>
+    [Theory(Timeout = 900_000)]
+    [InlineData("forward")]
+    [InlineData("agent")]
+    [InlineData("second server")]
+    public async Task Dump_WithAProgramThatDoesNotKnowWaitingSenders_IsWholeAfterTwoCrashes(string oldPlace)
+    {
+        const int Third = 4_000_000;
+        var (old, dump) = (await ReleasedPrograms.GetAsync(ReleasedPrograms.Sixth), RandomNumberGenerator.GetHexString(3 * Third));
+        await using var service = RawService.Start(async connection =>
+        {
+            for (var part = 0; part < 3; part++)
+            {
+                await connection.ReadPatientlyAsync();
+                await connection.SendAsync(dump.Substring(part * Third, Third));
+            }
+        });
+        await using var scene = new CrashScene();
+        await scene.StartAsync($"tcp://127.0.0.1:{service.Port}", Surroundings.Here, Of("agent"), Of("forward"));
+        await using var client = await scene.ConnectAsync();
+
+        await client.SendAsync("?");
+        var read = await client.ReadTextAsync(Third / 4);
+        foreach (var successor in new[] { Of("second server"), Surroundings.Here })
+        {
+            await scene.CrashAsync(successor);
+            await client.SendAsync("?");
+            read += await client.ReadTextAsync(Third);
+        }
+
+        Assert.True(dump == read + await client.ReadToEndAsync());
+
+        Surroundings Of(string place) => place == oldPlace ? old : Surroundings.Here;
     }
 }
