@@ -2,7 +2,7 @@ using Pico.Tunnel.Buffers;
 
 namespace Pico.Tunnel.Sessions;
 
-/// <summary>Sends the bytes that the peer has not acknowledged again, from the session's log over a new leg. So it does with what is written meanwhile.</summary>
+/// <summary>Sends the session's log over a new leg: the bytes that the peer has not acknowledged, and those that are written meanwhile.</summary>
 /// <param name="leg">The new leg.</param>
 /// <param name="legs">Knows whether it is still the present one.</param>
 /// <param name="sender">Has the log.</param>

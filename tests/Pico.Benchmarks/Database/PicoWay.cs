@@ -43,7 +43,7 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
         return new(Name, local, [new("forward", Programs.Agent, forward, context.Time, limit), new("agent", Programs.Agent, agent, context.Time), .. nodes]);
     }
 
-    /// <summary>Throws if the limit of a way that <see cref="IsAsChart"/> has no effect. A heap without one reserves addresses for all of the machine's memory.</summary>
+    /// <summary>Throws if the limit of <see cref="IsAsChart"/> has no effect. A heap without one reserves addresses for all of the machine's memory.</summary>
     /// <param name="way">What <see cref="Start"/> has returned, once it works.</param>
     public static void CheckLimit(RunningTarget way)
     {
@@ -51,7 +51,7 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
         if (limited > unlimited / 2)
         {
             throw new BenchmarkException(
-                $"The memory limit of forward has no effect: it has reserved {limited >> 20} MiB of addresses, and the agent without one {unlimited >> 20} MiB.");
+                $"The memory limit of forward has no effect: it has reserved {limited >> 20} MiB of addresses, and the agent {unlimited >> 20} MiB.");
         }
     }
 
