@@ -47,7 +47,7 @@ internal sealed class AgentMetrics
             static m => One(m._tunnels.SessionTable.Waiting)),
         (new("pico_agent_sessions_resumed_total", Counter, "Times a connection of forward went on through another server."),
             static m => One(m._tunnels.SessionTable.Resumed)),
-        (new("pico_agent_sessions_unprotected_total", Counter, "Times a connection of forward had more bytes under way than the agent could keep."),
+        (new("pico_agent_sessions_unprotected_total", Counter, "Times a stalled connection of forward lost its protection, to make room for others."),
             static m => One(m._tunnels.SessionTable.Keeper.UnprotectedCount)),
         (new("pico_agent_session_kept_bytes", Gauge, "Memory for the bytes that connections of forward may have to send again."),
             static m => One(m._tunnels.SessionTable.Keeper.Held)),

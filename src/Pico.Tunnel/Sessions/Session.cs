@@ -208,9 +208,8 @@ public sealed class Session : IByteStream
     /// <inheritdoc cref="SessionSender.Drop"/>
     internal bool DropLog()
     {
-        // Behind a silent node every reader seems stalled, and the log is about to be needed.
         lock (_lock)
-            return !Tunnel.IsSilent && _sender.Drop();
+            return _sender.Drop();
     }
 
     /// <summary>Tells the peer what could wait until now.</summary>

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Pico.Tunnel.Buffers;
+using Pico.Tunnel.Connections;
 using Pico.Tunnel.Resuming;
 
 namespace Pico.Tunnel.Sessions;
@@ -10,7 +11,9 @@ namespace Pico.Tunnel.Sessions;
 ///   1 a log may grow to half of what its endpoint's other logs leave    so transfers that move come to share the budget evenly
 ///   2 and to three quarters of what it could get at all                 so some is always left, for tunnels and other endpoints too
 ///   3 in forward, one endpoint can get five eighths of the budget       so beside a customer who is away, a log has over half of its usual size
-///   4 stalled logs that hold over seven eighths of either are dropped   but only for a transfer that waits, and the largest first
+///   4 and seven eighths of what the other endpoints leave               so several customers who are away stop nobody either
+///   5 stalled logs that hold over seven eighths of the budget go        but only for a transfer that waits, and the largest first
+///   6 so do those that leave their endpoint next to nothing
 /// </code>
 /// An agent leaves a sixteenth to its tunnels in any case, since nothing is dropped for their other streams.
 /// </summary>
@@ -26,12 +29,25 @@ internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
 
     private static readonly TimeSpan SearchInterval = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>After a pause of the path or of a process, all readers seem stalled. Those that are not have acknowledged by then.</summary>
+    private static readonly TimeSpan FirstSearchAfter = TimeSpan.FromSeconds(1);
+
+    /// <summary>A transfer that moves is acknowledged more often, and then waits again.</summary>
+    private static readonly TimeSpan LongestGap = TimeSpan.FromSeconds(2);
+
     private readonly Lock _lock = new(); // a session takes it with its own lock held, and never the reverse
     private readonly Dictionary<string, long> _byEndpoint = []; // only those that hold something
-    private long? _searchedAt;
+    private long? _waitedAt;
+    private long _searchAt;
 
     /// <summary>The clock.</summary>
     public TimeProvider Time => time;
+
+    private long EndpointLimit => budget.Total / 8 * 5;
+
+    private long Crowded => budget.Total / 8 * 7;
+
+    private long EndpointCrowded => EndpointLimit / 32 * 31;
 
     /// <summary>Gives a log up to <paramref name="wanted"/> more bytes of the budget.</summary>
     /// <param name="endpoint">The endpoint of its session.</param>
@@ -43,7 +59,8 @@ internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
         lock (_lock)
         {
             var ofEndpoint = _byEndpoint.GetValueOrDefault(endpoint);
-            var most = endpoint == AnyEndpoint ? budget.Total / 16 * 15 : LimitOf(endpoint); // 3
+            var leftByOthers = budget.Total - (budget.HeldBySessions - ofEndpoint);
+            var most = endpoint == AnyEndpoint ? budget.Total / 16 * 15 : Math.Min(EndpointLimit, leftByOthers / 8 * 7); // 3, 4
             var free = Math.Min(budget.Free, most - ofEndpoint);
             var share = Math.Min((budget.Total - ofEndpoint + held) / 2, (free + held) / 4 * 3); // 1, 2
             var allowed = Math.Max(share - held, Math.Min(earned, free));
@@ -68,33 +85,38 @@ internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
     {
         lock (_lock)
         {
-            var isShort = IsCrowded(budget.HeldBySessions, budget.Total) || IsCrowded(_byEndpoint.GetValueOrDefault(endpoint), LimitOf(endpoint));
-            if (!isShort || (_searchedAt is { } last && time.GetElapsedTime(last) < SearchInterval))
+            if (budget.HeldBySessions <= Crowded && (endpoint == AnyEndpoint || _byEndpoint.GetValueOrDefault(endpoint) <= EndpointCrowded))
                 return false;
-            _searchedAt = time.GetTimestamp();
+            var now = time.GetTimestamp();
+            if (_waitedAt is not { } last || time.GetElapsedTime(last, now) > LongestGap)
+                _searchAt = now + time.TicksOf(FirstSearchAfter);
+            _waitedAt = now;
+            if (now < _searchAt)
+                return false;
+            _searchAt = now + time.TicksOf(SearchInterval);
             return true;
         }
     }
 
-    /// <summary>The senders whose logs are to be dropped now (4).</summary>
+    /// <summary>The senders whose logs are to be dropped now (5, 6).</summary>
     /// <param name="senders">All that share this budget.</param>
     public List<SessionSender> ChooseDropped(IReadOnlyCollection<SessionSender> senders)
     {
         var stalled = senders.Where(static sender => sender.IsStalled).ToList();
         var waiting = senders.Where(static sender => sender.IsHeldBack).Select(static sender => sender.Endpoint).ToHashSet();
         List<SessionSender> dropped = [];
-        foreach (var endpoint in waiting)
-            Choose(stalled.FindAll(sender => sender.Endpoint == endpoint), LimitOf(endpoint), dropped);
+        foreach (var endpoint in waiting.Where(static endpoint => endpoint != AnyEndpoint))
+            Choose(stalled.FindAll(sender => sender.Endpoint == endpoint), EndpointLimit, EndpointCrowded, dropped);
         if (waiting.Count > 0)
-            Choose([.. stalled.Except(dropped)], budget.Total, dropped);
+            Choose([.. stalled.Except(dropped)], budget.Total, Crowded, dropped);
         return dropped;
     }
 
     // Down to three quarters, since the agent keeps a transfer's bytes in flight in its tunnel's log too.
-    private static void Choose(List<SessionSender> stalled, long limit, List<SessionSender> dropped)
+    private static void Choose(List<SessionSender> stalled, long limit, long crowded, List<SessionSender> dropped)
     {
         var held = stalled.Sum(static sender => (long)sender.Held);
-        if (!IsCrowded(held, limit))
+        if (held <= crowded)
             return;
         var sizes = stalled.ConvertAll(static sender => (Sender: sender, Bytes: sender.DroppableBytes));
         sizes.Sort(static (one, other) => other.Bytes.CompareTo(one.Bytes));
@@ -102,14 +124,12 @@ internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
         {
             if (bytes == 0 || held <= limit / 4 * 3)
                 return;
+            if (sender.IsReplaying && held <= crowded)
+                continue; // it would lose its protection, and give back little
             dropped.Add(sender);
             held -= bytes;
         }
     }
-
-    private static bool IsCrowded(long held, long limit) => held > limit / 8 * 7;
-
-    private long LimitOf(string endpoint) => endpoint == AnyEndpoint ? budget.Total : budget.Total / 8 * 5;
 
     private void Count(string endpoint, int bytes)
     {

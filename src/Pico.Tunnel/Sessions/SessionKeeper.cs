@@ -100,7 +100,8 @@ public sealed class SessionKeeper : IDisposable
     {
         if (!Budget.TryBeginSearch(endpoint))
             return;
-        var sessions = All;
+        // Behind a silent node every reader seems stalled, and the log is about to be needed.
+        var sessions = Array.FindAll(All, static session => !session.Tunnel.IsSilent);
         var chosen = Budget.ChooseDropped(Array.ConvertAll(sessions, static session => session.Sender)).ToHashSet();
         var count = sessions.Count(session => chosen.Contains(session.Sender) && session.DropLog());
         if (count == 0)

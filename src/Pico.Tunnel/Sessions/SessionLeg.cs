@@ -7,7 +7,7 @@ namespace Pico.Tunnel.Sessions;
 /// <param name="ticket">What its ACCEPT has said.</param>
 public sealed class SessionLeg(TunnelStream stream, SessionTicket ticket)
 {
-    /// <summary>No window is limited to less. A sender with so little room cannot protect a stalled transfer anyway.</summary>
+    /// <summary>No window is limited to less. A sender with so little room waits, and one of 0.5.0 cannot protect a stalled transfer anyway.</summary>
     private const int LeastLimit = 256 * 1024;
 
     // Guarded by the tunnel's gate.

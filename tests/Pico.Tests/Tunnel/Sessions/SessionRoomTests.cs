@@ -15,10 +15,10 @@ public sealed class SessionRoomTests
         await using var pair = await SessionPair.CreateAsync(new Wire(), budget: 0);
         var dump = RandomNumberGenerator.GetBytes(1024 * KiB);
 
-        var writing = pair.Agent.WriteAsync(dump);
+        var writing = pair.Agent.WriteAsync(dump).AsTask();
 
         Assert.Equal(dump, await SessionPair.ReadAsync(pair.Forwarder, dump.Length));
-        await writing;
+        await writing.WaitAsync(TestContext.Current.CancellationToken);
     }
 
     [Fact(Timeout = 60_000)]
@@ -26,13 +26,13 @@ public sealed class SessionRoomTests
     {
         await using var pair = await SessionPair.CreateAsync(new Wire(), budget: 128 * KiB);
         var dump = RandomNumberGenerator.GetBytes(300 * KiB);
-        var writing = pair.Agent.WriteAsync(dump);
+        var writing = pair.Agent.WriteAsync(dump).AsTask();
         pair.Time.Advance(SessionSender.StalledAfter);
 
         Assert.Equal((false, 64 * KiB), (writing.IsCompleted, pair.AgentKeeper.Held));
         Assert.Equal(StreamError.None, await pair.ResumeAsync(new Wire()));
         Assert.Equal(dump, await SessionPair.ReadAsync(pair.Forwarder, dump.Length));
-        await writing;
+        await writing.WaitAsync(TestContext.Current.CancellationToken);
     }
 
     [Theory(Timeout = 60_000)]
@@ -49,13 +49,16 @@ public sealed class SessionRoomTests
         pair.Time.Advance(SessionSender.StalledAfter);
         var (reader, writer) = await pair.BeginAsync(new Wire());
         await Task.WhenAll(writer.WriteAsync(dump).AsTask(), SessionPair.ReadAsync(reader, dump.Length));
+        Assert.Equal(0, pair.AgentKeeper.UnprotectedCount);
+        pair.Time.Advance(TimeSpan.FromSeconds(1));
+        await Task.WhenAll(writer.WriteAsync(dump).AsTask(), SessionPair.ReadAsync(reader, dump.Length));
         Assert.Equal(1, pair.AgentKeeper.UnprotectedCount);
 
         Assert.Equal(StreamError.SessionBehind, await pair.ResumeAsync(new Wire()));
         if (catchesUp)
             Assert.Equal(dump, await SessionPair.ReadAsync(pair.Forwarder, dump.Length));
         wire.Cut();
-        await SessionPair.WaitAsync(pair.Forwarder, static legs => legs.IsWaiting);
+        await SessionPair.WaitAsync(pair.Forwarder, static legs => legs.IsWaiting).WaitAsync(TestContext.Current.CancellationToken);
 
         Assert.Equal(catchesUp ? StreamError.None : StreamError.UnknownSession, await pair.ResumeAsync(new Wire()));
     }

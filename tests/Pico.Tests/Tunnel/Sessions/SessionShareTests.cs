@@ -106,12 +106,14 @@ public sealed class SessionShareTests(ITestOutputHelper output)
         Assert.InRange(byFate[true].Sum(), 1, held / 3);
     }
 
-    [Fact]
-    public void StalledLogs_ThatLeaveAnEighth_Stay()
+    [Theory]
+    [InlineData("")]
+    [InlineData("acme-db")]
+    public void TwoStalledLogs_Stay(string endpoint)
     {
         var sender = new SimulatedSender(Budget);
-        SimulatedTransfer[] stalled = [sender.Start(Far, rate: 0), sender.Start(Far, rate: 0)];
-        var moving = sender.Start(Far, Fast);
+        SimulatedTransfer[] stalled = [sender.Start(Far, rate: 0, endpoint), sender.Start(Far, rate: 0, endpoint)];
+        var moving = sender.Start(Far, Fast, endpoint);
 
         sender.Run(8000);
 
@@ -187,6 +189,34 @@ public sealed class SessionShareTests(ITestOutputHelper output)
         sender.Run(2000);
 
         Assert.InRange(sender.HeldByTunnel, Budget / 4, Budget / 2);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("acme-db")]
+    public void Logs_WhosePathHasPaused_AreNotTakenForStalled(string endpoint)
+    {
+        var sender = new SimulatedSender(Budget);
+        var transfers = Enumerable.Range(0, 60).Select(_ => sender.Start(Far, rate: 200_000, endpoint)).ToList();
+        sender.Run(5000);
+
+        transfers.ForEach(static transfer => transfer.IsPaused = true);
+        sender.Run(6000);
+        transfers.ForEach(static transfer => transfer.IsPaused = false);
+        sender.Run(3000);
+
+        Assert.DoesNotContain(transfers, static transfer => transfer.WasDropped);
+    }
+
+    [Fact]
+    public void Uploads_ToTwoCustomersWhoAreAway_DoNotMakeAThirdCrawl()
+    {
+        var sender = new SimulatedSender(Budget);
+        var away = Enumerable.Range(0, 40).Select(i => sender.Start(Far, rate: 0, i < 20 ? "acme-db" : "globex-db")).ToList();
+        sender.Run(1000);
+        away.ForEach(static transfer => transfer.Cut());
+
+        Assert.InRange(sender.MeasureRate(sender.Start(Far, Fast, "other-db")), 1_500_000, Fast);
     }
 
     private static void AssertWritesOn(SimulatedSender sender, SimulatedTransfer slow)

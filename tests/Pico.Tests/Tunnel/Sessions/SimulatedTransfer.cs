@@ -37,6 +37,9 @@ internal sealed class SimulatedTransfer
     /// <summary>The bytes that its reader can take in a second.</summary>
     public int Rate { get; set; }
 
+    /// <summary>Nothing passes, but the leg stays, as while a tunnel resumes.</summary>
+    public bool IsPaused { get; set; }
+
     public long Written => _writer.Written;
 
     public long Taken => _reader.Taken;
@@ -54,7 +57,7 @@ internal sealed class SimulatedTransfer
 
     public void Run(int now)
     {
-        if (!_hasLeg)
+        if (!_hasLeg || IsPaused)
             return;
         for (; _back.TryPeek(out var next) && next.At <= now; _back.Dequeue())
         {
