@@ -207,8 +207,12 @@ public sealed partial class PicoAgent : IAsyncDisposable
     // Neither sign is enough alone: one node may reject a token that others take, and in an outage no token has a tunnel.
     private EndpointSpec[] FindEndpointsAtStake(Credential inUse)
     {
-        var isUseless = inUse.IsRefused && !Array.Exists(_tunnels.Connected, static session => session.Registrar.Accepted.Count > 0);
-        return isUseless ? [] : [.. _table.Endpoints.Values.Select(static endpoint => endpoint.Spec)];
+        var registrars = Array.ConvertAll(_tunnels.Connected, static session => session.Registrar);
+        var isUseless = inUse.IsRefused && !Array.Exists(registrars, static registrar => registrar.Accepted.Count > 0);
+        return isUseless ? [] : [.. _table.Endpoints.Values.Select(static endpoint => endpoint.Spec).Where(spec => !IsRefusedAlready(spec.Id))];
+
+        // Its refusal would say nothing of the new token.
+        bool IsRefusedAlready(string id) => registrars.Length > 0 && Array.TrueForAll(registrars, registrar => registrar.Refusals.ContainsKey(id));
     }
 
     private void BeginDrain()

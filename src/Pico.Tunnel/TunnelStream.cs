@@ -83,6 +83,9 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
     /// <summary>Why the peer has reset the stream, or why its tunnel has ended. Null if neither has broken it.</summary>
     public string? PeerReason { get; internal set; }
 
+    /// <summary>The message of the peer's RESET; null if it has sent only a code, or none.</summary>
+    public string? PeerWords { get; internal set; }
+
     /// <summary>How many bytes were given to <see cref="WriteAsync(ReadOnlySequence{byte}, CancellationToken)"/> so far. For the one who writes.</summary>
     public long Written => Volatile.Read(ref _written);
 
@@ -216,6 +219,9 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
     /// while reads and writes are pending (they fail with <see cref="StreamException"/>). Does nothing when both directions have ended.
     /// </summary>
     public void Abort(StreamError error) => Tunnel.Streams.Abort(this, error, byOwner: true);
+
+    /// <summary>The same, with a <paramref name="reason"/> for people if the code does not say enough.</summary>
+    public void Abort(StreamError error, string? reason) => Tunnel.Streams.Abort(this, error, byOwner: true, reason);
 
     /// <summary>
     /// Has <paramref name="callback"/> called once, on the thread pool, when the stream breaks: reset by either side, or lost with its tunnel; at

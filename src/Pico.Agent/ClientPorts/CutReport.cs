@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Options;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
 
 namespace Pico.Agent.ClientPorts;
 
@@ -29,14 +30,12 @@ internal sealed partial class CutReport : IDisposable
         _timer = time.CreateTimer(_ => Write(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Counts a connection that the far side has cut, and gives the reason as the log has it.</summary>
+    /// <summary>Counts a connection that the far side has cut.</summary>
     /// <param name="target">Where it led.</param>
     /// <param name="server">The server that it went through.</param>
-    /// <param name="error">How its stream broke.</param>
-    /// <param name="message">The words that came with that.</param>
-    public string Record(string target, string server, StreamError error, string message)
+    /// <param name="reason">Why, in words.</param>
+    public void Record(string target, string server, string reason)
     {
-        var reason = Explain(error, message);
         lock (_lock)
         {
             var line = _lines.Find(line => line.Server == server && line.Reason == reason);
@@ -48,8 +47,6 @@ internal sealed partial class CutReport : IDisposable
             if (!_isArmed)
                 _isArmed = _timer.Change(Gathering, Timeout.InfiniteTimeSpan);
         }
-
-        return reason;
     }
 
     /// <summary>Writes what is gathered.</summary>
@@ -59,13 +56,13 @@ internal sealed partial class CutReport : IDisposable
         _timer.Dispose();
     }
 
-    private static string Explain(StreamError error, string message) => error switch
+    /// <summary>The reason for a stream that is no session, from how it broke and the words that came with that.</summary>
+    public static string Explain(StreamError error, string message) => error switch
     {
         StreamError.Draining => "the server stops",
         StreamError.ServiceReset => "the service has reset, or the way to it broke behind the server. The server's log says which",
-        StreamError.IdleTimeout => "the endpoint's idle time-out has passed",
-        StreamError.Cancelled or StreamError.AccessWithdrawn => "the server has ended the access. Its log says why",
-        StreamError.CustomerSuspended => "the customer is suspended",
+        StreamError.Cancelled => SessionRules.Of(StreamError.AccessWithdrawn).Reason,
+        StreamError.IdleTimeout or StreamError.AccessWithdrawn or StreamError.CustomerSuspended => SessionRules.Of(error).Reason,
         _ => message,
     };
 

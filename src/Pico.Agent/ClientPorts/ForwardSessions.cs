@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Pico.Agent.Dialing;
 using Pico.Agent.Forwarding;
 using Pico.Options;
 using Pico.Tunnel;
@@ -16,10 +15,11 @@ namespace Pico.Agent.ClientPorts;
 internal sealed partial class ForwardSessions : IDisposable
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<Way, (DialTurns Turns, int Users)> _turns = []; // under _lock
+    private readonly Dictionary<Way, (AgentSearch Search, int Users)> _searches = []; // under _lock
     private readonly CancellationTokenSource _over = new();
     private readonly SessionKeeper _keeper;
     private readonly RepeatedMessage _lost;
+    private readonly ExpiryWarning _expiry;
     private readonly ILogger _logger;
 
     public ForwardSessions(ForwardTunnel tunnel, TimeProvider time, ILogger logger)
@@ -27,6 +27,7 @@ internal sealed partial class ForwardSessions : IDisposable
         (Tunnel, Time, _logger, Over) = (tunnel, time, logger, _over.Token);
         _lost = new RepeatedMessage(time);
         _keeper = new SessionKeeper(tunnel.Options, time) { Unprotected = new UnprotectedReport(time, logger).Record };
+        _expiry = new ExpiryWarning(tunnel.TryReadCredentialAsync, () => _keeper.Count, time, logger);
         tunnel.FellSilent += OnSilent;
     }
 
@@ -46,7 +47,7 @@ internal sealed partial class ForwardSessions : IDisposable
     public async Task<IByteStream> OpenAsync(StreamOpen open, CancellationToken cancellationToken)
     {
         var asked = new SessionTicket { Secret = SessionSecret.Create(), Room = _keeper.Room };
-        var stream = await Tunnel.OpenAsync(open with { Session = asked }, Tunnel.Patience, cancellationToken);
+        var stream = await Tunnel.OpenAsync(open with { Session = asked }, cancellationToken);
         if (stream.Leg?.Ticket is not { } answer)
             return stream;
         var session = new Session(stream, _keeper, answer.Room, isAgent: false, open.EndpointId);
@@ -55,27 +56,28 @@ internal sealed partial class ForwardSessions : IDisposable
         session.Legs.Troubled = resumer.Request;
         if (session.Legs.NeedsLeg)
             resumer.Request();
+        _expiry.Watch(Tunnel.Credential!, Over);
         return session;
     }
 
-    /// <summary>The turns of the sessions whose tries would fail alike. Call <see cref="LeaveTurns"/> once for each call.</summary>
-    public DialTurns JoinTurns(Way way)
+    /// <summary>The search of the sessions whose tries would fail alike. Call <see cref="LeaveSearch"/> once for each call.</summary>
+    public AgentSearch JoinSearch(Way way)
     {
         lock (_lock)
         {
-            var (turns, users) = _turns.TryGetValue(way, out var known) ? known : (new DialTurns(DialRule.Default, Random.Shared.NextDouble, Time), 0);
-            _turns[way] = (turns, users + 1);
-            return turns;
+            var (search, users) = _searches.TryGetValue(way, out var known) ? known : (new AgentSearch(Time), 0);
+            _searches[way] = (search, users + 1);
+            return search;
         }
     }
 
-    /// <summary>Ends a call of <see cref="JoinTurns"/>.</summary>
-    public void LeaveTurns(Way way)
+    /// <summary>Ends a call of <see cref="JoinSearch"/>.</summary>
+    public void LeaveSearch(Way way)
     {
         lock (_lock)
         {
-            if (_turns.Remove(way, out var known) && known.Users > 1)
-                _turns[way] = (known.Turns, known.Users - 1);
+            if (_searches.Remove(way, out var known) && known.Users > 1)
+                _searches[way] = (known.Search, known.Users - 1);
         }
     }
 
@@ -91,8 +93,8 @@ internal sealed partial class ForwardSessions : IDisposable
     {
         if (Over.IsCancellationRequested)
             return;
-        _keeper.Dispose();
         _over.Cancel();
+        _keeper.Dispose();
         _over.Dispose();
     }
 

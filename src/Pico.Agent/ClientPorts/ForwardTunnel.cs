@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
-using Pico.Agent.Net;
 using Pico.Options;
 using Pico.Options.Net;
 using Pico.Tunnel;
@@ -13,9 +12,9 @@ namespace Pico.Agent.ClientPorts;
 /// <code>
 ///   1 there is no tunnel, or it takes no new streams
 ///   2 the tunnel is silent. If it is heard before the dial has won, it stays. Otherwise the opens that wait there are repeated
-///   3 the token has changed. If that dial fails, the connection takes the old tunnel, and a later one tries again
+///   3 the token has changed. If that dial gets no verdict, the connection takes the old tunnel, and a later one tries again
 /// </code>
-/// A tunnel that is replaced serves its streams to their end.
+/// A tunnel that is replaced serves its streams to their end. If the new token is of no use, <see cref="CredentialPolicy"/> says who keeps the old one.
 /// </summary>
 internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider time, ILogger logger) : ITunnelHandler, IAsyncDisposable
 {
@@ -49,21 +48,26 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     /// <summary>How long dials are repeated for a new connection while no server takes the tunnel. Default: one dial.</summary>
     public TimeSpan Patience { get; init; }
 
-    /// <summary>Why the last dial has failed; null if it has not, or if a tunnel serves all the same.</summary>
-    public Exception? Trouble => _held is { Answers: true } ? null : _failed?.Failure;
+    /// <summary>Why the last dial has failed; null if it has not, or if a tunnel serves new connections all the same.</summary>
+    public Exception? Trouble => _failed is { } failed && (failed.IsRefusal || _held is not { Answers: true }) ? failed.Failure : null;
+
+    /// <summary>What the last tunnel was opened with; null if there was none.</summary>
+    public Credential? Credential => _held?.Credential;
 
     /// <summary>
     /// Opens a stream; throws <see cref="StreamException"/> or <see cref="TunnelException"/> with the reason.
     /// An open that nobody has answered is safe to repeat: at worst, the service sees a connection that ends without a byte.
     /// </summary>
-    public async Task<TunnelStream> OpenAsync(StreamOpen open, TimeSpan patience, CancellationToken cancellationToken)
+    public async Task<TunnelStream> OpenAsync(StreamOpen open, CancellationToken cancellationToken)
     {
-        var failures = 0;
+        var (asked, isResume, failures) = (time.GetTimestamp(), open.Session is { IsResume: true }, 0);
+        var patience = isResume ? TimeSpan.MaxValue : Patience;
         while (true)
         {
             try
             {
-                if (await TryOpenAsync(await GetAsync(patience, cancellationToken), open, patience, cancellationToken) is { } stream)
+                var tunnel = await GetAsync(patience, isResume, cancellationToken);
+                if (await TryOpenAsync(tunnel, isResume ? open : WithPatience(open, asked), patience, cancellationToken) is { } stream)
                     return stream;
             }
             catch (StreamException e) when (++failures < MaxOpens && e.Error is (StreamError.TunnelLost or StreamError.Draining))
@@ -74,28 +78,24 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     }
 
     /// <summary>The tunnel for the next stream. A token that has changed gets a new one, so that no stream is opened with a token about to expire.</summary>
-    public async Task<TunnelConnection> GetAsync(TimeSpan patience, CancellationToken cancellationToken)
+    /// <param name="patience">How long failed dials are repeated.</param>
+    /// <param name="isResume">The stream is the next leg of an open session.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    public async Task<TunnelConnection> GetAsync(TimeSpan patience, bool isResume, CancellationToken cancellationToken)
     {
         var asked = time.GetTimestamp();
-        if (_held is { Answers: true })
-            await RenewAsync(cancellationToken); // 3
-        // The signal is taken before the state is read, so that none is missed.
-        for (var changed = _silenceChanged.Next; _held is not { Answers: true }; changed = _silenceChanged.Next) // 1, 2
+        while (true)
         {
-            var dialing = JoinDial(credential: null);
-            if (await Task.WhenAny(dialing, changed).WaitAsync(cancellationToken) != dialing)
-                continue;
-            if (await dialing is not { } failed)
-                break;
-            // A silent tunnel may come back, until its keep-alive ends it.
-            if (_held is { Tunnel.IsOpen: true } silent)
-                await Task.WhenAny(failed.Pause, changed, silent.Tunnel.Completion).WaitAsync(cancellationToken);
-            else if (!failed.MayPass || time.GetElapsedTime(asked) >= patience)
-                throw new TunnelException((failed.Failure as TunnelException)?.Error ?? TunnelError.TransportLost, Cause.Of(failed.Failure), failed.Failure);
+            await WaitForTunnelAsync(asked, patience, isResume, cancellationToken); // 1, 2
+            if (await RenewAsync(cancellationToken) is not { } refusal || isResume) // 3
+                return _held!.Tunnel;
+            ThrowUnlessPassing(refusal, asked, patience);
+            await refusal.Pause.WaitAsync(cancellationToken);
         }
-
-        return _held!.Tunnel;
     }
+
+    /// <summary>The token as it is now; null if the file has none, or hangs.</summary>
+    public async Task<Credential?> TryReadCredentialAsync() => (await ReadCredentialAsync(CancellationToken.None)).Credential;
 
     /// <summary>Closes the tunnel, if there is one.</summary>
     public ValueTask CloseAsync() => _held?.Tunnel.CloseAsync(TunnelError.None, "the forwarder stops") ?? ValueTask.CompletedTask;
@@ -124,7 +124,12 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     }
 
     /// <inheritdoc/>
-    public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message) => _ = CloseWhenIdleAsync(tunnel);
+    public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message)
+    {
+        if (reason.IsRejection() && _held is { } held && held.Tunnel == tunnel)
+            held.Credential.Reject(); // a node that dismisses a tunnel knows its credential, so that needs no second opinion
+        _ = CloseWhenIdleAsync(tunnel);
+    }
 
     /// <inheritdoc/>
     public void OnSilenceChanged(TunnelConnection tunnel, bool isSilent)
@@ -153,7 +158,7 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
         Task<TunnelConnection>? next = null;
         for (var changed = _silenceChanged.Next; !opening.IsCompleted; changed = _silenceChanged.Next)
         {
-            next = tunnel.IsSilent ? GetAsync(patience, abandon.Token) : null; // 2
+            next = tunnel.IsSilent ? GetAsync(patience, open.Session is { IsResume: true }, abandon.Token) : null; // 2
             await Task.WhenAny(opening, next ?? changed);
             if (next is { IsCompleted: true } && (!next.IsCompletedSuccessfully || await next != tunnel))
                 break;
@@ -172,25 +177,77 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
         }
     }
 
-    private async Task RenewAsync(CancellationToken cancellationToken)
+    /// <summary>Tells the node how long the connection can still wait for an agent that has not come back yet.</summary>
+    private StreamOpen WithPatience(StreamOpen open, long asked)
     {
-        // Twice, since a dial that is under way may have an older token.
-        for (var dials = 0; dials < 2 && await ReadCredentialAsync(cancellationToken) is { } credential && credential != _held!.Credential; dials++)
+        if (open.Session is not { } ticket || Patience - time.GetElapsedTime(asked) is not { Ticks: > 0 } left)
+            return open;
+        var followsOutage = _held is { ReturnedAt: { } returned } && time.GetElapsedTime(returned) < Patience;
+        return open with { Session = ticket with { Patience = left, FollowsOutage = followsOutage } };
+    }
+
+    private async Task WaitForTunnelAsync(long asked, TimeSpan patience, bool isResume, CancellationToken cancellationToken)
+    {
+        // The signal is taken before the state is read, so that none is missed.
+        for (var changed = _silenceChanged.Next; _held is not { Answers: true }; changed = _silenceChanged.Next)
         {
-            var failed = _failed is { } last && last.Credential == credential ? last : null;
-            if (failed is { Pause.IsCompleted: false })
-                return;
-            Task dialing = JoinDial(credential);
-            await dialing.WaitAsync(failed is null ? Timeout.InfiniteTimeSpan : LongestDelay, time, cancellationToken)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            cancellationToken.ThrowIfCancellationRequested();
-            if (!dialing.IsCompleted || _failed?.Credential == credential)
-                return;
+            var dialing = JoinDial(credential: null, isResume);
+            if (await Task.WhenAny(dialing, changed).WaitAsync(cancellationToken) != dialing)
+                continue;
+            if (await dialing is not { } failed)
+                break;
+            // A silent tunnel may come back, until its keep-alive ends it.
+            if (_held is { Tunnel.IsOpen: true } silent)
+                await Task.WhenAny(failed.Pause, changed, silent.Tunnel.Completion).WaitAsync(cancellationToken);
+            else if (!isResume || !await HasOtherCredentialAsync(failed, cancellationToken))
+                ThrowUnlessPassing(failed, asked, patience);
         }
     }
 
-    /// <summary>Null if the file has no token, or hangs. The tunnel that is open then serves on.</summary>
-    private async Task<Credential?> ReadCredentialAsync(CancellationToken cancellationToken)
+    /// <summary>True if open sessions are to dial with another credential than the one that has failed.</summary>
+    private async Task<bool> HasOtherCredentialAsync(FailedDial failed, CancellationToken cancellationToken)
+    {
+        var (newest, malformed) = await ReadCredentialAsync(cancellationToken);
+        return (newest is not null || malformed is not null) && ChooseForOpen(newest) is { } chosen && chosen != failed.Credential;
+    }
+
+    private Credential? ChooseForOpen(Credential? newest) => CredentialPolicy.ChooseForOpen(newest, Credential, time.GetUtcNow());
+
+    private void ThrowUnlessPassing(FailedDial failed, long asked, TimeSpan patience)
+    {
+        if (!failed.MayPass || time.GetElapsedTime(asked) >= patience)
+            throw new TunnelException((failed.Failure as TunnelException)?.Error ?? TunnelError.TransportLost, Cause.Of(failed.Failure), failed.Failure);
+    }
+
+    /// <summary>Gives why a new connection must not take the tunnel that is held: the file has another token, which is refused or malformed.</summary>
+    private async Task<FailedDial?> RenewAsync(CancellationToken cancellationToken)
+    {
+        // Twice, since a dial that is under way may have an older token.
+        for (var dials = 0; ; dials++)
+        {
+            var (credential, malformed) = await ReadCredentialAsync(cancellationToken);
+            if (malformed is not null)
+                return new FailedDial(malformed, Credential: null, Count: 0, Task.CompletedTask);
+            if (credential is null || credential == Credential)
+                return null;
+            var failed = _failed is { } last && last.Credential == credential ? last : null;
+            if (failed is not { Pause.IsCompleted: false } && dials < 2)
+            {
+                Task dialing = JoinDial(credential, isResume: false);
+                await dialing.WaitAsync(failed is null ? Timeout.InfiniteTimeSpan : LongestDelay, time, cancellationToken)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                cancellationToken.ThrowIfCancellationRequested();
+                if (dialing.IsCompleted && _failed?.Credential != credential)
+                    continue;
+                failed = _failed;
+            }
+
+            return failed is { IsRefusal: true } || credential.IsRefused ? failed : null;
+        }
+    }
+
+    /// <summary>Neither is set if the file is empty, gone or hangs. The tunnel that is open then serves on.</summary>
+    private async Task<(Credential? Credential, Exception? Malformed)> ReadCredentialAsync(CancellationToken cancellationToken)
     {
         Task<Credential> inTime;
         lock (_lock)
@@ -207,22 +264,38 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
 
         try
         {
-            return await inTime.WaitAsync(cancellationToken);
+            return (await inTime.WaitAsync(cancellationToken), null);
         }
         catch (Exception e) when (e is TunnelException or TimeoutException)
         {
-            return null;
+            return (null, CredentialPolicy.IsMalformed(e) ? e : null);
         }
     }
 
     /// <summary>The dial that is under way, or a new one. It gives null if <see cref="_held"/> is a tunnel that answers.</summary>
-    private Task<FailedDial?> JoinDial(Credential? credential)
+    private Task<FailedDial?> JoinDial(Credential? credential, bool isResume)
     {
         lock (_lock)
-            return _dialing is { IsCompleted: false } running ? running : _dialing = Task.Run(() => DialAsync(credential, _over.Token), CancellationToken.None);
+        {
+            if (_dialing is not { IsCompleted: false })
+                _dialing = Task.Run(() => DialAsync(credential, isResume, _over.Token), CancellationToken.None);
+            return _dialing;
+        }
     }
 
-    private async Task<FailedDial?> DialAsync(Credential? credential, CancellationToken over)
+    private async Task<Credential> ReadForOpenAsync(CancellationToken over)
+    {
+        try
+        {
+            return ChooseForOpen(await _dialer.ReadCredentialAsync(over))!;
+        }
+        catch (TunnelException e) when (CredentialPolicy.IsMalformed(e) && ChooseForOpen(newest: null) is { } kept)
+        {
+            return kept;
+        }
+    }
+
+    private async Task<FailedDial?> DialAsync(Credential? credential, bool isResume, CancellationToken over)
     {
         var earlier = _failed;
         try
@@ -233,8 +306,9 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
             // The caller may have seen the tunnel before the last dial replaced it.
             if (_held is { Answers: true } held && (credential is null || credential == held.Credential))
                 return null;
-            credential ??= await _dialer.ReadCredentialAsync(over);
-            Hold(new HeldTunnel(await ConnectAsync(credential, over), credential));
+            credential ??= await (isResume ? ReadForOpenAsync(over) : _dialer.ReadCredentialAsync(over));
+            var tunnel = await ConnectAsync(credential, over);
+            Hold(new HeldTunnel(tunnel, credential, ReturnedAt: earlier is { MayPass: true } ? time.GetTimestamp() : null));
             return _failed = null;
         }
         catch (Exception failure) when (!over.IsCancellationRequested)
@@ -242,7 +316,9 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
             var (count, isRenewal) = ((earlier?.Count ?? 0) + 1, _held is { Answers: true });
             if (isRenewal && Cause.Of(failure) is var cause && _said.ShouldSay(cause))
                 LogNotRenewed(cause);
-            var setback = DialRule.FindRejection(failure, credential) ?? (isRenewal ? Setback.NoTunnel : _dialer.IsFailing ? Setback.NoNode : Setback.NotTaken);
+            var isInDoubt = credential is { RefusedSince: not null, IsRefused: false };
+            var setback = isRenewal && !isInDoubt ? Setback.NoTunnel
+                : DialRule.FindRejection(failure, credential) ?? (_dialer.IsFailing ? Setback.NoNode : Setback.NotTaken);
             return _failed = new FailedDial(failure, credential, count, _dialer.Plan(setback, count, isHurried: static () => true).WaitAsync(over));
         }
     }
@@ -282,26 +358,17 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
         "{Address} answered the handshake, but no large message. The path may drop large packets (MTU). New connections use segments of {Size} bytes.")]
     private partial void LogLargePackets(string address, int size);
 
-    [LoggerMessage(3606, LogLevel.Warning, "No tunnel opens with the new token yet, so connections use the previous one while it lasts: {Reason}")]
+    [LoggerMessage(3606, LogLevel.Warning, "No tunnel opens with the new token yet. Open connections keep the previous one while it lasts: {Reason}")]
     private partial void LogNotRenewed(string reason);
 
     [LoggerMessage(3620, LogLevel.Information, "The server {Server} at {Address} is silent. Connections that need it dial beside its tunnel")]
     private partial void LogSilent(string server, string address);
 
-    private sealed record HeldTunnel(TunnelConnection Tunnel, Credential Credential)
+    /// <param name="Tunnel">The tunnel.</param>
+    /// <param name="Credential">What it was opened with.</param>
+    /// <param name="ReturnedAt">The timestamp of its dial, if that has ended an outage.</param>
+    private sealed record HeldTunnel(TunnelConnection Tunnel, Credential Credential, long? ReturnedAt)
     {
         public bool Answers => Tunnel is { IsOpen: true, IsSilent: false };
-    }
-
-    /// <param name="Failure">Why it has failed.</param>
-    /// <param name="Credential">What it has shown; null if there was none to read.</param>
-    /// <param name="Count">How many dials have failed in a row.</param>
-    /// <param name="Pause">Completes when the next one is due.</param>
-    private sealed record FailedDial(Exception Failure, Credential? Credential, int Count, Task Pause)
-    {
-        /// <summary>In a roll, a Service leads to servers that drain or are gone for a moment. A refused token or certificate stays refused.</summary>
-        public bool MayPass =>
-            Failure is TunnelException { Error: TunnelError.TransportLost or TunnelError.Draining or TunnelError.HandshakeTimeout }
-            && Failure.InnerException is not TlsException { Fault: not TlsFault.Handshake };
     }
 }

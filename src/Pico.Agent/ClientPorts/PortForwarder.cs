@@ -196,7 +196,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // They have had their time.
+            LogUnfinished(_running.Count, _options.GracePeriod.TotalSeconds);
         }
     }
 
@@ -230,10 +230,11 @@ public sealed partial class PortForwarder : IAsyncDisposable
             }
 
             // A service such as PostgreSQL resets after its client's farewell.
-            var wasOver = (client.HasEnded && stream.Error == StreamError.ServiceReset) || stream is Session { HasEndedInOrder: true };
-            if (!wasOver && !stop.IsCancellationRequested && stream.PeerReason is { } reason)
+            var wasOver = (client.Farewell.IsSaid && stream.Error == StreamError.ServiceReset) || stream is Session { HasEndedInOrder: true };
+            if (!wasOver && !_sessions.Over.IsCancellationRequested && stream.PeerReason is { } reason)
             {
-                var logged = _cuts.Record(port.Target, stream.Tunnel.Remote.Id, stream.Error, reason);
+                var logged = stream is Session ? reason : CutReport.Explain(stream.Error, reason);
+                _cuts.Record(port.Target, stream.Tunnel.Remote.Id, logged);
                 port.Outcome?.RecordFailure(logged);
             }
         }
@@ -302,6 +303,9 @@ public sealed partial class PortForwarder : IAsyncDisposable
 
     [LoggerMessage(3604, LogLevel.Debug, "A local connection failed: {Reason}")]
     private partial void LogBroken(string reason);
+
+    [LoggerMessage(3628, LogLevel.Warning, "Resetting the open connections ({Count}), which did not finish within the grace period of {Seconds} s")]
+    private partial void LogUnfinished(int count, double seconds);
 
     [LoggerMessage(3605, LogLevel.Information, "Connections to {Endpoint} work again")]
     private partial void LogRecovered(string endpoint);

@@ -11,10 +11,10 @@ namespace Pico.Agent.ClientPorts;
 /// Finds the next leg for one session of a forwarder, whenever it has none, or that passes a node which drains or is silent:
 /// <code>
 ///   open a leg ─1▶ the session's agent accepts: done
-///    ▲         ├─2▶ the session or its access is gone: it ends, unless it still has a leg
+///    ▲         ├─2▶ <see cref="SessionRules"/> says that the session or its access is gone: it ends, unless it still has a leg
 ///    └─────────┴─3─ no way to the agent yet: the sessions to it take turns, until one gets through
 /// </code>
-/// The session ends by itself when it has waited for too long. Any thread.
+/// The session ends by itself when it has waited for too long. One that its client has reset tries too, until its agent says that it is gone. Any thread.
 /// </summary>
 /// <param name="sessions">What the forwarder's sessions share.</param>
 /// <param name="legs">The session's.</param>
@@ -30,7 +30,19 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
     /// <summary>While a move is under way, the log drops nothing, so other transfers may have to wait.</summary>
     private static readonly TimeSpan LongestMove = TimeSpan.FromSeconds(10);
 
+    /// <summary>After so many brief legs in a row, the next one waits, so that no agent can spin a session.</summary>
+    private const int MaxBriefLegs = 3;
+
+    private static readonly TimeSpan BriefLeg = TimeSpan.FromSeconds(1);
+
+    /// <summary>A reset gets this time to arrive before the agent is asked.</summary>
+    private static readonly TimeSpan ResetHeadStart = TimeSpan.FromSeconds(1);
+
     private int _requests;
+
+    // Used by the one run of tries.
+    private long? _legBegan = sessions.Time.GetTimestamp(); // null once the leg's life has been judged
+    private int _briefLegs;
 
     /// <summary>The session may need a leg. Returns at once.</summary>
     public void Request()
@@ -56,33 +68,50 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
 
     private async Task ResumeAsync(CancellationToken over)
     {
-        if (!legs.IsWaiting)
+        if (!legs.NeedsLeg)
+            return;
+        if (legs.Error != StreamError.None)
+            await Task.Delay(ResetHeadStart, sessions.Time, over);
+        else if (!legs.IsWaiting)
             await Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.Next(Math.Min(sessions.Keeper.Count, LongestSpread) + 1)), sessions.Time, over);
         while (legs.NeedsLeg)
         {
             if (legs.IsWaiting && legs.PeerReason is { } reason)
                 sessions.RecordLoss(reason);
+            await PaceAsync(over);
             var way = new ForwardSessions.Way(name.Agent, open.EndpointId, IsMove: !legs.IsWaiting);
-            var turns = sessions.JoinTurns(way);
+            var search = sessions.JoinSearch(way);
             try
             {
-                if (!await TryInTurnsAsync(turns, way.IsMove, over))
+                if (!await TryInTurnsAsync(search, way.IsMove, over))
                     return;
             }
             finally
             {
-                sessions.LeaveTurns(way);
+                sessions.LeaveSearch(way);
             }
         }
     }
 
-    /// <summary>Tries for as long as the session needs a leg in the same way. False if no try can help.</summary>
-    private async Task<bool> TryInTurnsAsync(DialTurns turns, bool isMove, CancellationToken over)
+    private async Task PaceAsync(CancellationToken over)
     {
+        if (_legBegan is not { } began)
+            return;
+        (_legBegan, _briefLegs) = (null, sessions.Time.GetElapsedTime(began) < BriefLeg ? _briefLegs + 1 : 0);
+        if (_briefLegs > MaxBriefLegs)
+            await Task.Delay(GrowingPause(_briefLegs - MaxBriefLegs), sessions.Time, over);
+    }
+
+    /// <summary>Tries for as long as the session needs a leg in the same way. False if no try can help.</summary>
+    private async Task<bool> TryInTurnsAsync(AgentSearch search, bool isMove, CancellationToken over)
+    {
+        var turns = search.Turns;
         for (var count = 1; legs.NeedsLeg && legs.IsWaiting != isMove; count++)
         {
             turns.RecordDial();
             var failure = await TryAsync(over);
+            var code = failure is null ? StreamError.None : (failure as StreamException)?.Error ?? StreamError.TunnelLost;
+            search.Record(code);
             if (failure is null)
             {
                 turns.Restart(); // 1
@@ -91,10 +120,14 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
 
             var cause = Cause.Of(failure).TrimEnd('.');
             LogFailed(name.Number, open.EndpointId, cause);
-            var isBehind = failure is StreamException { Error: StreamError.SessionBehind };
-            if (isBehind || IsVerdict(failure))
+            var isBehind = code == StreamError.SessionBehind;
+            // Only a closed connection makes it likely that the agent was killed. After the loss of a node, it may just be slower than the other.
+            var isVerdict = SessionRules.Of(code).IsVerdict || (search.IsAgentReplaced && legs.Current.Error == StreamError.EndLost);
+            if (isBehind || isVerdict)
                 turns.Restart(); // there is a way, and each session has to get its own answer
-            if (IsFinal(failure)) // 2
+            // A move goes on trying, slowly. Its token may be renewed before its leg ends.
+            var isShutOut = failure is TunnelException { Error: var end } && SessionRules.IsVerdict(end);
+            if (isVerdict || (isShutOut && !isMove)) // 2
             {
                 if (!isMove)
                     legs.GiveUp(cause);
@@ -105,8 +138,8 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
                 turns.RecordFailure();
             using var paused = CancellationTokenSource.CreateLinkedTokenSource(over);
             var pausing = isBehind
-                ? Task.Delay(PauseWhileBehind(count), sessions.Time, paused.Token)
-                : turns.Plan(isHurried: static () => true).WaitAsync(paused.Token);
+                ? Task.Delay(GrowingPause(count), sessions.Time, paused.Token)
+                : turns.Plan(isHurried: () => !isShutOut).WaitAsync(paused.Token);
             // A move that loses its leg meanwhile must not wait for the turns of other moves.
             for (var changed = legs.Changed; !pausing.IsCompleted && legs.IsWaiting != isMove; changed = legs.Changed)
                 await Task.WhenAny(pausing, changed);
@@ -123,7 +156,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
         try
         {
             // A silent tunnel may be heard again while another is dialled.
-            await sessions.Tunnel.GetAsync(TimeSpan.MaxValue, over);
+            await sessions.Tunnel.GetAsync(TimeSpan.MaxValue, isResume: true, over);
             if (!legs.NeedsLeg)
                 return null;
             var leg = await OpenAsync(legs.Ask(name), over);
@@ -134,6 +167,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
             }
 
             legs.Resume(leg);
+            _legBegan = sessions.Time.GetTimestamp();
             LogResumed(name.Number, open.EndpointId, leg.Tunnel.Remote.Id);
             return null;
         }
@@ -153,7 +187,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, over);
         try
         {
-            return await sessions.Tunnel.OpenAsync(open with { Session = ticket }, TimeSpan.MaxValue, either.Token);
+            return await sessions.Tunnel.OpenAsync(open with { Session = ticket }, either.Token);
         }
         catch (OperationCanceledException) when (!over.IsCancellationRequested)
         {
@@ -161,14 +195,8 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
         }
     }
 
-    private static TimeSpan PauseWhileBehind(int count) =>
+    private static TimeSpan GrowingPause(int count) =>
         DialRule.Default.Pause(Setback.NotKnown, count, elapsed: default, isHurried: true, Random.Shared.NextDouble());
-
-    private static bool IsVerdict(IOException failure) =>
-        failure is StreamException { Error: StreamError.UnknownSession or StreamError.AccessWithdrawn or StreamError.CustomerSuspended };
-
-    private static bool IsFinal(IOException failure) =>
-        IsVerdict(failure) || failure is TunnelException { IsRejection: true } or TunnelException { Error: TunnelError.VersionMismatch };
 
     [LoggerMessage(3624, LogLevel.Debug, "The session {Session:x16} to {Endpoint} goes on through {Server}")]
     private partial void LogResumed(ulong session, string endpoint, string server);

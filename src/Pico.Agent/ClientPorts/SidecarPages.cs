@@ -50,11 +50,12 @@ internal sealed class SidecarPages(ForwardTunnel tunnel, RunningStreams running,
     // It opens the tunnel, so the application's first connection need not wait for one.
     private async Task<string?> FindTroubleAsync(CancellationToken cancellationToken)
     {
-        Task connecting = tunnel.GetAsync(Settling, cancellationToken);
+        Task connecting = tunnel.GetAsync(Settling, isResume: false, cancellationToken);
         await connecting.WaitAsync(Settling, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (tunnel.Trouble is null)
             await connecting.WaitAsync(Silence, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return connecting.IsCompletedSuccessfully ? null : tunnel.Trouble is { } trouble ? Cause.Of(trouble) : "no server has answered yet";
+        var trouble = connecting.Exception?.InnerException ?? tunnel.Trouble;
+        return connecting.IsCompletedSuccessfully ? null : trouble is not null ? Cause.Of(trouble) : "no server has answered yet";
     }
 
     // A plain container gets SIGTERM together with the application, and cannot see when that has ended. Meanwhile the ports stay open.

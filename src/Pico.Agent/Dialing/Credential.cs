@@ -3,10 +3,13 @@ namespace Pico.Agent.Dialing;
 /// <summary>A token as it was read, and the news that there is another by now.</summary>
 internal sealed class Credential(string token)
 {
+    private const long Never = long.MinValue;
+
     private readonly TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _rejected = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isAccepted;
     private volatile bool _isRefused;
+    private long _refusedSince = Never;
 
     /// <summary>The token; empty where there is none.</summary>
     public string Token { get; } = token;
@@ -23,11 +26,18 @@ internal sealed class Credential(string token)
     /// <summary>True once a server has accepted the token.</summary>
     public bool IsAccepted => _isAccepted;
 
-    /// <summary>True if the last server that has judged the token has rejected it.</summary>
+    /// <summary>True if the last server that has judged the token has rejected it, and <see cref="CredentialPolicy"/> believes that.</summary>
     public bool IsRefused => _isRefused;
 
+    /// <summary>The timestamp since which each dial with it has been refused; null if the last one was not.</summary>
+    public long? RefusedSince
+    {
+        get => Volatile.Read(ref _refusedSince) is not Never and var since ? since : null;
+        set => Volatile.Write(ref _refusedSince, value ?? Never);
+    }
+
     /// <summary>A server has accepted the token. Idempotent.</summary>
-    public void Accept() => (_isAccepted, _isRefused) = (true, false);
+    public void Accept() => (_isAccepted, _isRefused, RefusedSince) = (true, false, null);
 
     /// <summary>A server has rejected the token. Idempotent.</summary>
     public void Reject()

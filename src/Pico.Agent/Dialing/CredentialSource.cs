@@ -23,6 +23,7 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
     private volatile Credential _current = new(token);
     private readonly RepeatedMessage _unreadable = new(time);
     private Credential? _warned;
+    private volatile string? _malformed; // written under _reading; why the file is of no use, while an earlier token is kept
     private volatile TokenTrial? _trial; // written under _reading
     private volatile LastRead? _lastRead; // written under _reading; null unless the file's stamp stands for the current token
     private CancellationToken _stop;
@@ -33,11 +34,13 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
     /// <summary>Tries a changed token (<see cref="TokenTrial"/>). Without it, a changed token is in use at once.</summary>
     public TokenExaminer? Examiner { get; set; }
 
-    /// <summary>True if each connection asks for the token. The file is then read only if its <see cref="FileStamp"/> has changed.</summary>
+    /// <summary>
+    /// True if each connection asks for the token. It gets no earlier one than the file's, which is read only if its <see cref="FileStamp"/> has changed.
+    /// </summary>
     public bool IsAskedOften { get; init; }
 
-    /// <summary>Says that the file's token is refused, and an earlier one is in use; null otherwise.</summary>
-    public string? Problem => _trial?.Problem;
+    /// <summary>Says that the file's token is refused or malformed, and an earlier one is in use; null otherwise.</summary>
+    public string? Problem => _malformed ?? _trial?.Problem;
 
     /// <summary>Gives the credential as it is now. Throws <see cref="TunnelException"/> when the file has none.</summary>
     public Task<Credential> ReadAsync(CancellationToken cancellationToken) =>
@@ -61,7 +64,7 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
     {
         lock (_reading)
         {
-            _lastRead = null;
+            (_lastRead, _malformed) = (null, null);
             var stamp = IsAskedOften ? FileStamp.TryTake(file) : null; // first, so that a change during the reading shows
             var read = ReadFile();
             if (read != _trial?.Candidate.Token)
@@ -74,8 +77,7 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
             }
 
             var changed = _trial?.Candidate ?? new Credential(read);
-            var hasExpired = former.Expires <= time.GetUtcNow();
-            if (Examiner is { } examiner && former.IsAccepted && !hasExpired && _trial is not { HasPassed: true })
+            if (Examiner is { } examiner && CredentialPolicy.MayKeep(former, time.GetUtcNow()) && _trial is not { HasPassed: true })
             {
                 if (_trial is null)
                     _ = FollowAsync(_trial = new TokenTrial(changed, file, examiner, time, logger));
@@ -96,6 +98,11 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
         try
         {
             return _file.Read();
+        }
+        catch (TunnelException e) when (!IsAskedOften && CredentialPolicy.IsMalformed(e) && CredentialPolicy.MayKeep(_current, time.GetUtcNow()))
+        {
+            _malformed = $"The new token is of no use: {e.Message.TrimEnd('.')}. {TokenTrial.Advice}";
+            return _current.Token;
         }
         catch (TunnelException)
         {
@@ -123,7 +130,10 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
         try
         {
             var current = Read();
-            _unreadable.Clear();
+            if (_malformed is not { } malformed)
+                _unreadable.Clear();
+            else if (_unreadable.ShouldSay(malformed))
+                LogMalformed(malformed);
             if (_trial is not null || current.Expires is not { } expires || expires - time.GetUtcNow() >= WarnBefore || _warned == current)
                 return;
             _warned = current;
@@ -142,8 +152,11 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
     [LoggerMessage(3112, LogLevel.Warning, "The token in {File} expires at {Expires:u} and has not been renewed; the server closes the tunnels when it expires")]
     private partial void LogExpires(string file, DateTimeOffset expires);
 
-    [LoggerMessage(3113, LogLevel.Error, "Cannot read a new token; keeping the previous one: {Reason}")]
+    [LoggerMessage(3113, LogLevel.Error, "Cannot read the token. Open tunnels go on, but no new one can be opened: {Reason}")]
     private partial void LogUnreadable(string reason);
+
+    [LoggerMessage(3118, LogLevel.Error, "{Problem}")]
+    private partial void LogMalformed(string problem);
 
     private sealed record LastRead(FileStamp Stamp, long At);
 }

@@ -20,6 +20,12 @@ internal enum DialCause
 
     /// <summary>The server knows the customer, who is suspended.</summary>
     Suspended,
+
+    /// <summary>Something in front of the server answers 404.</summary>
+    NoRoute,
+
+    /// <summary>The token's file has something in it, but no token.</summary>
+    MalformedToken,
 }
 
 /// <summary>The inner exception of a failed dial, so that nobody has to search its message for the cause.</summary>

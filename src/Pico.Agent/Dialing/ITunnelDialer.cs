@@ -19,8 +19,8 @@ internal interface ITunnelDialer
     /// <param name="cancellationToken">Ends the dial.</param>
     Task<DialedTransport> DialAsync(Credential credential, DialMode mode, int[]? among, CancellationToken cancellationToken);
 
-    /// <summary>Dials for a resume, with the credential as it is now. It begins <paramref name="skipped"/> addresses after <paramref name="home"/>.</summary>
-    Task<DialedTransport> RedialAsync(DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken);
+    /// <summary>Dials for a resume, with <paramref name="credential"/>. It begins <paramref name="skipped"/> addresses after <paramref name="home"/>.</summary>
+    Task<DialedTransport> RedialAsync(Credential credential, DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken);
 }
 
 /// <summary>Where a connection was made.</summary>

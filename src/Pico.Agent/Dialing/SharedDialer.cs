@@ -1,4 +1,5 @@
 using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Dialing;
 
@@ -9,12 +10,14 @@ internal readonly record struct DialPause(TimeSpan Length, Func<CancellationToke
 
 /// <summary>
 /// Dials for all tunnels of an agent or of <c>forward</c>, and plans each of their pauses by <see cref="DialRule"/>.
-/// While no node is reached, they take turns (<see cref="DialTurns"/>). Any thread.
+/// While no node is reached, they take turns (<see cref="DialTurns"/>).
+/// Its callers can take each rejection as final: one that <see cref="CredentialPolicy"/> still doubts looks like a failure that may pass. Any thread.
 /// </summary>
 internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<double> random, TimeProvider time)
 {
     private readonly DialTurns _turns = new(rule, random, time);
     private volatile string? _problem;
+    private volatile bool _hasWorked;
 
     /// <inheritdoc cref="ITunnelDialer.Segments"/>
     public SegmentSize Segments => dialer.Segments;
@@ -30,15 +33,18 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
 
     /// <inheritdoc cref="ITunnelDialer.DialAsync"/>
     public Task<DialedTransport> DialAsync(Credential credential, DialMode mode, int[]? among, CancellationToken cancellationToken) =>
-        RecordAsync(() => dialer.DialAsync(credential, mode, among, cancellationToken));
+        RecordAsync(credential, () => dialer.DialAsync(credential, mode, among, cancellationToken));
 
     /// <summary>Dials some servers beside a tunnel that works. A failure says nothing of the other servers, so nobody waits for it.</summary>
     public async Task<DialedTransport> SearchAsync(int[] among, CancellationToken cancellationToken) =>
         await dialer.DialAsync(await ReadCredentialAsync(cancellationToken), DialMode.Brief, among, cancellationToken);
 
-    /// <inheritdoc cref="ITunnelDialer.RedialAsync"/>
-    public Task<DialedTransport> RedialAsync(DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken) =>
-        RecordAsync(() => dialer.RedialAsync(home, skipped, mode, cancellationToken));
+    /// <summary>As <see cref="ITunnelDialer.RedialAsync"/>, with the credential as it is now.</summary>
+    public async Task<DialedTransport> RedialAsync(DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken)
+    {
+        var credential = await ReadCredentialAsync(cancellationToken);
+        return await RecordAsync(credential, () => dialer.RedialAsync(credential, home, skipped, mode, cancellationToken));
+    }
 
     /// <inheritdoc cref="DialPace.Restart"/>
     public void Restart()
@@ -63,24 +69,31 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
         return new(length, token => Task.Delay(length, time, token));
     }
 
-    private async Task<DialedTransport> RecordAsync(Func<Task<DialedTransport>> dial)
+    private async Task<DialedTransport> RecordAsync(Credential credential, Func<Task<DialedTransport>> dial)
     {
         _turns.RecordDial();
         try
         {
             var dialed = await dial();
+            _hasWorked = true;
             Restart();
             return dialed;
         }
-        catch (TunnelException e) when (e.IsRejection)
-        {
-            Restart(); // that is a node's answer, and has rules of its own
-            throw;
-        }
         catch (TunnelException e)
         {
+            credential.RefusedSince = e.IsRejection ? credential.RefusedSince ?? time.GetTimestamp() : null;
+            if (credential.RefusedSince is { } since && CredentialPolicy.Believes(e, credential, time.GetElapsedTime(since), _hasWorked))
+            {
+                credential.Reject();
+                Restart(); // that is a node's answer, and has rules of its own
+                throw;
+            }
+
             _turns.RecordFailure();
             _problem = e.Message.TrimEnd('.');
+            // A gateway such as Traefik answers 404 while no server is ready.
+            if (e.IsRejection || (_hasWorked && DialRefusalException.Of(e) == DialCause.NoRoute))
+                throw new TunnelException(TunnelError.TransportLost, e.Message, e);
             throw;
         }
     }

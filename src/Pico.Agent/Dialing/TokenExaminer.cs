@@ -1,6 +1,5 @@
 using Pico.Agent.Endpoints;
 using Pico.Tunnel;
-using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Dialing;
 
@@ -13,7 +12,7 @@ internal sealed class TokenExaminer(ITunnelDialer dialer, string name, Func<Endp
 {
     /// <summary>
     /// Null if the token may register one of the endpoints, if none is at stake, or if the node's version cannot tell. Otherwise the reason.
-    /// Throws <see cref="TunnelException"/> if the token is not valid, or if no node answers.
+    /// Throws <see cref="TunnelException"/> if the token is not valid, or if no node answers or has room.
     /// </summary>
     public async Task<string?> FindObjectionAsync(Credential candidate, CancellationToken cancellationToken)
     {
@@ -25,23 +24,15 @@ internal sealed class TokenExaminer(ITunnelDialer dialer, string name, Func<Endp
             return null;
         }
 
-        try
-        {
-            await using var tunnel = await DryTunnel.OpenAsync(dialed.Transport, name, time, cancellationToken);
-            tunnel.Start();
-            if (!tunnel.Remote.KnowsDry)
-                return null;
+        await using var tunnel = await DryTunnel.OpenAsync(dialed.Transport, name, time, cancellationToken);
+        tunnel.Start();
+        if (!tunnel.Remote.KnowsDry)
+            return null;
 
-            // The node ends a dry tunnel after a minute, and the keep-alive ends a dead one.
-            var refusals = await DryTunnel.AskAsync(tunnel, endpoints, cancellationToken);
-            return Array.Exists(refusals, static refusal => refusal is null)
-                ? null
-                : $"it may register none of this agent's endpoints ({endpoints[0].Id}: {refusals[0]!.TrimEnd('.')})";
-        }
-        catch (TunnelException e) when (e.Error == TunnelError.TooManyTunnels)
-        {
-            // This may last, and the agent could not replace its tunnels either.
-            return e.Message.TrimEnd('.');
-        }
+        // The node ends a dry tunnel after a minute, and the keep-alive ends a dead one.
+        var refusals = await DryTunnel.AskAsync(tunnel, endpoints, cancellationToken);
+        return Array.Exists(refusals, static refusal => refusal is null)
+            ? null
+            : $"it may register none of this agent's endpoints ({endpoints[0].Id}: {refusals[0]!.TrimEnd('.')})";
     }
 }

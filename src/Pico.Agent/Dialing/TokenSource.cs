@@ -26,12 +26,15 @@ internal sealed class TokenSource(string file)
             var content = InputFile.ReadBytes(file, MaxLength);
             var token = TokenFile.Unwrap(InputFile.Decode(content));
             if (Secrets.IsPlaceholder(token))
-                throw Bad($"has no token: {Secrets.PlaceholderProblem}");
-            return token.Length == 0 || !IsToken(token) ? throw Bad(CredentialKind.Explain(content, "holds no token, which is one line of visible ASCII")) : token;
+                throw Bad($"has no token: {Secrets.PlaceholderProblem}", DialCause.MalformedToken);
+            if (token.Length > 0 && IsToken(token))
+                return token;
+            var problem = CredentialKind.Explain(content, "holds no token, which is one line of visible ASCII");
+            throw Bad(problem, token.Length > 0 ? DialCause.MalformedToken : null);
         }
         catch (Exception e) when (e is (IOException or UnauthorizedAccessException) and not TunnelException)
         {
-            throw Bad($"cannot be read: {Cause.Of(e)}", e);
+            throw new TunnelException(TunnelError.Internal, $"the token file {file} cannot be read: {Cause.Of(e)}", e);
         }
     }
 
@@ -51,5 +54,6 @@ internal sealed class TokenSource(string file)
         return isJwt || isCustomers || text.Contains("PRIVATE KEY-----", StringComparison.Ordinal);
     }
 
-    private TunnelException Bad(string message, Exception? inner = null) => new(TunnelError.Internal, $"the token file {file} {message}", inner);
+    private TunnelException Bad(string message, DialCause? cause) =>
+        DialRefusalException.Create(TunnelError.Internal, cause, $"the token file {file} {message}");
 }

@@ -1,4 +1,6 @@
 using Microsoft.Extensions.Logging;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Dialing;
 
@@ -13,6 +15,9 @@ namespace Pico.Agent.Dialing;
 /// <param name="logger">Where refusals are logged.</param>
 internal sealed partial class TokenTrial(Credential candidate, string file, TokenExaminer examiner, TimeProvider time, ILogger logger)
 {
+    /// <summary>What follows from a token in the file that is of no use.</summary>
+    public const string Advice = "The agent keeps the previous one, but only until it restarts. Correct the file";
+
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly RepeatedMessage _refusal = new(time);
     private volatile string? _problem;
@@ -64,17 +69,22 @@ internal sealed partial class TokenTrial(Credential candidate, string file, Toke
             var rejection = DialRule.FindRejection(failure, candidate);
             if (rejection is not null)
                 Report(failure.Message.TrimEnd('.'));
+            else if (failure is TunnelException { Error: TunnelError.TooManyTunnels } && _refusal.ShouldSay(failure.Message))
+                LogNoRoom(file, failure.Message);
             return rejection ?? Setback.Spare;
         }
     }
 
     private void Report(string reason)
     {
-        _problem = $"The new token in {file} is rejected: {reason}. The agent keeps the previous one, but only until it restarts. Correct the file";
+        _problem = $"The new token in {file} is rejected: {reason}. {Advice}";
         if (_refusal.ShouldSay(reason))
             LogRejected(_problem);
     }
 
     [LoggerMessage(3114, LogLevel.Error, "{Problem}")]
     private partial void LogRejected(string problem);
+
+    [LoggerMessage(3119, LogLevel.Warning, "The new token in {File} waits for a server with room for its tunnels: {Reason}")]
+    private partial void LogNoRoom(string file, string reason);
 }

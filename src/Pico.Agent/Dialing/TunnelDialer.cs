@@ -50,9 +50,8 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
     }
 
     /// <inheritdoc/>
-    public async Task<DialedTransport> RedialAsync(DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken)
+    public async Task<DialedTransport> RedialAsync(Credential credential, DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken)
     {
-        var credential = await ReadCredentialAsync(cancellationToken);
         var targets = await ListAsync(AllFrom(home.Server), _ => home.Address, HastyLookUp, cancellationToken);
         var first = skipped % targets.Length;
         return await DialAsync([.. targets[first..], .. targets[..first]], credential, mode, cancellationToken);

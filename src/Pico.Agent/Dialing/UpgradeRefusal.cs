@@ -58,7 +58,7 @@ internal static class UpgradeRefusal
         if (answer.Status[0] == '3' && Uri.TryCreate(server, answer.Header("location"), out var target))
             return new(TunnelError.ProtocolError, $"{server.Authority} {Redirect(answer.Status, server, target, path)}");
         if (answer.Status == "404")
-            return new(TunnelError.ProtocolError, $"{server.Authority} {NoSuchPath(server)}");
+            return DialRefusalException.Create(TunnelError.ProtocolError, DialCause.NoRoute, $"{server.Authority} {NoSuchPath(server)}");
 
         var advice = answer.Status switch
         {

@@ -75,6 +75,14 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
         ServiceClosed,
     }
 
+    private static void RecordTurn(ServiceConnection connection, bool isClients, int bytes, bool isEnd)
+    {
+        if (isClients)
+            connection.Farewell.RecordClient(bytes, isEnd);
+        else
+            connection.Farewell.RecordService(bytes);
+    }
+
     private void OnBroken(IByteStream stream, ServiceConnection service, Task toService, Pacer.Flow? inbound, Pacer.Flow? outbound)
     {
         if (servesClients && stream.Error is StreamError.ServiceReset or StreamError.TunnelLost)
@@ -104,7 +112,7 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
                 // A piece at a time: what was sent is given back before the next is, so that the peer sees how fast the service is.
                 var length = (int)Math.Min(result.Buffer.Length, pace?.Piece ?? MaxSend);
                 reading = false;
-                service.Farewell.RecordClient(length, isEnd: result.IsCompleted && length == result.Buffer.Length);
+                RecordTurn(service, isClients: !servesClients, length, isEnd: result.IsCompleted && length == result.Buffer.Length);
                 try
                 {
                     if (pace is not null && length > 0)
@@ -211,13 +219,14 @@ internal sealed class BytePump(ReceiveBuffers buffers, TimeProvider time, Forwar
             if (delivered is not null)
                 await delivered.EndAsync(stream, service);
             service.HasEnded = true;
+            RecordTurn(service, isClients: servesClients, bytes: 0, isEnd: true);
             stream.CompleteOutput(); // (4)
             return false;
         }
 
         var share = service.Share;
         share?.RecordReceived(data.Length);
-        service.Farewell.RecordService(data.Length);
+        RecordTurn(service, isClients: servesClients, data.Length, isEnd: false);
         do
         {
             var length = Math.Min(data.Length, pace?.Piece ?? int.MaxValue);

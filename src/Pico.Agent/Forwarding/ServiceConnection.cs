@@ -17,7 +17,7 @@ internal abstract class ServiceConnection : IDisposable
     /// <summary>Its part of the memory for sockets; null without a memory limit.</summary>
     public virtual SocketShare? Share => null;
 
-    /// <summary>Whether the peer at the stream's other end has ended the session, as a client.</summary>
+    /// <summary>Whether the client has ended the session.</summary>
     public Farewell Farewell { get; } = new();
 
     /// <summary>True once the connection's own end has been received in order.</summary>

@@ -27,8 +27,8 @@ internal sealed class ResumeTries(Func<double> random)
     /// <summary>For so long, a node that is still joining may hold the HELLO of a tunnel that can wait.</summary>
     public static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(2);
 
-    /// <summary>A credential counts as gone when it is refused for so long.</summary>
-    private static readonly TimeSpan DoubtFor = TimeSpan.FromSeconds(5);
+    /// <summary>After so long, HELLOs that get no answer have the tunnel replaced.</summary>
+    private static readonly TimeSpan LongestUnanswered = TimeSpan.FromSeconds(5);
 
     /// <summary>After the report of a node with peers, a balancer gets some twenty dials to lead to the tunnel's node.</summary>
     private static readonly TimeSpan SearchFor = TimeSpan.FromSeconds(8);
@@ -45,7 +45,6 @@ internal sealed class ResumeTries(Func<double> random)
     private int _failures;
     private int _unanswered;
     private bool _isUnknown;
-    private TimeSpan? _refusedAt;
     private TimeSpan? _missingSince; // the first report of a node with peers
     private TimeSpan? _isolatedSince; // the first report of a node without
     private TimeSpan _reportedAt; // the last of either
@@ -74,9 +73,6 @@ internal sealed class ResumeTries(Func<double> random)
     public ResumeVerdict Judge(TunnelError error, bool? isAtOwnServer, TimeSpan elapsed, bool isWorthSaving = true, bool hearsNode = false)
     {
         _failures++;
-        // Another node may know a new credential already.
-        var isRefused = error.IsRejection();
-        _refusedAt = isRefused ? _refusedAt ?? elapsed : null;
         var isReport = error is TunnelError.NodeMissing or TunnelError.NodeIsolated;
         _isUnknown = error == TunnelError.UnknownTunnel || (isReport && isAtOwnServer != true);
         if (isAtOwnServer == true && error == TunnelError.NodeUnreachable)
@@ -87,12 +83,12 @@ internal sealed class ResumeTries(Func<double> random)
                 return isAtOwnServer == true ? ResumeVerdict.GiveUp : ResumeVerdict.Replace;
             case var _ when isReport:
                 return !isWorthSaving || WeighReport(error, elapsed, hearsNode) ? ResumeVerdict.GiveUp : ResumeVerdict.Replace;
-            case var _ when isRefused:
-                return elapsed - _refusedAt >= DoubtFor ? ResumeVerdict.GiveUp : ResumeVerdict.Replace;
+            case var _ when error.IsRejection(): // the dialer reports only one that it believes
+                return ResumeVerdict.GiveUp;
             case var _ when isAtOwnServer is null:
                 return ResumeVerdict.TryAgain;
             case TunnelError.TransportLost or TunnelError.HandshakeTimeout:
-                return ++_unanswered > 2 && elapsed >= DoubtFor ? ResumeVerdict.Replace : ResumeVerdict.TryAgain;
+                return ++_unanswered > 2 && elapsed >= LongestUnanswered ? ResumeVerdict.Replace : ResumeVerdict.TryAgain;
             default:
                 return ResumeVerdict.Replace;
         }

@@ -229,7 +229,10 @@ internal sealed class TunnelSession : ITunnelHandler
         using var over = new CancellationTokenSource();
         var end = await Task.WhenAny(Tunnel.Completion, _goAway.Task, WhenOutdatedAsync(over.Token), Resumer?.Displaced ?? Tunnel.Completion);
         await over.CancelAsync();
-        return await end;
+        var why = await end;
+        if (why.Error.IsRejection())
+            _credential.Reject(); // a node that dismisses a tunnel knows its credential, so that needs no second opinion
+        return why;
     }
 
     /// <summary>The credential was replaced, and a random while has passed, so that agents that share it do not all come back at once.</summary>

@@ -31,6 +31,9 @@ internal abstract class KeySource(string name)
     /// <summary>True once there was a key.</summary>
     public bool HadKeys { get; private set; }
 
+    /// <summary>True until it was first read, and from a reading that has failed until one succeeds.</summary>
+    public bool IsUnread { get; private set; } = true;
+
     /// <summary>The timestamp of the last time it was tried to read it.</summary>
     public long ReadAt { get; private set; }
 
@@ -42,7 +45,7 @@ internal abstract class KeySource(string name)
         ReadAt = now;
         var skipped = new List<string>();
         var keys = await ReadAsync(skipped, cancellationToken);
-        _failure = null;
+        (_failure, IsUnread) = (null, false);
         if (keys is null)
             return false;
         _keys = keys;
@@ -51,9 +54,10 @@ internal abstract class KeySource(string name)
         return true;
     }
 
-    /// <summary>True unless reading failed for the same reason the last time.</summary>
+    /// <summary>Records a failed reading. True unless the last one failed for the same reason.</summary>
     public bool IsNews(Exception failure)
     {
+        IsUnread = true;
         if (failure.Message == _failure)
             return false;
         _failure = failure.Message;

@@ -75,6 +75,9 @@ internal sealed class TokenKeys : IAsyncDisposable
     /// <summary>True once one of the sources had a key.</summary>
     public bool HadKeys => Array.Exists(_sources, static s => s.HadKeys);
 
+    /// <summary>True while a key set that lies elsewhere cannot be fetched. It may have a key that this node lacks.</summary>
+    public bool MayLackKeys => Array.Exists(_sources, static s => s is RemoteKeySource { IsUnread: true });
+
     /// <summary>What an operator has to mend when there is no key and none is fetched from elsewhere; else null. For the start: later, files without a key count as they are.</summary>
     public string? Lack => _sources.Length > 0 && Array.TrueForAll(_sources, static s => s is not RemoteKeySource && s.Keys.Count == 0)
         ? string.Join("; ", _sources.Select(s => $"{NameOf(s)}: there is no key that can be used{string.Concat(s.Skipped.Select(k => $"; {k}"))}"))

@@ -19,6 +19,9 @@ internal readonly struct TokenResult
     /// <summary>For the operator: what a refused token says of its holder, if its signature is good. It permits nothing.</summary>
     public VerifiedToken? Holder { get; init; }
 
+    /// <summary>True if no key verifies it, but the node cannot fetch all keys just now. So it may be valid.</summary>
+    public bool LacksKeys { get; init; }
+
     /// <summary>True when it was verified or refused.</summary>
     public bool IsJudged => Reason is not null;
 

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 
 namespace Pico.Server.Errors;
@@ -13,6 +14,9 @@ internal static class Problem
         response.Headers[ProxyErrors.HeaderName] = code;
         response.Headers.CacheControl = "no-store";
         var problem = new ProblemBody(code, status, detail, code);
-        return response.WriteAsJsonAsync(problem, ProblemJsonContext.Default.ProblemBody, "application/problem+json", context.RequestAborted);
+        // In one piece, since an agent reads the detail without undoing chunks.
+        var body = JsonSerializer.SerializeToUtf8Bytes(problem, ProblemJsonContext.Default.ProblemBody);
+        (response.ContentType, response.ContentLength) = ("application/problem+json", body.Length);
+        return response.Body.WriteAsync(body, context.RequestAborted).AsTask();
     }
 }

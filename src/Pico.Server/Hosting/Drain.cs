@@ -46,7 +46,7 @@ internal sealed partial class Drain(
             agents.GoAway(); // 4
             lifecycle.SendAgentsAway();
             var finishing = FinishAsync(isAlone, patience); // 5, 6
-            clientPorts.Sessions.HandOver(isAlone, () => cluster.Others.Any(static node => node.Peer is { IsDraining: false }));
+            clientPorts.Sessions.HandOver(isAlone);
             if (lingers && !await linger.RunAsync(finishing))
             {
                 await LeaveInHasteAsync();

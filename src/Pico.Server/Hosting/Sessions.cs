@@ -22,7 +22,7 @@ internal sealed class Sessions(RawConnections raw, ClientConnections connections
     public int ClosedInUse => raw.ClosedInUse + connections.ClosedInUse + (_abandoned ?? 0);
 
     /// <inheritdoc cref="CarriedLegs.HandOver"/>
-    public void HandOver(bool isAlone, Func<bool> hasSuccessor) => legs.HandOver(isAlone, hasSuccessor);
+    public void HandOver(bool isAlone) => legs.HandOver(isAlone);
 
     /// <summary>The drain gives up, so all that are open now will be cut.</summary>
     public void RecordAbandoned()

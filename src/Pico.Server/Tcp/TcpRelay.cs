@@ -92,6 +92,13 @@ internal sealed partial class TcpRelay(
     public bool ReadsDestination(string endpointId, TcpCaller caller) =>
         routes.TryGet(endpointId, out var endpoint) && endpoint.TakesDestinations && Judge(endpointId, caller, out _, out _).Error == ProxyError.None;
 
+    /// <summary>True if the client is refused, or would wait, because no agent serves <paramref name="endpointId"/> for it.</summary>
+    public bool LacksAgent(string endpointId, TcpCaller caller) => Judge(endpointId, caller, out var endpoint, out _).Error switch
+    {
+        ProxyError.None => endpoint!.Upstreams.Length == 0,
+        var error => error == ProxyError.NoAvailableUpstreams,
+    };
+
     /// <summary>Joins the client with the stream it was given, until both directions have ended; then the stream is disposed of. Never throws.</summary>
     public async Task RunAsync(SpliceEnd client, RelayedStream relayed, CancellationToken cancellationToken)
     {

@@ -26,6 +26,7 @@ internal static class TcpServices
         .AddSingleton<PortRelay>()
         .AddSingleton<ForwardAcceptor>()
         .AddSingleton<ForwardLegs>()
+        .AddSingleton<AgentReturn>()
         .AddSingleton(MakeHandlers)
         .AddSingleton(static provider => provider.GetRequiredService<TcpRelay>().Connections)
         .AddSingleton<HttpEntrance>()
@@ -76,7 +77,7 @@ internal static class TcpServices
     {
         var (relay, http) = (services.GetRequiredService<TcpRelay>(), services.GetRequiredService<HttpEntrance>());
         var (legs, time) = (services.GetRequiredService<ForwardLegs>(), services.GetRequiredService<TimeProvider>());
-        var logger = services.GetRequiredService<ILogger<ForwardTunnelHandler>>();
-        return (caller, over) => new(relay, http, legs, time, logger, caller, over);
+        var (agents, logger) = (services.GetRequiredService<AgentReturn>(), services.GetRequiredService<ILogger<ForwardTunnelHandler>>());
+        return (caller, over) => new(relay, http, legs, agents, time, logger, caller, over);
     }
 }

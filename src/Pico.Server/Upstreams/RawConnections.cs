@@ -127,6 +127,8 @@ internal sealed class RawConnections(TimeProvider time)
         if (connection.IsClosed)
             return;
         connection.Close();
+        if (connection.Leg is not null)
+            return; // its session is not cut, but waits for another
         if (isIdle)
             ClosedIdle++;
         else

@@ -22,6 +22,7 @@ internal static class SessionCodec
     private static class TicketField
     {
         public const byte Secret = 1, Number = 2, Agent = 3, FirstToken = 4, Attempt = 5, IsMove = 6, Taken = 7, From = 8, Room = 9;
+        public const byte IsReset = 10, Patience = 11, FollowsOutage = 12;
     }
 
     public static int WriteTicket(Span<byte> target, SessionTicket ticket)
@@ -42,6 +43,10 @@ internal static class SessionCodec
             fields.UInt64(TicketField.From, (ulong)ticket.From);
         if (ticket.Room != 0)
             fields.UInt32(TicketField.Room, (uint)ticket.Room);
+        fields.Flag(TicketField.IsReset, ticket.IsReset);
+        if (ticket.Patience > TimeSpan.Zero)
+            fields.UInt32(TicketField.Patience, (uint)ticket.Patience.TotalMilliseconds);
+        fields.Flag(TicketField.FollowsOutage, ticket.FollowsOutage);
         return fields.Length;
     }
 
@@ -49,6 +54,7 @@ internal static class SessionCodec
     {
         var (secret, number, agent, firstToken) = (UInt128.Zero, 0UL, "", Array.Empty<byte>());
         var (attempt, isMove, taken, from, room) = (0U, false, 0L, 0L, 0);
+        var (isReset, patience, followsOutage) = (false, TimeSpan.Zero, false);
         var fields = new FieldReader(value);
         while (fields.Next())
         {
@@ -63,6 +69,9 @@ internal static class SessionCodec
                 case TicketField.Taken: taken = Position(fields.UInt64()); break;
                 case TicketField.From: from = Position(fields.UInt64()); break;
                 case TicketField.Room: room = (int)Math.Min(fields.UInt32(), int.MaxValue); break;
+                case TicketField.IsReset: isReset = fields.Flag(); break;
+                case TicketField.Patience: patience = TimeSpan.FromMilliseconds(fields.UInt32()); break;
+                case TicketField.FollowsOutage: followsOutage = fields.Flag(); break;
             }
         }
 
@@ -77,6 +86,9 @@ internal static class SessionCodec
             Taken = taken,
             From = from,
             Room = room,
+            IsReset = isReset,
+            Patience = patience,
+            FollowsOutage = followsOutage,
         };
     }
 

@@ -24,6 +24,15 @@ public sealed record SessionTicket
     /// <summary>In a resume: the forwarder still has a leg. A refusal leaves that as it is, and no draining node takes the new one.</summary>
     public bool IsMove { get; init; }
 
+    /// <summary>In a resume: the forwarder has reset the session, and only makes sure that the agent knows that.</summary>
+    public bool IsReset { get; init; }
+
+    /// <summary>In a first OPEN: how long its client can wait for an agent that has not come back yet. Only the client's node reads it.</summary>
+    public TimeSpan Patience { get; init; }
+
+    /// <summary>With <see cref="Patience"/>: the forwarder has only just reached a server again, so the agents may have been cut off too.</summary>
+    public bool FollowsOutage { get; init; }
+
     /// <summary>How many of the peer's bytes the sender has taken. The peer's end counts as one more.</summary>
     public long Taken { get; init; }
 
@@ -40,7 +49,7 @@ public sealed record SessionTicket
 /// <summary>What one end of a session tells the other (PROGRESS). Each value only grows, so two merge into one, and their order does not matter.</summary>
 /// <param name="Taken">How many of the peer's bytes the sender has taken. The peer's end counts as one more.</param>
 /// <param name="End">The count that takes the sender's own end: one more than its bytes. 0 while it has not ended.</param>
-/// <param name="AsksToMove">From a node to the forwarder: this leg's node drains.</param>
+/// <param name="AsksToMove">From a node to the forwarder: this leg's node drains, or its agent has left the tunnel.</param>
 /// <param name="Urgent">The sender waits for room, so its bytes up to this position are to be acknowledged without delay. Nodes of 0.5.0 leave it out.</param>
 public readonly record struct SessionProgress(long Taken, long End = 0, bool AsksToMove = false, long Urgent = 0)
 {

@@ -66,7 +66,7 @@ public enum StreamError : ushort
     /// <summary>As <see cref="PathLost"/>, after a keep-alive's whole silence, which counts for the wait.</summary>
     PathSilent = 19,
 
-    /// <summary>On a session's leg: the other end has closed its tunnel, or its node has waited for it in vain. The session waits only briefly.</summary>
+    /// <summary>On a session's leg: the other end has closed its tunnel, or its node has waited for it in vain.</summary>
     EndLost = 20,
 
     /// <summary>On a session's leg: the session goes on over another.</summary>
@@ -77,6 +77,9 @@ public enum StreamError : ushort
 
     /// <summary>The session cannot move yet, because one end has dropped bytes that the other has not taken.</summary>
     SessionBehind = 23,
+
+    /// <summary>Refuses a resume: no way leads to the session's agent, but another agent serves its endpoint.</summary>
+    OtherAgent = 24,
 
     /// <summary>Never on the wire: the tunnel itself ended under the stream.</summary>
     TunnelLost = ushort.MaxValue,

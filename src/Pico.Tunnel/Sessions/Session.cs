@@ -143,10 +143,15 @@ public sealed class Session : IByteStream
         }
 
         Traffic?.AddReceived((int)count);
-        if (isReplaced)
-            leg!.CloseAfterReading();
-        else
+        if (!isReplaced)
+        {
             leg?.Input.AdvanceTo(taken.End);
+            return;
+        }
+
+        // Whoever has replaced the leg may not have reset it yet. A peer of 0.5.0 would take the close's own code for the session's end.
+        leg!.Abort(StreamError.Moved);
+        leg.CloseAfterReading();
     }
 
     /// <inheritdoc/>

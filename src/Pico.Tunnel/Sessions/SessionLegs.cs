@@ -41,7 +41,7 @@ public sealed class SessionLegs
     /// <summary>The last leg. It may be lost.</summary>
     public TunnelStream Current => Volatile.Read(ref _leg);
 
-    /// <summary>True while it has no leg, and waits for one. One that was reset meanwhile still waits, so that its peer hears of that.</summary>
+    /// <summary>True while it has no leg, and waits for one. A forwarder's that was reset still waits, until its agent is known to have heard.</summary>
     public bool IsWaiting => Volatile.Read(ref _deadline) is not null;
 
     /// <summary>True if no leg will follow any more.</summary>
@@ -74,7 +74,7 @@ public sealed class SessionLegs
         lock (_lock)
         {
             _sender.RecordAsking(isAsking: true);
-            return _state.Ask(session, _sender.KeptFrom, isMove: !IsWaiting);
+            return _state.Ask(session, _sender.KeptFrom, isMove: !IsWaiting) with { IsReset = _error != StreamError.None };
         }
     }
 
@@ -108,7 +108,8 @@ public sealed class SessionLegs
 
         leg.Abort(StreamError.ServiceReset);
         leg.Close();
-        GiveUp("its bytes do not fit those of the agent");
+        if (_error == StreamError.None) // else the next try shows whether this reset has arrived
+            GiveUp("its bytes do not fit those of the agent");
     }
 
     /// <summary>The agent answers a try of the session's own client. True if the session goes on over <paramref name="leg"/>, and owns it.</summary>
@@ -119,6 +120,8 @@ public sealed class SessionLegs
     {
         ArgumentNullException.ThrowIfNull(leg);
         ArgumentNullException.ThrowIfNull(asked);
+        if (asked.IsReset)
+            Abort(StreamError.ServiceReset);
         TunnelStream? former = null;
         StreamError refusal;
         lock (_lock)
@@ -177,12 +180,13 @@ public sealed class SessionLegs
         {
             if (leg != _leg || IsWaiting || IsOver || _state.IsComplete)
                 return;
-            PeerReason = leg.PeerReason;
+            var hasOnlyCode = leg.PeerWords is null && leg.PeerReason is not null && error != StreamError.TunnelLost;
+            PeerReason = hasOnlyCode ? SessionRules.Of(error).Reason : leg.PeerReason;
             var isConfirmed = _isConfirmed || leg.HasReceived || !IsAgent;
             if (SessionWait.After(error, tunnel.End?.Error, tunnel.Silence, isConfirmed, _isFirst, IsAgent) is { } wait)
             {
                 _sender.RecordLoss();
-                _deadline = _time.CreateTimer(_ => Expire(leg, wait), null, wait, Timeout.InfiniteTimeSpan);
+                BeginWait(wait);
             }
             else
             {
@@ -360,13 +364,21 @@ public sealed class SessionLegs
             if (_error != StreamError.None || _isClosed)
                 return;
             (_error, PeerReason, leg) = (error, reason, _leg);
+            // A reset can be lost with a node on its way, and nothing acknowledges it. So the forwarder asks the agent afterwards.
+            if (!endsWait && !IsWaiting && error != StreamError.TunnelLost && !_state.IsComplete)
+                BeginWait(SessionWait.ForPath);
             TellBroken();
             RaiseChanged();
         }
 
-        // Cancelled would also mean a try that is given up, and a lost tunnel has no code.
-        leg.Abort(error is StreamError.Cancelled or StreamError.TunnelLost ? StreamError.ServiceReset : error);
+        leg.Abort(SessionRules.Of(error).IsFinal ? error : StreamError.ServiceReset);
+        if (IsWaiting)
+            Troubled?.Invoke();
     }
+
+    /// <summary>With the lock held.</summary>
+    private void BeginWait(TimeSpan wait) =>
+        _deadline = _time.CreateTimer(lost => Expire((TunnelStream)lost!, wait), _leg, wait, Timeout.InfiniteTimeSpan);
 
     /// <summary>With the lock held.</summary>
     private void EndWait()

@@ -3,11 +3,11 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Tunnel.Sessions;
 
 /// <summary>
-/// How long an end of a session waits for the next leg. Nobody waits long for the dead, because a database holds locks. Pure.
+/// How long an end of a session waits for the next leg, unless <see cref="SessionRules"/> ends it: 60 s from the last sign of life. Pure.
+/// Two guesses shorten that, since a closed connection may be that of a killed process:
 /// <code>
-///   the other end has closed its tunnel, or its node has waited for it in vain     5 s
-///   a node or a link is lost, or the other end is silent                           60 s from the last sign of life
-///   anything else                                                                  not at all: the reset is final
+///   the forwarder's connection was closed     the agent waits 5 s, because a database holds locks
+///   the agent's connection was closed         the forwarder waits 10 s from when another agent serves the endpoint
 /// </code>
 /// </summary>
 public static class SessionWait
@@ -18,6 +18,9 @@ public static class SessionWait
     /// <summary>Enough for a forwarder whose connection a gateway has cut.</summary>
     public static readonly TimeSpan ForEnd = TimeSpan.FromSeconds(5);
 
+    /// <summary>Enough for an agent that returns from the same outage as the other one.</summary>
+    public static readonly TimeSpan BesideOtherAgent = TimeSpan.FromSeconds(10);
+
     /// <summary>The wait after a leg has broken; null if that is final.</summary>
     /// <param name="error">How the leg has broken.</param>
     /// <param name="tunnelEnd">Why this end's own tunnel has ended, if it has.</param>
@@ -27,18 +30,17 @@ public static class SessionWait
     /// <param name="isAgent">This end is the agent, and not the forwarder.</param>
     public static TimeSpan? After(StreamError error, TunnelError? tunnelEnd, TimeSpan silence, bool isConfirmed, bool isFirst, bool isAgent)
     {
-        // A node asks a forwarder to leave when its token expires, but does not close its tunnel for that.
-        var isClosedOnPurpose = tunnelEnd is TunnelError.Disposed or TunnelError.Unauthorized || (isAgent && tunnelEnd == TunnelError.TokenExpired);
+        var isOwnTunnel = error == StreamError.TunnelLost;
+        var code = isOwnTunnel ? SessionRules.OfTunnel(tunnelEnd ?? TunnelError.TransportLost, isAgent, isAtNode: false) : error;
         var keepAlive = TunnelOptions.Default.PingInterval + TunnelOptions.Default.PingTimeout;
-        return error switch
+        return code switch
         {
+            _ when SessionRules.Of(code).IsFinal => null,
             _ when isFirst && !isConfirmed => null, // the forwarder may not know of the session, and opens another
-            StreamError.TunnelLost when !isClosedOnPurpose && silence < ForPath => ForPath - silence,
-            StreamError.PathLost or StreamError.Moved => ForPath,
+            _ when isOwnTunnel => silence < ForPath ? ForPath - silence : null,
+            StreamError.EndLost => isAgent ? ForEnd : ForPath - ForEnd, // the agent's node has waited for about so long already
             StreamError.PathSilent => ForPath - keepAlive,
-            StreamError.EndLost => ForEnd,
-            StreamError.Cancelled when !isConfirmed => ForPath, // the forwarder has given up this try, and not the session
-            _ => null,
+            _ => ForPath,
         };
     }
 }

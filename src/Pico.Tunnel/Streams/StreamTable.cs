@@ -165,7 +165,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     }
 
     /// <summary>Resets a stream: for its owner, or because the peer broke a rule on it.</summary>
-    public void Abort(TunnelStream stream, StreamError error, bool byOwner = false)
+    public void Abort(TunnelStream stream, StreamError error, bool byOwner = false, string? reason = null)
     {
         const string Message = "the stream was aborted on this side";
         lock (Sender.Gate)
@@ -180,7 +180,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
             }
 
             Sender.FlushProgress(stream.Leg);
-            AppendReason(stream.Phase == StreamPhase.Offered ? FrameType.Refuse : FrameType.Reset, stream.Id, error, "");
+            AppendReason(stream.Phase == StreamPhase.Offered ? FrameType.Refuse : FrameType.Reset, stream.Id, error, reason ?? "");
             if (byOwner && stream.Phase == StreamPhase.Offered)
                 stream.Phase = StreamPhase.Open;
             BreakStream(stream, error, Message);
@@ -256,8 +256,10 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
         var (code, message) = MessageCodec.ReadReason(payload);
         if (header.Type == FrameType.Refuse && stream.Phase != StreamPhase.Opening)
             throw new ProtocolViolationException($"REFUSE for stream {header.Id}, which was not being opened");
-        var error = code == 0 ? StreamError.ProtocolError : code <= (ushort)StreamError.SessionBehind ? (StreamError)code : StreamError.Internal;
-        if (message.Length == 0)
+        var error = code == 0 ? StreamError.ProtocolError : code <= (ushort)StreamError.OtherAgent ? (StreamError)code : StreamError.Internal;
+        if (message.Length > 0)
+            stream.PeerWords = message;
+        else
             message = header.Type == FrameType.Refuse ? $"the peer refused the stream ({error})" : $"the peer reset the stream ({error})";
         stream.Received.Flush(); // what came before was sent before: an answer may be whole
         lock (Sender.Gate)

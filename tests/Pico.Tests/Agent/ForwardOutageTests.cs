@@ -129,6 +129,33 @@ public sealed class ForwardOutageTests : IAsyncDisposable
         await _log.WaitForAsync("Lost 1 open connection to db through node-1: the tunnel ended: broken on purpose", Patience);
     }
 
+    [Fact(Timeout = 180_000)]
+    public async Task Download_ThatIsCutAfterItsClientsHalfClose_IsLogged()
+    {
+        await using var client = await ConnectAsync(_forwarder.LocalAddress.Port);
+        var (service, _) = await (await _node.NextTunnelAsync(Stop)).Handler.Opened.Reader.ReadAsync(Stop);
+        await service.WriteAsync(new byte[10_000], Stop);
+        await client.ReadExactlyAsync(new byte[10_000], Stop);
+        client.Socket.Shutdown(SocketShutdown.Send);
+        await Eventually.TrueAsync(() => service.IsInputClosed);
+
+        service.Abort(StreamError.ServiceReset);
+
+        await _log.WaitForAsync("Lost 1 open connection to db", Patience);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Stop_ThatCutsAConnection_SaysSo()
+    {
+        await using var client = await ConnectAsync(_forwarder.LocalAddress.Port);
+        await (await (await _node.NextTunnelAsync(Stop)).Handler.Opened.Reader.ReadAsync(Stop)).Stream.WriteAsync("open"u8.ToArray(), Stop);
+        await client.ExpectAsync("open");
+
+        await _stop.CancelAsync();
+
+        await _log.WaitForAsync("Resetting the open connections (1), which did not finish", Patience);
+    }
+
     [Fact]
     public void Cuts_OfOneOutage_ShareALine_AndLaterOnesComeEveryTenSeconds()
     {
@@ -137,7 +164,7 @@ public sealed class ForwardOutageTests : IAsyncDisposable
 
         for (var tenth = 0; tenth < 110; tenth++)
         {
-            report.Record(tenth % 2 == 0 ? "db" : "cache", "node-1", StreamError.Draining, "");
+            report.Record(tenth % 2 == 0 ? "db" : "cache", "node-1", CutReport.Explain(StreamError.Draining, ""));
             clock.Advance(TimeSpan.FromSeconds(0.1));
         }
 

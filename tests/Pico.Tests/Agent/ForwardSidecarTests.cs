@@ -47,16 +47,14 @@ public sealed class ForwardSidecarTests : IAsyncDisposable
         await old.Completion.WaitAsync(_soon.Token);
     }
 
-    [Theory]
-    [InlineData("")]
-    [InlineData("refused")]
-    public async Task Connection_WhenTheNextTokenIsOfNoUse_TakesTheTunnelThatIsOpen(string token)
+    [Fact]
+    public async Task Connection_WhenTheTokenFileIsEmptied_TakesTheTunnelThatIsOpen()
     {
         using var first = await ConnectAsync();
         var (_, handler) = await _node.NextTunnelAsync(_soon.Token);
         await handler.Opened.Reader.ReadAsync(_soon.Token);
 
-        _folder.Write("token", token);
+        _folder.Write("token", "");
         _node.Answer = TestNode.Unauthorized;
         using var second = await ConnectAsync();
 
@@ -80,13 +78,15 @@ public sealed class ForwardSidecarTests : IAsyncDisposable
         await using var release = new FileStream(file, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
     }
 
-    [Fact]
-    public async Task Connection_WhileTheServersDrain_WaitsForTheNext()
+    [Theory]
+    [InlineData("503 Service Unavailable")]
+    [InlineData("404 Not Found")]
+    public async Task Connection_WhileTheServersDrain_WaitsForTheNext(string answer)
     {
         using var session = await ConnectAsync();
         var (draining, handler) = await _node.NextTunnelAsync(_soon.Token);
         await handler.Opened.Reader.ReadAsync(_soon.Token);
-        _node.Answer = "503 Service Unavailable";
+        _node.Answer = answer;
         draining.GoAway(TunnelError.Draining, "the node drains");
         using var client = await ConnectAsync();
         for (var dials = 0; dials < 4; dials++)
@@ -94,7 +94,8 @@ public sealed class ForwardSidecarTests : IAsyncDisposable
 
         _node.Answer = "101 Switching Protocols";
 
-        Assert.Equal("db", (await (await _node.NextTunnelAsync(_soon.Token)).Handler.Opened.Reader.ReadAsync(_soon.Token)).Open.EndpointId);
+        var (_, open) = await (await _node.NextTunnelAsync(_soon.Token)).Handler.Opened.Reader.ReadAsync(_soon.Token);
+        Assert.Equal(("db", true), (open.EndpointId, open.Session!.FollowsOutage));
     }
 
     [Fact]

@@ -154,6 +154,23 @@ public sealed class TokenRotationTests : IDisposable
     }
 
     [Fact]
+    public async Task Token_IsNotBlamed_ForAnOnlyEndpointThatIsRefusedAlready()
+    {
+        await using var node = new TestNode { KnowsDry = true, Judge = _ => "It has another protocol." };
+        using var service = new TestService { Serve = TestService.EchoAsync };
+        var options = Options(node, _folder.Write("token", Jwt("first", TimeSpan.FromHours(1))), service);
+        options.BindAddress = "127.0.0.1:0";
+        await using var agent = new RunningAgent(options, _logger, _time);
+        await node.Requests.Reader.ReadAsync(Soon);
+        await Eventually.TrueAsync(async () =>
+            (await AgentState.AskAsync(agent.Agent.LocalAddress!, "/status", Soon)).Json.Contains("another protocol", StringComparison.Ordinal));
+
+        await ChangeAsync(node, Jwt("second", TimeSpan.FromHours(2)));
+
+        await _logger.WaitForAsync("replacing the tunnels", TimeSpan.FromMinutes(1));
+    }
+
+    [Fact]
     public async Task Source_WarnsOfATokenThatExpires_AndSaysOnceThatAFileIsBroken()
     {
         var file = _folder.Write("token", Jwt("first", TimeSpan.FromSeconds(90)));

@@ -66,8 +66,8 @@ internal sealed class TroubledNetwork(ResumablePair pair, Wire first, Random ran
     public Task<DialedTransport> DialAsync(Credential credential, DialMode mode, int[]? among, CancellationToken cancellationToken) =>
         new DialRound(ways: 2, mode, TimeSpan.FromSeconds(5), _clock).RunAsync(AttemptAsync, cancellationToken);
 
-    public Task<DialedTransport> RedialAsync(DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken) =>
-        DialAsync(new Credential(""), mode, among: null, cancellationToken);
+    public Task<DialedTransport> RedialAsync(Credential credential, DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken) =>
+        DialAsync(credential, mode, among: null, cancellationToken);
 
     private void CutAll()
     {

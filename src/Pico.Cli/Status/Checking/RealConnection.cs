@@ -37,7 +37,7 @@ internal sealed class RealConnection(StatusCheckSettings settings, bool? isProxy
         {
             var start = time.GetTimestamp();
             var open = new StreamOpen { EndpointId = settings.Id.ToLowerInvariant(), Protocol = EndpointProtocol.Tcp, Destination = _destination };
-            await using var stream = await tunnel.OpenAsync(open, patience: TimeSpan.Zero, deadline.Token);
+            await using var stream = await tunnel.OpenAsync(open, deadline.Token);
             stream.CompleteOutput();
             return Describe($"accepted a TCP connection after {ConsoleText.Figure(time.GetElapsedTime(start).TotalMilliseconds)} ms");
         }

@@ -89,7 +89,7 @@ internal sealed class IssuerSet : IAsyncDisposable
             failure = MoreTelling(failure.Value, result);
         }
 
-        return failure.Value;
+        return failure.Value with { LacksKeys = failure.Value.IsKeyMissing && Array.Exists(_issuers, static i => i.Keys.MayLackKeys) };
 
         async Task<TokenResult?> TryAgainAsync(int index)
         {

@@ -27,7 +27,8 @@ internal sealed class LegRelay
     {
         var client = RelayedClient.Read(open.Session!.FirstToken.Span, open.EndpointId, _streams);
         var asking = new StreamClient(Address: null, open.Destination) { Session = open.Session };
-        var (connected, refusal) = await _connector.ConnectAsync(open.EndpointId, asking, client, others: null, asked.CancelWhenBroken());
+        var (connected, refusal) = await _carried.Places.TryAsync(
+            open.Session, asked, () => _connector.ConnectAsync(open.EndpointId, asking, client, others: null, asked.CancelWhenBroken()));
         if (connected.IsConnected)
             await RunAsync(asked, open, connected, client);
         else

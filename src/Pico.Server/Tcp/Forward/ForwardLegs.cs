@@ -9,6 +9,7 @@ using Pico.Server.Upstreams.Metrics;
 using Pico.Server.Upstreams.Tunnels;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
 
 namespace Pico.Server.Tcp.Forward;
 
@@ -38,13 +39,13 @@ internal sealed class ForwardLegs(
         var client = new AdmittedClient(caller.SureAddress, caller.Token, IsAtOwnPort: false);
         if (failures.IsPaused(ticket.Agent))
         {
-            Refuse(stream, StreamError.TooManyStreams);
+            Refuse(stream, ticket, StreamError.TooManyStreams);
             return;
         }
 
         if (!EndpointId.TryNormalize(endpointId, out var id) || SessionNote.Read(ticket.FirstToken) is not { } note)
         {
-            Refuse(stream, StreamError.UnknownSession);
+            Refuse(stream, ticket, StreamError.UnknownSession);
             return;
         }
 
@@ -52,7 +53,7 @@ internal sealed class ForwardLegs(
         var withdrawal = FindWithdrawalToTell(id, client, note); // 1
         if (withdrawal is null && access.AsksClientsOf(id) && caller.Token?.Endpoints.Permit(id) != true)
         {
-            Refuse(stream, StreamError.UnknownEndpoint);
+            Refuse(stream, ticket, StreamError.UnknownEndpoint);
             return;
         }
 
@@ -61,17 +62,18 @@ internal sealed class ForwardLegs(
         if (withdrawal is not null)
         {
             failures.Record(ticket.Agent);
-            Refuse(stream, EndCauses.ToStreamError(withdrawal.Cause), withdrawal.Reason);
+            Refuse(stream, ticket, EndCauses.ToStreamError(withdrawal.Cause), withdrawal.Reason);
             RecordWithdrawal(id, caller, withdrawal.Cause);
             await TellAgentAsync(id, asking, client, withdrawal.Cause);
             return;
         }
 
-        var (connected, refusal) = await connector.ConnectAsync(id, asking, client, others, stream.CancelWhenBroken()); // 2
+        var (connected, refusal) = await carried.Places.TryAsync( // 2
+            ticket, stream, () => connector.ConnectAsync(id, asking, client, others, stream.CancelWhenBroken()));
         if (!connected.IsConnected)
         {
             failures.Record(ticket.Agent);
-            Refuse(stream, refusal);
+            Refuse(stream, ticket, refusal);
             if (EndCauses.Of(refusal) is not EndCause.None and var cause)
                 RecordWithdrawal(id, caller, cause);
             return;
@@ -119,7 +121,7 @@ internal sealed class ForwardLegs(
         connected.Upstream!.EndRequest();
     }
 
-    private void Refuse(TunnelStream stream, StreamError refusal, string? reason = null)
+    private void Refuse(TunnelStream stream, SessionTicket ticket, StreamError refusal, string? reason = null)
     {
         var (outcome, message) = refusal switch
         {
@@ -127,11 +129,13 @@ internal sealed class ForwardLegs(
             StreamError.SessionBehind => (ResumeOutcome.Behind, "more bytes are under way than its ends keep"),
             StreamError.AccessWithdrawn => (ResumeOutcome.Withdrawn, "its access was withdrawn"),
             StreamError.CustomerSuspended => (ResumeOutcome.Withdrawn, Withdrawal.Suspended.Reason),
+            StreamError.OtherAgent => (ResumeOutcome.NoAgent, SessionRules.Of(refusal).Reason),
             StreamError.Draining => (ResumeOutcome.Draining, "the node drains"),
             StreamError.TooManyStreams => (ResumeOutcome.Limited, "too many resumes have failed just now"),
             _ => (ResumeOutcome.NoAgent, "no way leads to its agent"),
         };
-        observer.Metrics.Resumed(outcome);
+        if (!ticket.IsReset) // each reset of a client is followed by such a question, which is no resume
+            observer.Metrics.Resumed(outcome);
         stream.Refuse(refusal, reason ?? message);
     }
 
@@ -152,7 +156,19 @@ internal sealed class ForwardLegs(
         var watch = caller.Observe(observer);
         watch?.BeginConnectionSpan(endpointId, "tcp " + endpointId, caller.Address);
         watch?.Connected(connected.Upstream!, isReused: false);
-        return new(connected, permit, ProxyError.None, "", Watch: watch, Caller: caller);
+        return new(connected, permit, ProxyError.None, "", endpoint, watch, Caller: caller);
+    }
+
+    /// <summary>Null unless the client's token or the endpoint has a limit of its own.</summary>
+    private Func<Action>? PrepareCountIn(EndpointUpstreams? endpoint, TcpCaller caller)
+    {
+        return endpoint?.MaxRequests is null && caller.Token?.MaxStreams is null ? null : CountInAgain;
+
+        Action CountInAgain()
+        {
+            var permit = access.Limits.CountIn(endpoint, caller.Connection, caller.Address, ClientAccess.LimitOf(caller.Token));
+            return () => permit.Exit();
+        }
     }
 
     private async Task RunAsync(LegJoin leg, RelayedStream relayed)
@@ -164,7 +180,7 @@ internal sealed class ForwardLegs(
         {
             await using var service = relayed.Connected.Stream;
             using var listed = relay.Connections.Add(leg.Upstream.EndpointId, relayed.Caller, () => (bytes.There, bytes.Back), number);
-            await carried.RunAsync(leg, relayed.FirstToken, relayed.IdleTimeout);
+            await carried.RunAsync(leg, relayed.FirstToken, relayed.IdleTimeout, PrepareCountIn(relayed.Endpoint, relayed.Caller));
         }
         finally
         {

@@ -13,10 +13,11 @@ namespace Pico.Server.Tcp.Forward;
 /// of its services or served by <see cref="HttpEntrance"/>, if the client's token permits that. <paramref name="over"/> fires when the tunnel is.
 /// </summary>
 internal sealed partial class ForwardTunnelHandler(
-    TcpRelay relay, HttpEntrance http, ForwardLegs legs, TimeProvider time, ILogger<ForwardTunnelHandler> logger, TcpCaller caller, CancellationToken over)
-    : ITunnelHandler
+    TcpRelay relay, HttpEntrance http, ForwardLegs legs, AgentReturn agents, TimeProvider time, ILogger<ForwardTunnelHandler> logger,
+    TcpCaller caller, CancellationToken over) : ITunnelHandler
 {
     private FailedResumes? _failures;
+    private FailedResumes? _resets; // apart, so that many resets delay no resume
     private volatile TunnelConnection? _withSessions;
 
     /// <summary>The tunnel, once its client has asked for a session; else null.</summary>
@@ -60,9 +61,13 @@ internal sealed partial class ForwardTunnelHandler(
                     _withSessions = stream.Tunnel;
                 if (open.Session is { IsResume: true })
                 {
-                    await legs.ResumeAsync(stream, open.EndpointId, asking, LazyInitializer.EnsureInitialized(ref _failures, () => new(time)));
+                    var failures = LazyInitializer.EnsureInitialized(ref open.Session.IsReset ? ref _resets : ref _failures, () => new(time));
+                    await legs.ResumeAsync(stream, open.EndpointId, asking, failures);
                     return;
                 }
+
+                if (open.Session is { } ticket && agents.IsAwaited(ticket, open.EndpointId, asking))
+                    await agents.WaitAsync(ticket, open.EndpointId, asking, stream.CancelWhenBroken());
 
                 if (asking.Destination is null && http.TryAdmit(open.EndpointId, asking) is { } admitted)
                 {

@@ -13,7 +13,8 @@ namespace Pico.Server.Upstreams.Legs;
 /// <param name="Code">What both sides are told.</param>
 /// <param name="Cause">The decision of Pico's behind it, if any.</param>
 /// <param name="IsClients">It has come from the forwarder's side.</param>
-internal sealed record LegBreak(StreamError Code, EndCause Cause = EndCause.None, bool IsClients = false);
+/// <param name="Reason">For the forwarder's log, if the code does not tell it.</param>
+internal sealed record LegBreak(StreamError Code, EndCause Cause = EndCause.None, bool IsClients = false, string? Reason = null);
 
 /// <summary>
 /// The two streams that are one leg of a session at this node. Their bytes pass a <see cref="StreamSplice"/> like any others. This adds what a leg needs:
@@ -98,7 +99,7 @@ internal sealed class LegJoin : IDisposable
         service.OnProgress(progress =>
         {
             RaiseTo(ref _serviceEnd, progress.End);
-            client.Send(progress);
+            client.Send(_service.Side == LegSide.Agent ? progress with { AsksToMove = false } : progress); // only a node may ask
         });
     }
 
@@ -115,8 +116,8 @@ internal sealed class LegJoin : IDisposable
     /// <summary>Asks the forwarder to go on over another leg.</summary>
     public void AskToMove() => _client.Stream.Leg!.Send(new SessionProgress(0, AsksToMove: true));
 
-    /// <summary>The drain waits no longer for this leg. Its session waits for another only if it has had no node to move to.</summary>
-    public void CloseForDrain() => EndUnlessWithdrawn(new(_node.HasSuccessor() ? StreamError.ServiceReset : StreamError.PathLost, EndCause.NodeStopped));
+    /// <summary>The drain waits no longer for this leg. Its session waits for another, as it would after a crash.</summary>
+    public void CloseForDrain() => EndUnlessWithdrawn(new(StreamError.PathLost, EndCause.NodeStopped));
 
     /// <summary>Resets both streams with the code of <paramref name="why"/>, or for good if the permission has ended meanwhile.</summary>
     public void EndUnlessWithdrawn(LegBreak why)
@@ -136,7 +137,7 @@ internal sealed class LegJoin : IDisposable
     private void End(LegBreak why)
     {
         var first = Interlocked.CompareExchange(ref _break, why, null) ?? why;
-        _client.Stream.Abort(first.Code);
+        _client.Stream.Abort(first.Code, first.Reason);
         _service.Stream.Abort(first.Code);
     }
 
@@ -146,7 +147,7 @@ internal sealed class LegJoin : IDisposable
         var (ofClient, ofService) = (_client.Error, _service.Error);
         var isClients = ofClient != StreamError.None && ofService != StreamError.Moved && EndCauses.Of(ofService) == EndCause.None;
         var code = isClients ? ofClient : ofService != StreamError.None ? ofService : error;
-        EndUnlessWithdrawn(new(code, EndCauses.Of(code), isClients));
+        EndUnlessWithdrawn(new(code, EndCauses.Of(code), isClients, isClients ? null : _service.Break.Reason));
     }
 
     /// <summary>One of the two streams of a leg, as an end of a splice.</summary>
@@ -168,9 +169,16 @@ internal sealed class LegJoin : IDisposable
         public override PipeReader Input => stream.Input;
 
         /// <inheritdoc/>
-        public override StreamError Error => stream.Error is var error && error == StreamError.TunnelLost
-            ? LegLoss.Of(side, stream.Tunnel.End?.Error ?? TunnelError.TransportLost, join._node.IsStopping)
-            : error;
+        public override StreamError Error => Break.Code;
+
+        /// <summary>What the break of its stream means for the leg.</summary>
+        public (StreamError Code, string? Reason) Break => stream.Error switch
+        {
+            StreamError.TunnelLost =>
+                LegLoss.OfTunnel(side, stream.Tunnel.End?.Error ?? TunnelError.TransportLost, stream.Tunnel.Silence, join._node.IsStopping),
+            var own when stream.PeerReason is null || own == stream.Tunnel.BreaksStreamsWith => (own, null),
+            var said => (LegLoss.OfWord(side, said), side == LegSide.Peer ? stream.PeerWords : null),
+        };
 
         /// <summary>True if its tunnel is a link with the node <paramref name="nodeId"/>.</summary>
         public bool LeadsTo(string nodeId) => side == LegSide.Peer && stream.Tunnel.Remote.Id == nodeId;

@@ -5,6 +5,7 @@ using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Tunnels;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
 
 namespace Pico.Server.Upstreams.Legs;
 
@@ -28,7 +29,8 @@ internal readonly record struct ResumeResult(ConnectResult Connected, StreamErro
 /// A round begins when the one before has failed or has had its <see cref="HeadStart"/>, and the agent's first answer counts. It takes a try only once, so
 /// asking in several ways is safe. Nobody is ejected and no restart is awaited, since the forwarder tries again.
 /// </summary>
-internal sealed class ResumeConnector(AgentTunnels tunnels, EndpointOwnership ownership, OpenStreams streams, NodeLifecycle lifecycle, TimeProvider time)
+internal sealed class ResumeConnector(
+    AgentTunnels tunnels, RouteTable routes, EndpointOwnership ownership, OpenStreams streams, NodeLifecycle lifecycle, TimeProvider time)
 {
     private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(500);
 
@@ -48,11 +50,13 @@ internal sealed class ResumeConnector(AgentTunnels tunnels, EndpointOwnership ow
         if (ticket.IsMove && lifecycle.IsDraining)
             return ResumeResult.Refused(StreamError.Draining);
 
-        var here = FindHere(ticket.Agent, endpointId).Select(static upstream => (Upstream[])[upstream]);
+        var here = FindHere(ticket, endpointId).Select(static upstream => (Upstream[])[upstream]);
         var elsewhere = others?.FindForResume(endpointId, admitted.IsAccount, ticket.IsMove) ?? [];
         var result = await AskAsync(lifecycle.IsDraining ? elsewhere.Concat(here) : here.Concat(elsewhere), client, cancellationToken);
         result.Connected.Upstream?.BeginResumed();
-        return result.Refusal == StreamError.UnknownSession && IsStranger(admitted, endpointId) ? ResumeResult.NoAgent : result;
+        if (result.Refusal == StreamError.UnknownEndpoint && HasOtherAgent(ticket.Agent, endpointId, admitted))
+            result = ResumeResult.Refused(StreamError.OtherAgent);
+        return result.Refusal is StreamError.UnknownSession or StreamError.OtherAgent && IsStranger(admitted, endpointId) ? ResumeResult.NoAgent : result;
     }
 
     private static async Task<ResumeResult?> OpenAsync(Upstream upstream, StreamClient client, CancellationToken cancellationToken)
@@ -66,21 +70,24 @@ internal sealed class ResumeConnector(AgentTunnels tunnels, EndpointOwnership ow
             await stream.DisposeAsync();
             return null;
         }
-        catch (StreamException refusal) when (IsVerdict(refusal.Error))
+        catch (StreamException refusal)
         {
-            return ResumeResult.Refused(refusal.Error);
+            // This node's own dismissal of the tunnel is no word of the agent's.
+            var isAgents = upstream is LocalUpstream local && refusal.Error != local.Tunnel.BreaksStreamsWith;
+            var code = LegLoss.OfWord(isAgents ? LegSide.Agent : LegSide.Peer, refusal.Error);
+            return SessionRules.Of(code).IsVerdict || code is StreamError.SessionBehind or StreamError.OtherAgent ? ResumeResult.Refused(code) : null;
         }
-        catch (Exception exception) when (exception is StreamException or OperationCanceledException)
+        catch (OperationCanceledException)
         {
             return null;
         }
     }
 
-    private static bool IsVerdict(StreamError error) =>
-        error is StreamError.UnknownSession or StreamError.SessionBehind or StreamError.AccessWithdrawn or StreamError.CustomerSuspended;
-
     /// <summary>The first answer of an agent. Null when all <paramref name="opens"/> have failed, or when <paramref name="enough"/> completes.</summary>
-    private static async Task<ResumeResult?> NextAnswerAsync(List<Task<ResumeResult?>> opens, Task? enough)
+    /// <param name="opens">Those that have ended are removed.</param>
+    /// <param name="enough">Ends the wait.</param>
+    /// <param name="onOtherAgent">Called if a node has only another agent. The session's own may still be elsewhere.</param>
+    private static async Task<ResumeResult?> NextAnswerAsync(List<Task<ResumeResult?>> opens, Task? enough, Action onOtherAgent)
     {
         while (opens.Count > 0)
         {
@@ -89,7 +96,10 @@ internal sealed class ResumeConnector(AgentTunnels tunnels, EndpointOwnership ow
                 return null;
             var ended = await next;
             opens.Remove(ended);
-            if (await ended is { } answer)
+            var answer = await ended;
+            if (answer is { Refusal: StreamError.OtherAgent })
+                onOtherAgent();
+            else if (answer is not null)
                 return answer;
         }
 
@@ -107,16 +117,17 @@ internal sealed class ResumeConnector(AgentTunnels tunnels, EndpointOwnership ow
         using var timeout = new CancellationTokenSource(Patience, time);
         using var over = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         var opens = new List<Task<ResumeResult?>>();
+        var unanswered = ResumeResult.NoAgent;
         try
         {
             foreach (var round in rounds)
             {
                 opens.AddRange(round.Select(upstream => OpenAsync(upstream, client, over.Token)));
-                if (await NextAnswerAsync(opens, Task.Delay(HeadStart, time, over.Token)) is { } answer)
+                if (await NextAnswerAsync(opens, Task.Delay(HeadStart, time, over.Token), OnOtherAgent) is { } answer)
                     return answer;
             }
 
-            return await NextAnswerAsync(opens, enough: null) ?? ResumeResult.NoAgent;
+            return await NextAnswerAsync(opens, enough: null, OnOtherAgent) ?? unanswered;
         }
         finally
         {
@@ -124,10 +135,18 @@ internal sealed class ResumeConnector(AgentTunnels tunnels, EndpointOwnership ow
             foreach (var open in opens)
                 _ = DiscardAsync(open);
         }
+
+        void OnOtherAgent() => unanswered = ResumeResult.Refused(StreamError.OtherAgent);
     }
 
-    private IEnumerable<Upstream> FindHere(string agentId, string endpointId) =>
-        from tunnel in tunnels.OfAgent(agentId)
+    // Each node speaks only of its own tunnels, since a route may be out of date.
+    private bool HasOtherAgent(string agentId, string endpointId, AdmittedClient client) =>
+        routes.TryGet(endpointId, out var endpoint) && client.MayReach(endpointId, endpoint.Policy) && endpoint.Upstreams.ToArray().Any(upstream =>
+            upstream is LocalUpstream { IsOpen: true, IsSilent: false } && upstream.AgentId != agentId && (upstream.IsOfCustomer || !client.IsAccount));
+
+    private IEnumerable<Upstream> FindHere(SessionTicket ticket, string endpointId) =>
+        from tunnel in tunnels.OfAgent(ticket.Agent)
+        where !(ticket.IsMove && tunnel.Moves.IsLeft)
         where tunnel.Connection is { IsOpen: true, IsSilent: false, Remote.KnowsSessions: true }
         where ownership.Judge(tunnel.Token, endpointId, EndpointProtocol.Tcp) is null
         select tunnel.Upstreams.Select(static pair => pair.Value).FirstOrDefault(upstream => upstream.EndpointId == endpointId)

@@ -79,6 +79,8 @@ internal sealed partial class AgentTunnelHandler(
         var cause = reason == TunnelError.None ? "no fault" : $"{reason}";
         LogGoAway(tunnel.Remote.Name, tunnel.Remote.Id, cause, message);
         WithdrawAll();
+        if (message.StartsWith(GoAwayText.Replaced, StringComparison.Ordinal))
+            _tunnel?.Moves.Leave();
     }
 
     /// <inheritdoc/>

@@ -22,6 +22,7 @@ internal static class TunnelExpiry
         {
             if (!await TellAsync(tunnel.Connection, tunnel.Token, time, stop))
                 return;
+            tunnel.Moves.Leave();
             await Task.Delay(TimeToReplace, time, stop);
             using var patience = new CancellationTokenSource(grace, time);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, stop);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Pico.Server.Auth;
+using Pico.Server.Upstreams.Legs;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -34,6 +35,9 @@ internal sealed class TunnelRecord(TunnelConnection connection, VerifiedToken to
 
     /// <summary>Its upstreams by the agent's numbers. Changed by the tunnel's reader only, and at its end.</summary>
     public ConcurrentDictionary<uint, LocalUpstream> Upstreams { get; } = new(concurrencyLevel: 1, capacity: 1);
+
+    /// <summary>Sends its sessions to the agent's next tunnel.</summary>
+    public LegMoves Moves { get; } = new();
 
     /// <summary>What logs and events call the reason of <paramref name="end"/>. The other parameters name the two sides.</summary>
     public static string NameReason(TunnelEnd? end, string peer = "the agent", string self = "the node") => end?.Error switch

@@ -72,11 +72,11 @@ public sealed class DeadAddressTests : IDisposable
         var credentials = new CredentialSource("", "", _clock, NullLogger.Instance);
         var dialer = new TunnelDialer([new Uri($"ws://{Dead}:{node.Port}"), node.Url], "/pico/v1/tunnel", connector, credentials, _clock);
 
-        var dialing = dialer.RedialAsync(new DialWay(0, Dead), skipped: 0, DialMode.Resume, Cancel);
+        var dialing = dialer.RedialAsync(new Credential(""), new DialWay(0, Dead), skipped: 0, DialMode.Resume, Cancel);
         await _clock.ElapseAsync(Delay);
         var dialed = await dialing;
         await using var first = dialed.Transport;
-        await using var second = (await dialer.RedialAsync(dialed.Way, skipped: 0, DialMode.Resume, Cancel)).Transport;
+        await using var second = (await dialer.RedialAsync(dialed.Credential, dialed.Way, skipped: 0, DialMode.Resume, Cancel)).Transport;
 
         Assert.Equal(new DialWay(1, IPAddress.Loopback), dialed.Way);
     }

@@ -148,7 +148,7 @@ public sealed class DialPaceTests
             ? Task.FromException<DialedTransport>(new TunnelException(error, "refused."))
             : Task.FromResult(new DialedTransport(new Wire().Client, credential));
 
-        public Task<DialedTransport> RedialAsync(DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken) =>
+        public Task<DialedTransport> RedialAsync(Credential credential, DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken) =>
             DialAsync(new Credential(""), mode, among: null, cancellationToken);
     }
 }

@@ -59,7 +59,7 @@ public sealed class LongOutageTests
     [InlineData(TunnelError.NodeUnreachable, true, "Replace Replace Replace")]
     [InlineData(TunnelError.UnknownTunnel, true, "GiveUp GiveUp GiveUp")]
     [InlineData(TunnelError.UnknownTunnel, false, "Replace Replace Replace")]
-    [InlineData(TunnelError.Unauthorized, null, "Replace Replace GiveUp")]
+    [InlineData(TunnelError.Unauthorized, null, "GiveUp GiveUp GiveUp")]
     public void Tries_ThatFailAfterOneMinuteAndFourAndSixtySecondsLater_AreJudgedByWhatANodeSays(TunnelError error, bool? isAtOwnServer, string expected)
     {
         var tries = new ResumeTries(() => 0.5);
@@ -68,16 +68,5 @@ public sealed class LongOutageTests
         var verdicts = times.Select(seconds => tries.Judge(error, isAtOwnServer, TimeSpan.FromSeconds(seconds)));
 
         Assert.Equal(expected, string.Join(' ', verdicts));
-    }
-
-    [Fact]
-    public void Credential_ThatIsRefusedTwiceWithAnOutageBetween_IsNotGone()
-    {
-        var tries = new ResumeTries(() => 0.5);
-
-        tries.Judge(TunnelError.Unauthorized, null, TimeSpan.FromSeconds(1));
-        tries.Judge(TunnelError.TransportLost, null, TimeSpan.FromSeconds(30));
-
-        Assert.Equal(ResumeVerdict.Replace, tries.Judge(TunnelError.Unauthorized, null, TimeSpan.FromSeconds(60)));
     }
 }

@@ -158,6 +158,22 @@ public sealed class TokenTrialTests : IAsyncDisposable
         await first.Replaced.WaitAsync(Soon);
     }
 
+    [Fact]
+    public async Task Server_ThatHasNoRoom_IsNoVerdictOnTheToken()
+    {
+        await using var server = await TestServer.StartAsync(options => options.Upstream.MaxTunnels = 1);
+        await using var other = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        var connector = new ServerConnector(TlsSettings.Default, new HttpProxySettings { Url = "none" }, TimeSpan.FromMinutes(1), TimeProvider.System);
+        var dialer = new TunnelDialer([new($"ws://{server.Server.UpstreamAddress}")], "/pico/v1/tunnel", connector, _source, TimeProvider.System);
+        var first = await BeginAsync("first");
+        _source.Examiner = new TokenExaminer(dialer, "agent", () => _endpoints, TimeProvider.System);
+
+        await ChangeAsync("second");
+
+        await _logger.WaitForAsync("waits for a server with room", TimeSpan.FromMinutes(1));
+        Assert.Equal((null, first), (_source.Problem, _source.Current));
+    }
+
     private Task<Credential> ChangeAsync(string token)
     {
         _folder.Write("token", token);

@@ -34,10 +34,10 @@ internal sealed class HandMadeSession(LegScene scene) : IAsyncDisposable
         return _clients[^1].Tunnel;
     }
 
-    /// <summary>Ends the leg as a lost node does, and waits until no node has it any more.</summary>
+    /// <summary>Ends the leg but not the session, and waits until no node has it any more.</summary>
     public async Task LoseLegAsync()
     {
-        Leg.Abort(StreamError.PathLost);
+        Leg.Abort(StreamError.Cancelled);
         await Eventually.TrueAsync(async () => (await scene.ConnectionsAsync(0)).Count == 0);
     }
 

@@ -61,6 +61,25 @@ public sealed class LegAccessTests
         Assert.Equal(served, scene.Served);
     }
 
+    [Theory(Timeout = 180_000)]
+    [MemberData(nameof(Rows))]
+    public async Task Change_WhileAMoveIsUnderWay_EndsTheSessionAtBothEnds(string row)
+    {
+        await using var scene = await LegScene.StartAsync(clientsNode: 1, "{name: db, public: true}");
+        var token = Changes[row].Token(scene);
+        await using var session = await HandMadeSession.BeginAsync(scene, node: 1, token);
+        var (former, tunnel, served) = (session.Leg, await session.DialAsync(LegScene.Spare, token), scene.Served);
+        session.Ticket = session.Ticket with { IsMove = true };
+
+        var moving = session.AskAsync(tunnel);
+        Changes[row].Make(scene);
+        await moving;
+
+        await Eventually.TrueAsync(() => former.Error != StreamError.None && session.Leg.Error != StreamError.None);
+        Assert.NotEqual(StreamError.None, await session.AskAsync(tunnel));
+        Assert.Equal(served, scene.Served);
+    }
+
     /// <summary>A session that waited for a minute, as after a loss, would go on if the record came back.</summary>
     [Fact(Timeout = 180_000)]
     public async Task Record_DeletedWhileItsAgentIsCutOff_EndsTheSessionWhenTheAgentIsRefused()

@@ -17,7 +17,7 @@ public sealed class LegBoundsTests
     {
         var clock = new TestClock(TimeProvider.System.GetUtcNow());
         using var lifecycle = new NodeLifecycle(clock);
-        var legs = new CarriedLegs(new RawConnections(clock), lifecycle);
+        var legs = new CarriedLegs(new RawConnections(clock), lifecycle, clock);
         await using TunnelPair forwarder = await TunnelPair.CreateAsync(), agent = await TunnelPair.CreateAsync();
         forwarder.ServerHandler.AutoAccept = agent.ClientHandler.AutoAccept = false;
         var ticket = new SessionTicket { Secret = 1 };

@@ -19,5 +19,11 @@ public sealed class LegLossTests
     [InlineData("Peer", TunnelError.None, false, StreamError.PathLost)]
     [InlineData("Peer", TunnelError.PingTimeout, false, StreamError.PathSilent)]
     public void Tunnel_ThatEnds_GivesTheCodeForItsSessionsWait(string side, TunnelError end, bool isNodeStopping, StreamError code) =>
-        Assert.Equal(code, LegLoss.Of(Enum.Parse<LegSide>(side), end, isNodeStopping));
+        Assert.Equal(code, LegLoss.OfTunnel(Enum.Parse<LegSide>(side), end, silence: default, isNodeStopping).Code);
+
+    [Theory]
+    [InlineData(TunnelError.TokenExpired, 0, "its agent's token has expired")]
+    [InlineData(TunnelError.PingTimeout, 145, "its agent has not been heard for 145 s")]
+    public void AgentsTunnel_ThatEndsForGood_SaysWhy(TunnelError end, int silence, string reason) =>
+        Assert.Equal((StreamError.ServiceReset, reason), LegLoss.OfTunnel(LegSide.Agent, end, TimeSpan.FromSeconds(silence), isNodeStopping: false));
 }

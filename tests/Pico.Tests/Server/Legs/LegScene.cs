@@ -46,7 +46,8 @@ internal sealed class LegScene : IAsyncDisposable
     private readonly ConcurrentQueue<Socket> _accepted = new();
     private readonly List<ServerOptions> _options = [];
     private readonly List<TestCustomers> _records = [];
-    private RunningAgent _agent = null!;
+    private readonly List<RunningAgent> _agents = [];
+    private string _settings = "";
     private string _entry = "";
     private Action<ServerOptions>? _configure;
     private int _ended;
@@ -73,19 +74,36 @@ internal sealed class LegScene : IAsyncDisposable
     /// <summary>Starts it, with the clients at <paramref name="clientsNode"/>. <paramref name="settings"/> follow the agent's address.</summary>
     public static async Task<LegScene> StartAsync(int clientsNode, string entry = "{name: db}", string settings = "", Action<ServerOptions>? configure = null)
     {
-        var scene = new LegScene { _entry = entry, _configure = configure };
+        var scene = new LegScene { _entry = entry, _settings = settings, _configure = configure };
         scene._service.Start();
         _ = scene.AcceptAsync();
         scene.Nodes = await TestCluster.StartAsync(3, scene.Configure, scene.Log, scene.Date);
         scene.ForAgents = new(scene.Nodes[0].Server.UpstreamAddress);
         scene.ForClients = new(scene.Nodes[clientsNode].Server.ProxyAddress);
-        var endpoints = EndpointSpecParser.Parse([$"{Endpoint}/tcp://{scene._service.LocalEndpoint}{settings}"], []);
-        var agent = new AgentOptions { Endpoints = endpoints, Servers = [scene.ForAgents.Url], Connections = 1, Token = scene.Secret };
-        (agent.GracePeriod, agent.ServiceConnectTimeout) = (TimeSpan.Zero, Patience);
-        scene._agent = new(agent, scene.Log);
+        scene.WriteSecret(scene.Secret);
+        scene.StartAgent(scene.ForAgents.Url);
         await scene.Nodes.KnowAsync(Endpoint, upstreams: 1);
         return scene;
     }
+
+    /// <summary>Starts an agent of the customer. The first one is there from the start.</summary>
+    public void StartAgent(Uri server)
+    {
+        var endpoints = EndpointSpecParser.Parse([$"{Endpoint}/tcp://{_service.LocalEndpoint}{_settings}"], []);
+        var agent = new AgentOptions { Endpoints = endpoints, Servers = [server], Connections = 1, TokenFile = _folder.File("secret") };
+        (agent.GracePeriod, agent.ServiceConnectTimeout) = (TimeSpan.Zero, Patience);
+        _agents.Add(new(agent, Log));
+    }
+
+    /// <summary>Stops the first agent in order.</summary>
+    public Task StopAgentAsync() => _agents[0].StopAsync();
+
+    /// <summary>Replaces what the agents' file has.</summary>
+    public void WriteSecret(string secret) => File.Move(_folder.Write("secret.new", secret), _folder.File("secret"), overwrite: true);
+
+    /// <summary>Replaces the token in the file of the forwarder at <paramref name="port"/>.</summary>
+    public void WriteToken(int port, string token) =>
+        _folder.Write($"token-{_forwarders.FindIndex(known => known.Forwarder.LocalAddress.Port == port)}", token);
 
     /// <summary>Gives a node the records, keys and logs of this scene.</summary>
     public void Configure(ServerOptions options)
@@ -130,10 +148,12 @@ internal sealed class LegScene : IAsyncDisposable
     public void Revoke(string name) => _options.ForEach(options => options.Proxy.Auth.RevokedFeed.Set(name));
 
     /// <summary>Starts a real forwarder, and gives its port.</summary>
-    public int Forward(string token)
+    public int Forward(string token, bool isSidecar = false)
     {
-        var options = new PortForwarderOptions { EndpointId = Endpoint, Server = ForClients.Url, Token = token, GracePeriod = TimeSpan.Zero };
-        options.ServerConnectTimeout = Patience;
+        var options = new PortForwarderOptions { EndpointId = Endpoint, Server = ForClients.Url, GracePeriod = TimeSpan.Zero };
+        (options.TokenFile, options.ServerConnectTimeout) = (_folder.Write($"token-{_forwarders.Count}", token), Patience);
+        if (isSidecar)
+            options.ProbeAddress = "127.0.0.1:0";
         var forwarder = new PortForwarder(options, Log, TimeProvider.System);
         _forwarders.Add((forwarder, forwarder.RunAsync(_stop.Token)));
         return forwarder.LocalAddress.Port;
@@ -212,8 +232,12 @@ internal sealed class LegScene : IAsyncDisposable
             await forwarder.DisposeAsync();
         }
 
-        await _agent.StopAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await _agent.Agent.DisposeAsync();
+        foreach (var agent in _agents)
+        {
+            await agent.StopAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await agent.Agent.DisposeAsync();
+        }
+
         await Nodes.DisposeAsync();
         foreach (var owned in (IDisposable[])[ForAgents, ForClients, _service, _stop, Log, _folder])
             owned.Dispose();

@@ -11,6 +11,8 @@ public sealed class SessionLossTests
 
     [Theory]
     [InlineData(StreamError.PathLost, 60)]
+    [InlineData(StreamError.Cancelled, 60)]
+    [InlineData(StreamError.Internal, 60)]
     [InlineData(StreamError.EndLost, 5)]
     public async Task Agent_WhoseLegIsReset_WaitsAsLongAsTheCodeSays(StreamError code, int seconds)
     {
@@ -52,6 +54,48 @@ public sealed class SessionLossTests
 
         Assert.Equal(StreamError.None, await pair.ResumeAsync(new Wire()));
         Assert.Equal("COMMIT"u8.ToArray(), await SessionPair.ReadAsync(pair.Agent));
+    }
+
+    [Fact]
+    public async Task ResetOfTheClient_ThatItsLegSwallows_IsRememberedForTheNext_ButNotForEver()
+    {
+        var wire = new Wire();
+        await using var pair = await SessionPair.CreateAsync(wire);
+        wire.Silence();
+        pair.Forwarder.Abort(StreamError.ServiceReset);
+        await pair.Forwarder.DisposeAsync();
+
+        Assert.True(pair.Forwarder.Legs.NeedsLeg);
+        Assert.Equal(StreamError.UnknownSession, await pair.ResumeAsync(new Wire()));
+        Assert.Equal(StreamError.ServiceReset, pair.Agent.Error);
+        pair.Time.Advance(SessionWait.ForPath);
+        Assert.True(pair.Forwarder.Legs.IsOver);
+    }
+
+    [Fact]
+    public async Task FormerLeg_ThatItsReaderClosesInTheMiddleOfAMove_IsResetAsMoved()
+    {
+        var wire = new Wire();
+        await using var pair = await SessionPair.CreateAsync(wire);
+        await pair.Agent.WriteAsync("row"u8.ToArray());
+        var (former, read) = (pair.Forwarder.Legs.Current, await pair.Forwarder.ReadAsync(TestContext.Current.CancellationToken));
+        wire.Silence();
+        var (leg, _) = await pair.SendAsync(pair.AskInVain(), new Wire());
+        // This PROGRESS calls Troubled after the new leg has taken over, and before the former one is reset.
+        pair.Agent.Legs.Current.Leg!.Send(new(0, AsksToMove: true));
+        await pair.Agent.WriteAsync("behind it"u8.ToArray());
+        await Eventually.TrueAsync(() => leg!.Tunnel.Bytes.Received == "rowbehind it".Length);
+        var errorAtClose = StreamError.None;
+        pair.Forwarder.Legs.Troubled = () =>
+        {
+            pair.Forwarder.Legs.Troubled = null;
+            pair.Forwarder.Advance(read.Buffer);
+            errorAtClose = former.Error;
+        };
+
+        pair.Forwarder.Legs.Resume(leg!);
+
+        Assert.Equal(StreamError.Moved, errorAtClose);
     }
 
     [Fact]

@@ -1,0 +1,59 @@
+using Microsoft.Extensions.Logging;
+using Pico.Agent.Dialing;
+using Pico.Options;
+using Pico.Tunnel;
+
+namespace Pico.Agent.ClientPorts;
+
+/// <summary>
+/// Warns if a forwarder's token is about to expire under open sessions. They go on, and nothing else shows that the next roll will cut them. Any thread.
+/// </summary>
+/// <param name="read">Gives the token as it is now; null if there is none.</param>
+/// <param name="count">Says how many sessions are open.</param>
+/// <param name="time">The clock.</param>
+/// <param name="logger">Where it warns.</param>
+internal sealed partial class ExpiryWarning(Func<Task<Credential?>> read, Func<int> count, TimeProvider time, ILogger logger)
+{
+    /// <summary>A timer cannot wait for months.</summary>
+    private static readonly TimeSpan LongestWait = TimeSpan.FromDays(1);
+
+    private volatile Credential? _warned;
+    private int _isWatching;
+
+    /// <summary>A session has begun with <paramref name="credential"/>. Returns at once.</summary>
+    public void Watch(Credential credential, CancellationToken over)
+    {
+        if (credential.Expires is not null && credential != _warned && Interlocked.Exchange(ref _isWatching, 1) == 0)
+            _ = WatchAsync(credential, over).LogFaultAsync(logger, "watching the token's expiry");
+    }
+
+    private async Task WatchAsync(Credential credential, CancellationToken over)
+    {
+        while (credential.Expires is { } expires && !over.IsCancellationRequested)
+        {
+            var left = expires - CredentialSource.WarnBefore - time.GetUtcNow();
+            if (left <= TimeSpan.Zero)
+            {
+                Warn(credential, expires);
+                break;
+            }
+
+            await Task.Delay(left < LongestWait ? TimerWait.For(left) : LongestWait, time, over).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            credential = await read() ?? credential;
+        }
+
+        Volatile.Write(ref _isWatching, 0);
+    }
+
+    private void Warn(Credential credential, DateTimeOffset expires)
+    {
+        if (count() is not (> 0 and var open))
+            return;
+        _warned = credential;
+        LogExpires(expires, open);
+    }
+
+    [LoggerMessage(3629, LogLevel.Warning,
+        "The token expires at {Expires:u}. After that, the open connections ({Count}) end with their server. Renew it in the file of --token-file")]
+    private partial void LogExpires(DateTimeOffset expires, int count);
+}

@@ -1,0 +1,102 @@
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Tunnel.Sessions;
+
+/// <summary>The causes that end a session. Its time without a way is the only other one (<see cref="SessionWait"/>).</summary>
+public enum SessionEnd
+{
+    /// <summary>The session waits for another leg.</summary>
+    None,
+
+    /// <summary>Its client or its service has reset it, or its agent or forwarder has stopped.</summary>
+    Reset,
+
+    /// <summary>Its access is withdrawn.</summary>
+    Withdrawn,
+
+    /// <summary>Its agent does not know it any more.</summary>
+    Unknown,
+
+    /// <summary>A peer has broken the protocol on its leg.</summary>
+    Protocol,
+
+    /// <summary>A limit has ended it.</summary>
+    Limit,
+}
+
+/// <summary>What a code means for a session.</summary>
+/// <param name="End">Why the session ends if its leg is reset with the code.</param>
+/// <param name="Reason">The words for that, if the sender has given none.</param>
+/// <param name="IsNodesWord">Only a node may say it. From an agent or a forwarder, it breaks the protocol.</param>
+public readonly record struct SessionRule(SessionEnd End, string Reason, bool IsNodesWord = false)
+{
+    /// <summary>True if no leg follows one that was reset with the code.</summary>
+    public bool IsFinal => End != SessionEnd.None;
+
+    /// <summary>True if no further try can help after a resume was refused with the code. Other refusals concern only that try.</summary>
+    public bool IsVerdict => End is SessionEnd.Unknown or SessionEnd.Withdrawn;
+}
+
+/// <summary>
+/// The one table of what ends a session, for node, agent and <c>forward</c>. Whatever it does not list as final is a loss, and the session waits. Pure.
+/// </summary>
+public static class SessionRules
+{
+    private static readonly SessionRule Loss = new(SessionEnd.None, "its way has broken");
+
+    /// <summary>What <paramref name="code"/> means.</summary>
+    public static SessionRule Of(StreamError code) => Find(code) ?? Loss;
+
+    /// <summary>The code for the legs in a tunnel of an agent or a forwarder that has ended. The node passes it to their other ends.</summary>
+    /// <param name="end">Why the tunnel has ended, as the caller has seen it.</param>
+    /// <param name="isAgents">It is an agent's tunnel, and not a forwarder's.</param>
+    /// <param name="isAtNode">The caller is the tunnel's node, and not the one who has dialled it.</param>
+    public static StreamError OfTunnel(TunnelError end, bool isAgents, bool isAtNode) => Find(end, isAgents, isAtNode) ?? StreamError.EndLost;
+
+    /// <summary>
+    /// True if a forwarder's sessions end when their dial fails with <paramref name="failure"/>: its credential is gone, or the server is too old for sessions.
+    /// </summary>
+    public static bool IsVerdict(TunnelError failure) => failure.IsRejection() || failure == TunnelError.VersionMismatch;
+
+    /// <summary>Null for a code without a row, which a test rules out.</summary>
+    internal static SessionRule? Find(StreamError code) => code switch
+    {
+        StreamError.ServiceReset => new(SessionEnd.Reset, "its service has reset it, or its agent has. The agent's connection log says which"),
+        StreamError.AccessWithdrawn => new(SessionEnd.Withdrawn, "the server has ended the access. Its log says why", IsNodesWord: true),
+        StreamError.CustomerSuspended => new(SessionEnd.Withdrawn, "the customer is suspended", IsNodesWord: true),
+        StreamError.UnknownSession => new(SessionEnd.Unknown, "its agent does not know it any more"),
+        StreamError.ProtocolError or StreamError.FlowControl => new(SessionEnd.Protocol, "a peer on its way has broken the protocol"),
+        StreamError.IdleTimeout => new(SessionEnd.Limit, "the endpoint's idle time-out has passed", IsNodesWord: true),
+
+        StreamError.PathLost => new(SessionEnd.None, "a server on its way has stopped, or is lost", IsNodesWord: true),
+        StreamError.PathSilent => new(SessionEnd.None, "a server or the forwarder has stopped answering", IsNodesWord: true),
+        StreamError.EndLost => new(SessionEnd.None, "its other end has lost the connection to its server", IsNodesWord: true),
+        StreamError.OtherAgent => new(SessionEnd.None, "only another agent serves its endpoint", IsNodesWord: true),
+        StreamError.Moved => new(SessionEnd.None, "it has left its server for another way"),
+        StreamError.None or StreamError.Cancelled or StreamError.Internal or StreamError.TunnelLost or StreamError.SessionBehind => Loss,
+        StreamError.UnknownEndpoint or StreamError.TooManyStreams or StreamError.Draining => Loss,
+        StreamError.ServiceUnreachable or StreamError.ServiceTimeout => Loss,
+        StreamError.DestinationForbidden or StreamError.DestinationRefused or StreamError.DestinationUnreachable or StreamError.DestinationTimeout => Loss,
+        _ => null,
+    };
+
+    /// <summary>Null for an end without a row, which a test rules out.</summary>
+    internal static StreamError? Find(TunnelError end, bool isAgents, bool isAtNode) => end switch
+    {
+        // The peer has closed it on purpose, or this side has. A node that stops is no worse than one that is killed.
+        TunnelError.None => isAtNode ? StreamError.ServiceReset : StreamError.PathLost,
+        TunnelError.Disposed => isAtNode ? StreamError.PathLost : StreamError.ServiceReset,
+        TunnelError.Draining => StreamError.PathLost,
+        TunnelError.Unauthorized => StreamError.AccessWithdrawn,
+        // A node asks a forwarder to leave when its token expires, but does not close its tunnel for that.
+        TunnelError.TokenExpired => isAgents ? StreamError.ServiceReset : StreamError.EndLost,
+        // An agent's tunnel has waited for a resume since then.
+        TunnelError.PingTimeout => isAgents ? StreamError.EndLost : StreamError.PathSilent,
+        // These concern one tunnel, and another may work.
+        TunnelError.TransportLost or TunnelError.ProtocolError or TunnelError.Flood or TunnelError.Internal => StreamError.EndLost,
+        TunnelError.VersionMismatch or TunnelError.Duplicate or TunnelError.TooManyTunnels or TunnelError.Rebalance => StreamError.EndLost,
+        TunnelError.HandshakeTimeout or TunnelError.UnknownTunnel => StreamError.EndLost,
+        TunnelError.NodeUnreachable or TunnelError.NodeMissing or TunnelError.NodeIsolated => StreamError.EndLost,
+        _ => null,
+    };
+}

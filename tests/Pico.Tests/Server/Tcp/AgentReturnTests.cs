@@ -1,0 +1,40 @@
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+using static Pico.Tests.Server.Hosting.Ports.PortClients;
+
+namespace Pico.Tests.Server.Tcp;
+
+/// <summary>A sidecar's connection comes to a server that has not seen its endpoint.</summary>
+public sealed class AgentReturnTests
+{
+    [Theory(Timeout = 120_000)]
+    [InlineData(0, false, 123, true)]
+    [InlineData(60, true, 123, true)]
+    [InlineData(60, false, 123, false)]
+    [InlineData(0, false, 0, false)]
+    public async Task Connection_WaitsForItsAgent_OnlyAfterAStartOrAnOutage(int age, bool followsOutage, int patience, bool waits)
+    {
+        var clock = new TestClock(TimeProvider.System.GetUtcNow());
+        await using var server = await TestServer.StartAsync(time: clock);
+        clock.Advance(TimeSpan.FromSeconds(age));
+        await using var forward = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
+        var left = TimeSpan.FromMilliseconds(patience);
+        var ticket = new SessionTicket { Secret = 1, Patience = left, FollowsOutage = followsOutage };
+
+        var (known, mistyped) = (Open("db"), Open("bd"));
+
+        if (waits)
+        {
+            await clock.WhenTimerAsync(left, count: 2);
+            await using var agent = await server.ServeTcpAsync("db");
+            await (await known).DisposeAsync();
+            Assert.False(mistyped.IsCompleted);
+            clock.Advance(left);
+        }
+
+        Assert.Equal(StreamError.UnknownEndpoint, (await Assert.ThrowsAsync<StreamException>(() => mistyped)).Error);
+
+        Task<TunnelStream> Open(string id) =>
+            forward.Tunnel.OpenAsync(new() { EndpointId = id, Protocol = EndpointProtocol.Tcp, Session = ticket }, Stop).AsTask();
+    }
+}
