@@ -85,6 +85,31 @@ public sealed class AddressFileTests : IDisposable
     }
 
     [Fact]
+    public void Store_WithAnOlderCopyOfItsFile_DoesNotGoOnAtTheSameAddressEachTime()
+    {
+        Fill();
+        var copy = File.ReadAllText(Path);
+
+        var next = Enumerable.Range(0, 20).Select(_ =>
+        {
+            File.WriteAllText(Path, copy);
+            return Add(Open(), "umbrella-db");
+        });
+
+        Assert.InRange(next.Distinct().Count(), 15, 20);
+    }
+
+    [Fact]
+    public void Store_WithAnotherProgramsFile_KeepsACopy()
+    {
+        File.WriteAllText(Path, "ports: []\n");
+
+        Assert.Empty(Open().Table.Addresses);
+
+        Assert.Equal("ports: []\n", File.ReadAllText(Path + ".damaged"));
+    }
+
+    [Fact]
     public void Read_OfTwoFilesThatGiveOneAddressTwoTargets_BelievesNeither()
     {
         var (lines, address) = (new AddressLines(Port), IPAddress.Parse("127.83.4.17"));

@@ -29,7 +29,7 @@ public sealed class ForwardToAllTests : IAsyncDisposable
     public async Task Addresses_LeadEachToItsTarget_AlsoAfterARestart_AndToNoneAfterDelete()
     {
         await using var scene = await DoorScene.StartAsync(options => options.Proxy.Auth.PublicKey = "");
-        Start(scene);
+        Start(scene.Server.Server.ProxyAddress);
         var acme = await PostAsync("acme");
         await using var acmeAgent = await scene.Server.ServeTcpAsync("acme");
         await using var globexAgent = await scene.Server.ServeTcpAsync("globex");
@@ -47,7 +47,7 @@ public sealed class ForwardToAllTests : IAsyncDisposable
         Assert.StartsWith("404 ", await AskAsync("GET", "acme"), StringComparison.Ordinal);
         Assert.Equal("200 deleted", await AskAsync("DELETE", "acme"));
         await StopAsync();
-        Start(scene);
+        Start(scene.Server.Server.ProxyAddress);
         await (await OpenAsync(globex, "globex")).DisposeAsync();
         Assert.Equal(globex, await PostAsync("GLOBEX"));
         await (await OpenAsync(await PostAsync("acme"), "acme")).DisposeAsync();
@@ -61,7 +61,7 @@ public sealed class ForwardToAllTests : IAsyncDisposable
         await using var scene = await DoorScene.StartAsync(isRelayed: true);
         await scene.AddCustomerAsync("acme", "{name: net, public: true}");
         await scene.AddCustomerAsync("acme2", "{name: net, public: true}");
-        Start(scene, scene.Token("acme*"));
+        Start(scene.Server.Server.ProxyAddress, scene.Token("acme*"));
         var (deleted, staying) = ($"acme-net/{scene.Service}", $"acme2-net/{scene.Service}");
         await using var cut = await OpenAsync(await PostAsync(deleted), "hello");
         await using var other = await OpenAsync(await PostAsync(staying), "hello");
@@ -79,6 +79,20 @@ public sealed class ForwardToAllTests : IAsyncDisposable
         await _log.WaitForAsync($": {reason[4..]}", DoorScene.Patience);
         await other.EchoAsync();
         Assert.Equal("200 ok", await AskAsync("GET", staying));
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Get_AfterADriverHasGivenUpWaiting_DoesNotSayOk()
+    {
+        using var mute = new TcpListener(IPAddress.Loopback, 0);
+        mute.Start();
+        Start(mute.LocalEndpoint);
+        await using var client = await OpenAsync(await PostAsync("acme-db"), greeting: "");
+        using var dial = await mute.AcceptSocketAsync(Stop);
+
+        client.Socket.Close(timeout: 0);
+
+        await Eventually.TrueAsync(async () => await AskAsync("GET", "acme-db") == "502 the client left while it waited for its service");
     }
 
     [Fact(Timeout = 180_000)]
@@ -176,12 +190,12 @@ public sealed class ForwardToAllTests : IAsyncDisposable
             owned.Dispose();
     }
 
-    private void Start(DoorScene? scene = null, string token = "")
+    private void Start(EndPoint? server = null, string token = "")
     {
         var options = new PortForwarderOptions
         {
             Ports = ForwardedPort.Parse([$"{_port}=*"], []),
-            Server = new($"ws://{scene?.Server.Server.ProxyAddress.ToString() ?? "127.0.0.1:1"}"),
+            Server = new($"ws://{server?.ToString() ?? "127.0.0.1:1"}"),
             Token = token,
             ProbeAddress = "127.0.0.1:0",
             PortsKey = Key,
@@ -190,7 +204,7 @@ public sealed class ForwardToAllTests : IAsyncDisposable
             GracePeriod = TimeSpan.Zero,
         };
         // Without a server, time stands still. So no request is late on a busy machine.
-        var (forwarder, stop) = (new PortForwarder(options, _log, scene is null ? new TestClock() : TimeProvider.System), new CancellationTokenSource());
+        var (forwarder, stop) = (new PortForwarder(options, _log, server is null ? new TestClock() : TimeProvider.System), new CancellationTokenSource());
         _started = (forwarder, stop, forwarder.RunAsync(stop.Token));
     }
 
@@ -226,7 +240,8 @@ public sealed class ForwardToAllTests : IAsyncDisposable
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(address, _port, Stop);
         var stream = new NetworkStream(socket, ownsSocket: true);
-        await stream.ExpectAsync(greeting);
+        if (greeting.Length > 0)
+            await stream.ExpectAsync(greeting);
         return stream;
     }
 
