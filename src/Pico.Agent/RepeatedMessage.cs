@@ -4,7 +4,9 @@ namespace Pico.Agent;
 /// Bounds the noise of failures that go on. Each kind is worth saying once a minute, also if kinds alternate.
 /// Whatever happens, only a few lines a minute are. From any thread.
 /// </summary>
-internal sealed class RepeatedMessage(TimeProvider time)
+/// <param name="time">The clock.</param>
+/// <param name="isAllowed">A further bound on each kind, which many of these share.</param>
+internal sealed class RepeatedMessage(TimeProvider time, Func<string, bool>? isAllowed = null)
 {
     private const int MaxLines = 6;
 
@@ -21,7 +23,7 @@ internal sealed class RepeatedMessage(TimeProvider time)
         lock (_lock)
         {
             _cleared = Math.Max(0, _cleared - _said.RemoveAll(line => time.GetElapsedTime(line.At) >= Pause));
-            if (_said.Count >= MaxLines || _said.FindIndex(_cleared, line => line.Kind == kind) >= 0)
+            if (_said.Count >= MaxLines || _said.FindIndex(_cleared, line => line.Kind == kind) >= 0 || isAllowed?.Invoke(kind) == false)
                 return false;
             _said.Add((kind, time.GetTimestamp()));
             return _hasSaid = true;

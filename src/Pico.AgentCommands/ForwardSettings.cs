@@ -46,7 +46,8 @@ public sealed class ForwardSettings
             "probe-addr", OptionTypes.OptionalAddress, o => o.ProbeAddress, (o, v) => o.ProbeAddress = v,
             "For a sidecar: the address that the commands probe and drain ask. New connections then wait about 10 s for a server. Off if unset.")
         .Add(
-            "ports-key", OptionTypes.Matching("key", "16 to 256 letters and digits", PortForwarderOptions.IsPortsKey), o => o.PortsKey, (o, v) => o.PortsKey = v,
+            "ports-key", OptionTypes.Matching("key", "16 to 256 letters and digits", PortForwarderOptions.IsPortsKey),
+            o => o.PortsKey, (o, v) => o.PortsKey = v,
             "For PORT=*: the secret in http://PROBE-ADDR/ports/KEY/TARGET. Other local users can see arguments, so prefer the environment variable.",
             secret: true)
         .Add(

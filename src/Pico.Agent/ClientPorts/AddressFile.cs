@@ -12,7 +12,7 @@ namespace Pico.Agent.ClientPorts;
 /// </code>
 /// It is not flushed to the disk: the pools that hold its addresses run on this machine, and end with it.
 /// </summary>
-/// <remarks>Each method throws <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>.</remarks>
+/// <remarks>Reading and writing throw <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>.</remarks>
 /// <param name="path">Where it is.</param>
 /// <param name="port">The port of <c>PORT=*</c>.</param>
 internal sealed class AddressFile(string path, int port)
@@ -23,12 +23,36 @@ internal sealed class AddressFile(string path, int port)
     /// <summary>Twice what a full table with the longest targets can leave.</summary>
     private const long MaxBytes = 10 * 1024 * 1024;
 
+    // How Linux and Windows say that a file is locked.
+    private const int WouldBlock = 11;
+    private const int SharingViolation = unchecked((int)0x80070020);
+
     private readonly AddressLines _lines = new(port);
     private long _length = -1; // of the file as it was left
     private int _reserved; // the counter's used values, as its first line has them
 
     /// <summary>Where it is.</summary>
     public string Path => path;
+
+    /// <summary>
+    /// Keeps other forwarders away until the result is disposed of, since two would give out the same addresses.
+    /// Throws <see cref="AgentConfigurationException"/> if one has the file. Null where no lock can be made, and so nothing can be written.
+    /// </summary>
+    public IDisposable? Lock()
+    {
+        try
+        {
+            return new FileStream(path + ".lock", FileMode.OpenOrCreate, FileAccess.Read, FileShare.None, bufferSize: 0);
+        }
+        catch (IOException e) when (e.HResult is WouldBlock or SharingViolation)
+        {
+            throw new AgentConfigurationException([$"Another forwarder uses the ports file {path}. Stop it first, or give each its own file."]);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
 
     /// <summary>What it holds; null if there is no such file.</summary>
     public StoredAddresses? Read()

@@ -15,7 +15,7 @@ internal sealed record StoredAddresses(AddressCounter? Counter, IReadOnlyDiction
 /// <summary>
 /// The text of a <c>ports-file</c>. Pure.
 /// <code>
-///   counter FIRST USED CHECKSUM      the first line
+///   counter SEED FIRST USED CHECKSUM      the first line
 ///   add ADDRESS TARGET CHECKSUM
 ///   delete ADDRESS TARGET CHECKSUM
 /// </code>
@@ -28,7 +28,8 @@ internal sealed class AddressLines(int port)
     private const int ChecksumBytes = 6;
 
     /// <summary>The first line.</summary>
-    public string WriteCounter(AddressCounter counter) => Seal(string.Create(CultureInfo.InvariantCulture, $"counter {counter.First} {counter.Used}"));
+    public string WriteCounter(AddressCounter counter) =>
+        Seal(string.Create(CultureInfo.InvariantCulture, $"counter {counter.Seed} {counter.First} {counter.Used}"));
 
     /// <summary>The line for a new target.</summary>
     public string WriteAdded(string target, IPAddress address) => Seal($"add {address} {target}");
@@ -54,9 +55,10 @@ internal sealed class AddressLines(int port)
 
         bool TryRead(string[] words)
         {
-            if (words is ["counter", var first, var used] && counter is null && ReadCount(first) is { } start && ReadCount(used) is { } spent)
+            if (words is ["counter", var seed, var first, var used] && counter is null
+                && ReadCount(first) is { } start && ReadCount(used) is { } spent)
             {
-                counter = new(start, spent);
+                counter = new(seed, start, spent);
                 return true;
             }
 

@@ -9,7 +9,10 @@ internal sealed partial class AddressStore
 {
     private const string Remedy = "Give ports-file a file in a folder that this user may write, on a volume with room";
 
-    /// <summary>The file may be an older copy. So each start goes on a random way further, and most likely not where an earlier one has.</summary>
+    /// <summary>
+    /// Somebody may restore an older copy of the file, against the manual. Each start goes on a random way further, so a few targets then most likely
+    /// get no address that was given since. A longer jump would spend the counter in a few hundred starts.
+    /// </summary>
     private const int LongestJump = 4096;
 
     private readonly AddressFile? _file;
@@ -20,15 +23,15 @@ internal sealed partial class AddressStore
     /// Reads the <paramref name="file"/>. Throws <see cref="AgentConfigurationException"/> if it is of no use at all.
     /// One that can only be read still serves the pools that wait for their addresses.
     /// </summary>
-    public AddressStore(string key, AddressFile? file, TimeProvider time, ILogger logger)
+    public AddressStore(string key, AddressFile? file, Random random, TimeProvider time, ILogger logger)
     {
         (_file, _unwritable, _logger) = (file, new RepeatedMessage(time), logger);
         StoredAddresses? stored = null;
         try
         {
             stored = file?.Read();
-            var counter = stored?.Counter ?? new AddressCounter(First: Random.Shared.Next(AddressPermutation.Size), Used: 0);
-            Table = new AddressTable(key, counter, stored?.Addresses ?? new Dictionary<string, IPAddress>());
+            var counter = stored?.Counter ?? new AddressCounter(AddressPermutation.DeriveSeed(key), First: random.Next(AddressPermutation.Size), Used: 0);
+            Table = new AddressTable(counter, stored?.Addresses ?? new Dictionary<string, IPAddress>());
             if (stored is not null)
                 WarnOfDamage(stored);
             file?.Write(Table);
@@ -41,7 +44,7 @@ internal sealed partial class AddressStore
         }
 
         // It reaches the file with the next new target, so a forwarder that only restarts spends nothing.
-        Table.Skip(Random.Shared.Next(LongestJump));
+        Table.Skip(random.Next(LongestJump));
     }
 
     /// <summary>The table. Targets are added and removed through this store.</summary>

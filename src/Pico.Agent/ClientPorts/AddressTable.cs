@@ -3,9 +3,10 @@ using System.Net;
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>The counter from which addresses are made.</summary>
+/// <param name="Seed">It keys the permutation. It outlives a change of the key, since another permutation would repeat deleted addresses.</param>
 /// <param name="First">Its random first value.</param>
 /// <param name="Used">How many values from there on are spent. At <see cref="AddressPermutation.Size"/>, none is left.</param>
-internal readonly record struct AddressCounter(int First, int Used);
+internal readonly record struct AddressCounter(string Seed, int First, int Used);
 
 /// <summary>
 /// Which target of <c>PORT=*</c> has which address. An address never leads to a second target, since a pool would send it the first one's password.
@@ -21,9 +22,9 @@ internal sealed class AddressTable
     private readonly HashSet<IPAddress> _taken;
 
     /// <summary>Goes on from <paramref name="counter"/>, with the <paramref name="known"/> targets.</summary>
-    public AddressTable(string key, AddressCounter counter, IReadOnlyDictionary<string, IPAddress> known)
+    public AddressTable(AddressCounter counter, IReadOnlyDictionary<string, IPAddress> known)
     {
-        _permutation = new(key);
+        _permutation = new(counter.Seed);
         _addresses = new(known, StringComparer.Ordinal);
         _taken = [.. known.Values];
         Counter = counter;
@@ -40,7 +41,7 @@ internal sealed class AddressTable
     {
         for (; Counter.Used < AddressPermutation.Size; Skip())
         {
-            // An address can be taken if the key has changed, or if the file has lost the counter.
+            // An address can be taken if the file has lost the counter.
             var address = _permutation.Map(Counter.First + Counter.Used);
             if (AddressPermutation.IsUsable(address) && !_taken.Contains(address))
                 return address;

@@ -27,7 +27,7 @@ internal sealed class ListeningPort(ForwardedPort port, TimeProvider time, ILogg
         new() { EndpointId = port.EndpointId.ToLowerInvariant(), Protocol = EndpointProtocol.Tcp, Destination = port.Destination };
 
     /// <summary>Its own, so that one port's failure or success hides nothing of another's.</summary>
-    public RepeatedMessage Failure { get; } = new(time);
+    public RepeatedMessage Failure { get; init; } = new(time);
 
     /// <summary>What became of its last connection; null for a fixed port, about which nobody can ask.</summary>
     public PortOutcome? Outcome { get; init; }

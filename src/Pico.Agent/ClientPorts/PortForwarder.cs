@@ -208,6 +208,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
         {
             if (!FileDescriptors.MayKeep(socket, SocketPriority.Low))
                 throw new IOException($"this process is near its limit of {FileDescriptors.Limit} file descriptors; raise it (ulimit -n)");
+            using var share = _targets?.Shares.Take(port.Open.EndpointId, free: Math.Min(_memory.FreePlaces, room.CurrentCount));
             using var place = _memory.TryTake(hasTls: false) ?? throw new IOException($"this process is near its limit of {_memory.Limit}");
             if (await OpenAsync(port, socket, stop) is not { } stream)
             {
@@ -224,8 +225,8 @@ public sealed partial class PortForwarder : IAsyncDisposable
             if (await _pump.RunAsync(stream, client) is { } broken && Cause.Of(broken) is var cause)
             {
                 LogBroken(cause);
-                // The forwarder's own reset of a stalled transfer. A client's reset is a SocketException.
-                if (broken is IOException and not StreamException)
+                // The forwarder's own reset of a stalled transfer. A client's reset is a SocketException, or holds one.
+                if (broken is IOException { InnerException: null } and not StreamException)
                     port.Outcome?.RecordFailure(cause);
             }
 

@@ -32,7 +32,9 @@ internal sealed partial class TargetPorts : IDisposable
     private readonly ConcurrentDictionary<string, Listener> _listeners = new(StringComparer.Ordinal);
     private readonly AddressStore _store; // in a turn, as the next
     private readonly ListenerRoom _room;
+    private readonly IDisposable? _fileLock;
     private readonly RepeatedMessage _refused;
+    private readonly RepeatedMessage _failed;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private Action<ListeningPort>? _accept;
@@ -44,15 +46,30 @@ internal sealed partial class TargetPorts : IDisposable
     /// </summary>
     public TargetPorts(int port, PortForwarderOptions options, ListenerRoom room, TimeProvider time, ILogger logger)
     {
-        (Port, _room, _refused, _time, _logger) = (port, room, new RepeatedMessage(time), time, logger);
+        (Port, _room, _time, _logger) = (port, room, time, logger);
+        (_refused, _failed) = (new RepeatedMessage(time), new RepeatedMessage(time));
         if (TryPort() is { } failure)
             throw new SocketException((int)failure.SocketErrorCode, Explain(failure));
-        _store = new AddressStore(options.PortsKey, options.PortsFile.Length > 0 ? new AddressFile(options.PortsFile, port) : null, time, logger);
+        var file = options.PortsFile.Length > 0 ? new AddressFile(options.PortsFile, port) : null;
+        _fileLock = file?.Lock();
+        try
+        {
+            _store = new AddressStore(options.PortsKey, file, Random.Shared, time, logger);
+        }
+        catch (AgentConfigurationException)
+        {
+            _fileLock?.Dispose();
+            throw;
+        }
+
         ListenForKnown();
     }
 
     /// <summary>The port of all addresses.</summary>
     public int Port { get; }
+
+    /// <summary>How its endpoints share the places for connections.</summary>
+    public EndpointShares Shares { get; } = new();
 
     /// <summary>How many targets listen.</summary>
     public int Count => _listeners.Count;
@@ -108,6 +125,7 @@ internal sealed partial class TargetPorts : IDisposable
         _isClosed = true;
         foreach (var listener in _listeners.Values)
             listener.Port.Dispose();
+        _fileLock?.Dispose();
     }
 
     private async Task TakeTurnAsync(CancellationToken cancellationToken)
@@ -196,7 +214,12 @@ internal sealed partial class TargetPorts : IDisposable
 
     private Listener Listen(string target, IPAddress address)
     {
-        var port = new ListeningPort(ForwardedPort.Of(new IPEndPoint(address, Port), target), _time, _logger) { Outcome = new() };
+        var port = new ListeningPort(ForwardedPort.Of(new IPEndPoint(address, Port), target), _time, _logger)
+        {
+            Outcome = new(),
+            // One outage can fail thousands of targets. The log names a few, and GET has the reason of each.
+            Failure = new(_time, kind => _failed.ShouldSay($"{target} {kind}")),
+        };
         try
         {
             return new Listener(address, port, _room.Take(port.Sockets[0]));

@@ -17,6 +17,9 @@ internal sealed class StreamRoom(MemoryPlan plan)
         ? $"{plan.Heap >> 20} MiB of memory"
         : $"memory: a heap of {plan.Heap >> 20} MiB carries {plan.Streams / MemoryPlan.StreamBytes} connections, or fewer with TLS";
 
+    /// <summary>How many more streams without TLS the plan has room for.</summary>
+    public long FreePlaces => Math.Max(Volatile.Read(ref _free), 0) / MemoryPlan.StreamBytes;
+
     /// <summary>Takes room for one stream; null if there is none. The caller disposes of it when nothing of the stream is left.</summary>
     public Place? TryTake(bool hasTls) => TryTake(hasTls ? MemoryPlan.TlsStreamBytes : MemoryPlan.StreamBytes);
 

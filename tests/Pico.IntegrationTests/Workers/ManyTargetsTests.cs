@@ -133,7 +133,8 @@ public sealed class ManyTargetsTests : IAsyncDisposable
     private async Task<BackgroundProcess> StartSidecarAsync(Uri proxy, string heap = HeapOf128MiB, int? openFiles = null)
     {
         var environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = heap, ["PICO_PORTS_KEY"] = Key };
-        string[] arguments = [$"{_port}=*", "--server", proxy.GetLeftPart(UriPartial.Authority), "--probe-addr", _probes, "--ports-file", _folder.File("ports")];
+        var server = proxy.GetLeftPart(UriPartial.Authority);
+        string[] arguments = [$"{_port}=*", "--server", server, "--probe-addr", _probes, "--ports-file", _folder.File("ports")];
         var sidecar = Own(PicoProgram.Start("forward", new Surroundings { Environment = environment, OpenFiles = openFiles }, arguments));
         await sidecar.WaitForLogAsync("Forwarding ");
         return sidecar;

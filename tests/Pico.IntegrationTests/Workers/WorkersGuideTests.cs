@@ -34,7 +34,7 @@ public sealed class WorkersGuideTests
 
         var pool = await network.StartWorkerAsync("42", $"exec {RunJava} stay");
         await sidecar.DisposeAsync(); // SIGKILL
-        await network.StartSidecarAsync(); // with a new key, so that the pool could not POST again
+        await network.StartSidecarAsync(); // the worker does not POST again
         await pool.WaitUntilAsync(
             "the pool has a new connection", _ => Task.FromResult(pool.Log.Contains("found again", StringComparison.Ordinal)), BackgroundProcess.StartPatience);
     }
@@ -109,7 +109,7 @@ public sealed class WorkersGuideTests
     private static string WriteGo() => $$"""
         package main
 
-        import ("context"; "database/sql"; "fmt"; "io"; "net/http"; "os"; "strings"; "time")
+        import ("context"; "database/sql"; "errors"; "fmt"; "io"; "net/http"; "os"; "strings"; "time")
         import ("github.com/jackc/pgx/v4"; "github.com/jackc/pgx/v4/stdlib")
 
         func open() (*sql.DB, error) {

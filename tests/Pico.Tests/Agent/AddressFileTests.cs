@@ -15,6 +15,7 @@ public sealed class AddressFileTests : IDisposable
 
     private readonly TestFolder _folder = new();
     private readonly RecordingLogger _log = new();
+    private readonly Random _random = AddressTableTests.CreateRandom();
 
     private string Path => _folder.File("ports");
 
@@ -23,7 +24,7 @@ public sealed class AddressFileTests : IDisposable
     [Fact]
     public void Store_AfterRandomChangesAndRestarts_HasTheSameAddresses_AndRepeatsNone()
     {
-        var (random, store) = (AddressTableTests.CreateRandom(), Open());
+        var (random, store) = (_random, Open());
         var (expected, given) = (new Dictionary<string, IPAddress>(), new HashSet<IPAddress>());
         for (var step = 0; step < 3_000; step++)
         {
@@ -56,7 +57,7 @@ public sealed class AddressFileTests : IDisposable
     [Fact]
     public void Read_OfARandomlyDamagedFile_NeverGivesAnAddressAnotherTarget()
     {
-        var (random, store) = (AddressTableTests.CreateRandom(), Open());
+        var (random, store) = (_random, Open());
         var owners = Enumerable.Range(0, 12).Select(i => $"c{i}-db").ToDictionary(target => Add(store, target));
         store.Remove("c3-db");
         var whole = File.ReadAllBytes(Path);
@@ -165,7 +166,9 @@ public sealed class AddressFileTests : IDisposable
     {
         var before = Fill();
 
-        Assert.Equal(before, Open(key: "fedcba9876543210").Table.Addresses);
+        var rekeyed = Open(key: "fedcba9876543210").Table;
+        Assert.Equal(before, rekeyed.Addresses);
+        Assert.Equal(AddressPermutation.DeriveSeed(AddressTableTests.Key), rekeyed.Counter.Seed); // so deleted addresses do not come again
         Assert.Empty(Open(port: Port + 1).Table.Addresses);
         Assert.Contains("written for another port", Assert.Single(Warnings), StringComparison.Ordinal);
     }
@@ -218,7 +221,7 @@ public sealed class AddressFileTests : IDisposable
             await making.WaitForExitAsync(TestContext.Current.CancellationToken);
         var file = new AddressFile(_folder.File(name), Port);
 
-        var failure = Assert.Throws<AgentConfigurationException>(() => new AddressStore(AddressTableTests.Key, file, TimeProvider.System, _log));
+        var failure = Assert.Throws<AgentConfigurationException>(() => new AddressStore(AddressTableTests.Key, file, _random, TimeProvider.System, _log));
 
         Assert.Contains($"The ports file {file.Path} cannot be used: {cause}", failure.Message, StringComparison.Ordinal);
     }
@@ -257,7 +260,8 @@ public sealed class AddressFileTests : IDisposable
         }
     }
 
-    private AddressStore Open(string key = AddressTableTests.Key, int port = Port) => new(key, new AddressFile(Path, port), TimeProvider.System, _log);
+    private AddressStore Open(string key = AddressTableTests.Key, int port = Port) =>
+        new(key, new AddressFile(Path, port), _random, TimeProvider.System, _log);
 
     private Dictionary<string, IPAddress> Fill()
     {

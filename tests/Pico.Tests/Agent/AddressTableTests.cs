@@ -1,4 +1,5 @@
 using System.Net;
+using Pico.Agent;
 using Pico.Agent.ClientPorts;
 using Pico.Agent.Forwarding;
 using Pico.Options.Addresses;
@@ -56,7 +57,7 @@ public sealed class AddressTableTests
     public void Addresses_OfTargetsThatComeAndGo_NeverRepeat_AndAvoidTheUsualLoopback()
     {
         // A choice by chance would repeat about 12 of so many. The counter also passes its largest value.
-        var table = Create(Key, new(First: AddressPermutation.Size - 1 - CreateRandom().Next(10_000), Used: 0));
+        var table = Create(first: AddressPermutation.Size - 1 - CreateRandom().Next(10_000), used: 0);
         var seen = new HashSet<IPAddress>();
         for (var i = 0; i < 20_000; i++)
         {
@@ -65,7 +66,7 @@ public sealed class AddressTableTests
             table.Remove("acme-db");
 
             Assert.True(seen.Add(address), $"{address} is repeated");
-            Assert.True(address.GetAddressBytes() is [127, not 0, _, _], $"{address}");
+            Assert.True(address.GetAddressBytes() is [127, not (0 or 255), _, _], $"{address}");
         }
     }
 
@@ -77,21 +78,20 @@ public sealed class AddressTableTests
 
         Assert.DoesNotContain(counters, counter => one.Map(counter).Equals(other.Map(counter)));
         Assert.InRange(counters.Select(counter => one.Map(counter).GetAddressBytes()[1]).Distinct().Count(), 230, 256);
-        Assert.False(AddressPermutation.IsUsable(IPAddress.Parse("127.255.255.255")));
     }
 
     [Fact]
     public void FindNext_WhenTheCounterWasLost_PassesOverAddressesInUse()
     {
-        var taken = Create(Key, new(7, 0)).FindNext()!;
+        var taken = Create(first: 7, used: 0).FindNext()!;
 
-        var table = new AddressTable(Key, new(7, 0), new Dictionary<string, IPAddress> { ["acme-db"] = taken });
+        var table = new AddressTable(new(Key, 7, 0), new Dictionary<string, IPAddress> { ["acme-db"] = taken });
 
         Assert.NotEqual(taken, table.FindNext());
     }
 
     [Fact]
-    public void FindNext_WhenAllAreSpent_DoesNotBeginAgain() => Assert.Null(Create(Key, new(7, AddressPermutation.Size)).FindNext());
+    public void FindNext_WhenAllAreSpent_DoesNotBeginAgain() => Assert.Null(Create(first: 7, used: AddressPermutation.Size).FindNext());
 
     [Fact]
     public void MemoryPlan_Of128MiB_HasRoomForAllTargets_AndTheConnectionsThatTheManualNames()
@@ -102,6 +102,29 @@ public sealed class AddressTableTests
         Assert.True(plan.Streams - (AddressTable.MaxTargets * MemoryPlan.ListenerBytes) >= 1_400 * MemoryPlan.StreamBytes);
     }
 
+    [Fact]
+    public void Shares_OfAnEndpointThatTakesAllItCan_LeaveAQuarterToTheOthers_AndComeBack()
+    {
+        var shares = new EndpointShares();
+        var held = Enumerable.Range(0, 76).Select(taken => shares.Take("frozen", free: 100 - taken)).ToArray();
+
+        Assert.StartsWith("frozen has 76 connections", Assert.Throws<IOException>(() => shares.Take("frozen", free: 24)).Message, StringComparison.Ordinal);
+        shares.Take("other", free: 24).Dispose();
+        held[0].Dispose();
+        shares.Take("frozen", free: 25).Dispose();
+    }
+
+    [Fact]
+    public void Failures_OfManyTargets_ShareOneBound_AndOnlyThoseThatWereSaidRecover()
+    {
+        var clock = new TestClock();
+        var all = new RepeatedMessage(clock);
+        var targets = Enumerable.Range(0, 100).Select(i => new RepeatedMessage(clock, kind => all.ShouldSay($"{i} {kind}"))).ToArray();
+
+        Assert.Equal(6, targets.Count(target => target.ShouldSay("no server")));
+        Assert.Equal(6, targets.Count(target => target.Clear()));
+    }
+
     internal static Random CreateRandom()
     {
         var seed = int.TryParse(Environment.GetEnvironmentVariable("PICO_TEST_SEED"), out var given) ? given : Random.Shared.Next();
@@ -109,5 +132,5 @@ public sealed class AddressTableTests
         return new Random(seed);
     }
 
-    private static AddressTable Create(string key, AddressCounter counter) => new(key, counter, new Dictionary<string, IPAddress>());
+    private static AddressTable Create(int first, int used) => new(new(Key, first, used), new Dictionary<string, IPAddress>());
 }

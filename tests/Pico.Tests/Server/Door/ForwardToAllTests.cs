@@ -150,6 +150,18 @@ public sealed class ForwardToAllTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 180_000)]
+    public async Task SecondForwarder_WithTheSameFile_IsRefused()
+    {
+        Start();
+
+        var (exitCode, _, error) = await CommandLine.RunAsync(
+            ["forward", $"{_port}=*", "--ports-key", Key, "--probe-addr", "127.0.0.1:0", "--ports-file", _folder.File("ports")]);
+
+        Assert.Equal(2, exitCode);
+        Assert.Contains("Another forwarder uses the ports file", error, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 180_000)]
     public async Task Post_WhileTheFileCannotBeWritten_GivesOnlyKnownAddresses()
     {
         Start();

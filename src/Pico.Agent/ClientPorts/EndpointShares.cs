@@ -1,0 +1,42 @@
+namespace Pico.Agent.ClientPorts;
+
+/// <summary>
+/// Keeps one endpoint of <c>PORT=*</c> from taking every place for connections, as a frozen customer's pools would.
+/// It gets three quarters of what the others leave. Any thread.
+/// </summary>
+internal sealed class EndpointShares
+{
+    private readonly Lock _lock = new();
+    private readonly Dictionary<string, int> _held = new(StringComparer.Ordinal); // under _lock
+
+    /// <summary>Counts a connection until the result is disposed of. Throws <see cref="IOException"/> if its endpoint has had its share.</summary>
+    /// <param name="endpointId">Where it leads.</param>
+    /// <param name="free">How many further connections the process has room for.</param>
+    public Share Take(string endpointId, long free)
+    {
+        lock (_lock)
+        {
+            var held = _held.GetValueOrDefault(endpointId);
+            if (held > 3 * free)
+                throw new IOException($"{endpointId} has {held} connections, and the last places are kept for others; close some, or add memory");
+            _held[endpointId] = held + 1;
+            return new Share(this, endpointId);
+        }
+    }
+
+    private void Return(string endpointId)
+    {
+        lock (_lock)
+        {
+            if (--_held[endpointId] == 0)
+                _held.Remove(endpointId);
+        }
+    }
+
+    /// <summary>The count of one connection.</summary>
+    public readonly struct Share(EndpointShares shares, string endpointId) : IDisposable
+    {
+        /// <inheritdoc/>
+        public void Dispose() => shares.Return(endpointId);
+    }
+}
