@@ -221,7 +221,7 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
     public void Abort(StreamError error) => Tunnel.Streams.Abort(this, error, byOwner: true);
 
     /// <summary>The same, with a <paramref name="reason"/> for people if the code does not say enough.</summary>
-    public void Abort(StreamError error, string? reason) => Tunnel.Streams.Abort(this, error, byOwner: true, reason);
+    public void AbortWith(StreamError error, string? reason) => Tunnel.Streams.Abort(this, error, byOwner: true, reason);
 
     /// <summary>
     /// Has <paramref name="callback"/> called once, on the thread pool, when the stream breaks: reset by either side, or lost with its tunnel; at

@@ -18,8 +18,11 @@ public static class SessionWait
     /// <summary>Enough for a forwarder whose connection a gateway has cut.</summary>
     public static readonly TimeSpan ForEnd = TimeSpan.FromSeconds(5);
 
-    /// <summary>Enough for an agent that returns from the same outage as the other one.</summary>
-    public static readonly TimeSpan BesideOtherAgent = TimeSpan.FromSeconds(10);
+    /// <summary>
+    /// A node names another agent once that has served for so long, and the forwarder then waits for as long again.
+    /// Together that is enough for an agent that returns from the same outage as the other one.
+    /// </summary>
+    public static readonly TimeSpan BesideOtherAgent = TimeSpan.FromSeconds(5);
 
     /// <summary>The wait after a leg has broken; null if that is final.</summary>
     /// <param name="error">How the leg has broken.</param>

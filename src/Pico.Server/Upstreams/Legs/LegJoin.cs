@@ -137,7 +137,7 @@ internal sealed class LegJoin : IDisposable
     private void End(LegBreak why)
     {
         var first = Interlocked.CompareExchange(ref _break, why, null) ?? why;
-        _client.Stream.Abort(first.Code, first.Reason);
+        _client.Stream.AbortWith(first.Code, first.Reason);
         _service.Stream.Abort(first.Code);
     }
 

@@ -19,6 +19,7 @@ internal sealed partial class AgentTunnelHandler
     public void OnResumed(TunnelConnection tunnel)
     {
         admission.EndWait(_tunnel!);
+        _tunnel!.ConnectedSince = time.GetTimestamp();
         PublishSilence();
         LogResumed(tunnel.Remote.Name, tunnel.Remote.Id, tunnel.RemoteAddress);
     }

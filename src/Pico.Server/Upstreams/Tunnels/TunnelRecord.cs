@@ -24,6 +24,9 @@ internal sealed class TunnelRecord(TunnelConnection connection, VerifiedToken to
     /// <summary>The timestamp (<see cref="TimeProvider.GetTimestamp"/>) of its handshake.</summary>
     public long OpenedAt { get; } = openedAt;
 
+    /// <summary>The timestamp since which it has had its present connection.</summary>
+    public long ConnectedSince { get; set; } = openedAt;
+
     /// <summary>The date and time of its handshake.</summary>
     public DateTimeOffset ConnectedAt { get; init; }
 
