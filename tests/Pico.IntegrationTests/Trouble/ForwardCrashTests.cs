@@ -51,10 +51,9 @@ public sealed class ForwardCrashTests
         await using var moving = await scene.ConnectAsync();
         await Task.WhenAll(idle.SendAsync("e"), moving.SendAsync("e"));
         await EchoAsync(idle);
-        var stalled = await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => scene.ConnectAsync()));
+        List<RawConnection> stalled = [];
         try
         {
-            Array.ForEach(stalled, connection => _ = connection.SendAsync(flood));
             await scene.Forward.Process.WaitUntilAsync("both ends have warned", HaveWarnedAsync, BackgroundProcess.StartPatience);
 
             await scene.CrashAsync(Surroundings.Here);
@@ -64,12 +63,18 @@ public sealed class ForwardCrashTests
         finally
         {
             over.SetResult();
-            Array.ForEach(stalled, static connection => connection.Reset());
+            stalled.ForEach(static connection => connection.Reset());
         }
 
+        // Nothing moves while the logs fill, since it would keep a part of the budget from them. The times are the product's own.
         async Task<bool> HaveWarnedAsync(CancellationToken cancellationToken)
         {
-            await EchoAsync(moving, filler: 500_000);
+            var more = await Task.WhenAll(Enumerable.Range(0, 30).Select(_ => scene.ConnectAsync()));
+            stalled.AddRange(more);
+            Array.ForEach(more, connection => _ = connection.SendAsync(flood));
+            await Task.Delay(TimeSpan.FromSeconds(7), TimeProvider.System, cancellationToken);
+            for (var moved = Task.Delay(TimeSpan.FromSeconds(3), TimeProvider.System, cancellationToken); !moved.IsCompleted;)
+                await EchoAsync(moving, filler: 500_000);
             return scene.Agent.Process.Log.Contains(Warning, StringComparison.Ordinal) && scene.Forward.Process.Log.Contains(Warning, StringComparison.Ordinal);
         }
     }
