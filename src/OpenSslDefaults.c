@@ -9,10 +9,12 @@
 #include <strings.h>
 
 // The linker's system root has no headers of OpenSSL.
-#define CONF_MFLAGS_IGNORE_MISSING_FILE 0x10
-#define CONF_MFLAGS_DEFAULT_SECTION 0x20
+#define CONF_MFLAGS_IGNORE_ERRORS 0x1
+#define CONF_R_NO_SUCH_FILE 114
 #define ERR_LIB_USER 128
 #define ERR_LIB_OFFSET 23
+#define ERR_REASON_MASK 0x7FFFFF
+#define ERR_SYSTEM_FLAG 0x80000000
 #define OPENSSL_INIT_NO_LOAD_CONFIG 0x80
 #define OPENSSL_INIT_NO_ATEXIT 0x80000
 #define SSL_CTRL_MODE 33
@@ -20,21 +22,31 @@
 #define SSL_MODE_RELEASE_BUFFERS 0x10
 #define SSL_OP_NO_TX_CERTIFICATE_COMPRESSION (UINT64_C(1) << 32)
 #define SSL_OP_NO_RX_CERTIFICATE_COMPRESSION (UINT64_C(1) << 33)
+typedef struct { char *section, *name, *value; } CONF_VALUE;
 typedef struct { unsigned long error; const char *string; } ERR_STRING_DATA;
 char *CONF_get1_default_config_file(void);
-int CONF_modules_load_file_ex(void *library, const char *file, const char *application, unsigned long flags);
+int CONF_modules_load(const void *configuration, const char *application, unsigned long flags);
 void ERR_clear_error(void);
 unsigned long ERR_get_error_all(const char **file, int *line, const char **function, const char **data, int *flags);
 int ERR_load_strings_const(const ERR_STRING_DATA *strings);
 void ERR_new(void);
+unsigned long ERR_peek_last_error(void);
 const char *ERR_reason_error_string(unsigned long error);
 void ERR_set_error(int library, int reason, const char *format, ...);
 void *EVP_MD_fetch(void *library, const char *algorithm, const char *properties);
 void EVP_MD_free(void *digest);
 int EVP_set_default_properties(void *library, const char *properties);
+void NCONF_free(void *configuration);
+void *NCONF_get_section(const void *configuration, const char *section);
+char *NCONF_get_string(const void *configuration, const char *section, const char *name);
+int NCONF_load(void *configuration, const char *file, long *line);
+void *NCONF_new(void *method);
 int OPENSSL_init_crypto(uint64_t options, const void *settings);
+int OPENSSL_sk_num(const void *list);
+void *OPENSSL_sk_value(const void *list, int index);
 int OSSL_LIB_CTX_get_conf_diagnostics(void *library);
 void OSSL_LIB_CTX_set_conf_diagnostics(void *library, int value);
+int OSSL_PROVIDER_available(void *library, const char *name);
 void *OSSL_PROVIDER_load(void *library, const char *name);
 long SSL_CTX_ctrl(void *context, int command, long number, void *pointer);
 void SSL_CTX_free(void *context);
@@ -80,12 +92,58 @@ static bool take_errors(char *text)
         names_fips |= strcasestr(details, "fips") != NULL;
         if (*text)
             continue;
-        append(text, "", ERR_reason_error_string(error));
+        append(text, "", error & ERR_SYSTEM_FLAG ? strerror(error & ERR_REASON_MASK) : ERR_reason_error_string(error));
         append(text, ": ", details);
     }
     if (!*text)
         append(text, "", "OpenSSL names no cause");
     return names_fips;
+}
+
+// OpenSSL goes on without a word if it cannot load a provider.
+static void review_providers(const void *configuration)
+{
+    const char *start = NCONF_get_string(configuration, NULL, "openssl_conf");
+    const char *section = start ? NCONF_get_string(configuration, start, "providers") : NULL;
+    const void *providers = section ? NCONF_get_section(configuration, section) : NULL;
+    for (int i = 0; i < OPENSSL_sk_num(providers); i++)
+    {
+        const CONF_VALUE *provider = OPENSSL_sk_value(providers, i);
+        const char *activate = NCONF_get_string(configuration, provider->value, "activate");
+        const char *identity = NCONF_get_string(configuration, provider->value, "identity");
+        const char *name = identity ? identity : provider->name;
+        bool is_wanted = activate && (strcasecmp(activate, "on") == 0 || strpbrk(activate, "1yYtT") == activate); // or 1, yes, true
+        if (!is_wanted || OSSL_PROVIDER_available(NULL, name))
+            continue;
+        char *text = strcasestr(name, "fips") ? fault : passed_over;
+        append(text, "; ", "Pico cannot load the provider");
+        append(text, " ", name);
+    }
+}
+
+static void apply(void *configuration)
+{
+    char cause[TEXT_SIZE] = "";
+    if (NCONF_load(configuration, file, NULL) <= 0)
+    {
+        if ((ERR_peek_last_error() & ERR_REASON_MASK) == CONF_R_NO_SUCH_FILE)
+            return;
+        take_errors(cause);
+        append(passed_over, "", "the whole file, because of");
+        append(passed_over, " ", cause);
+        return;
+    }
+    if (CONF_modules_load(configuration, NULL, 0) <= 0)
+    {
+        // Who asks for FIPS must not get TLS without it.
+        bool is_final = take_errors(cause) || OSSL_LIB_CTX_get_conf_diagnostics(NULL);
+        append(is_final ? fault : passed_over, "", cause);
+        if (is_final)
+            return;
+        // The machine's rules for TLS may stand after the part that has failed.
+        CONF_modules_load(configuration, NULL, CONF_MFLAGS_IGNORE_ERRORS);
+    }
+    review_providers(configuration);
 }
 
 // In place of OpenSSL's own loading, after whose failure nothing would work, not even a hash.
@@ -95,19 +153,16 @@ static void load_file(void)
     const char *name = CONF_get1_default_config_file();
     if (name)
         file = name;
-    if (*file && CONF_modules_load_file_ex(NULL, file, NULL, CONF_MFLAGS_DEFAULT_SECTION | CONF_MFLAGS_IGNORE_MISSING_FILE) <= 0)
-    {
-        char cause[TEXT_SIZE] = "";
-        // Who asks for FIPS must not get TLS without it.
-        bool is_final = take_errors(cause) || OSSL_LIB_CTX_get_conf_diagnostics(NULL);
-        append(is_final ? fault : passed_over, "", cause);
-    }
+    void *configuration = NCONF_new(NULL);
+    if (*file && configuration)
+        apply(configuration);
+    NCONF_free(configuration);
     // Since OpenSSL 3.4, config_diagnostics also makes a wrong line about TLS fatal. Debian sets it, and its OpenSSL 3.0 passes over such lines.
     OSSL_LIB_CTX_set_conf_diagnostics(NULL, 0);
 
     void *digest = EVP_MD_fetch(NULL, "SHA256", NULL);
     if (!digest && !*fault)
-        append(fault, "", "its providers and default_properties leave no algorithms, as when they ask for FIPS, which Pico lacks");
+        append(fault, "", "its providers and default_properties leave no algorithms, as when they ask for FIPS, which Pico does not offer");
     EVP_MD_free(digest);
     // A program without TLS still needs hashes and random numbers.
     if (*fault)
@@ -177,7 +232,8 @@ int __wrap_SSL_CONF_cmd(void *configuration, const char *name, const char *value
     int result = __real_SSL_CONF_cmd(configuration, name, value);
     if (is_trying && result > 0)
     {
-        has_groups |= strcasecmp(name, "Groups") == 0 || strcasecmp(name, "Curves") == 0 || strcasecmp(name, "ECDHParameters") == 0;
+        bool is_one_curve = strcasecmp(name, "ECDHParameters") == 0 && !strcasestr(value, "auto");
+        has_groups |= is_one_curve || strcasecmp(name, "Groups") == 0 || strcasecmp(name, "Curves") == 0;
     }
     else if (is_trying)
     {

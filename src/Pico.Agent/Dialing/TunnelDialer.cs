@@ -138,7 +138,7 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
         using var timeout = new CancellationTokenSource(answerTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         var trace = new HandshakeTrace();
-        var mayReduce = SegmentSize.IsSupported && target.Server.Scheme == "wss" && !Segments.IsSmall(attempt.IsBesideAnother);
+        var mayReduce = target.Server.Scheme == "wss" && !Segments.IsSmall(attempt.IsBesideAnother);
         var losesLargePackets = false;
         Stream? stream = null;
         try

@@ -43,7 +43,8 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
     {
         null => "Start the service, let this machine reach it, or correct the endpoint's address.",
         TlsFault.File => OfFile,
-        TlsFault.Silence => "The port takes connections. Check that the service speaks TLS there, and let TLS to it pass the firewall unchanged.",
+        TlsFault.Silence =>
+            "The port takes connections. Check that it speaks TLS, that firewalls let TLS pass unchanged, and that the path drops no large packets (MTU).",
         TlsFault.ClientCertificate => "Give the endpoint a certificate that the service accepts, as client-certificate and client-key.",
         _ => "The service runs. Correct the endpoint's settings or the service's TLS, as the line above says.",
     };

@@ -101,13 +101,16 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         }
 
         string? unsent = null;
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(Begin(CheckStep.Tls));
         var securing = TlsClient.AuthenticateAsync(
-            _stream!, server.IdnHost, options.ServerTls, TlsAdvice.Server, Begin(CheckStep.Tls),
+            _stream!, server.IdnHost, options.ServerTls, TlsAdvice.Server, ending.Token,
             onTrusted: chain => unsent = FindUnsentIssuer(chain, options.ServerTls), trace: _handshake);
         if (await HandshakeWatch.LosesLargePacketsAsync(securing, socket, _handshake, time))
         {
-            _step = CheckStep.Packets;
-            await _deadline.CancelAsync();
+            await ending.CancelAsync();
+            await ((Task)securing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!securing.IsCompletedSuccessfully)
+                _step = CheckStep.Packets;
         }
 
         var tls = await securing;

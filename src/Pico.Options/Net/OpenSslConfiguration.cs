@@ -9,7 +9,7 @@ namespace Pico.Options.Net;
 public sealed record OpenSslConfiguration(string File, string? Fault, string? Warning)
 {
     /// <summary>How a program gets OpenSSL's defaults.</summary>
-    public const string WayOut = "start Pico with the variable OPENSSL_CONF=/dev/null. For a service of systemd, add that with systemctl edit";
+    public const string WayOut = "start Pico without it, with the variable OPENSSL_CONF=/dev/null. For a service of systemd, add that with systemctl edit";
 
     private static readonly Lazy<OpenSslConfiguration?> Loaded = new(Load);
 

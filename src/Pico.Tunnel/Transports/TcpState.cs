@@ -18,6 +18,7 @@ public static class TcpState
     private const byte Closed = 7;
     private const byte ClosedByPeer = 8;
 
+    private const int TimeoutsAt = 2;
     private const int ProbesAt = 3;
     private const int UnacknowledgedAt = 24;
     private const int SinceLastSentAt = 44;
@@ -129,8 +130,16 @@ public static class TcpState
             : null;
     }
 
-    /// <summary>True if bytes are unacknowledged on a connection that has had to repeat some. Null if the kernel does not tell.</summary>
-    public static bool? IsRetransmitting(Socket socket) => ReadDelivery(socket) is { } delivery ? delivery is { IsPending: true, Retransmissions: > 0 } : null;
+    /// <summary>True if the oldest unacknowledged segment has timed out more than once. Null if the kernel does not tell.</summary>
+    public static bool? IsRetransmitting(Socket socket)
+    {
+        ArgumentNullException.ThrowIfNull(socket);
+        Span<byte> info = stackalloc byte[Size];
+        return TryReadCounters(socket, info) ? info[TimeoutsAt] > 1 : null;
+    }
+
+    /// <summary>The smoothed round trip, queues included. Zero if the kernel does not tell.</summary>
+    public static TimeSpan ReadRoundTrip(Socket socket) => TimeSpan.FromMicroseconds(Sample(socket)?.RoundTrip ?? 0);
 
     /// <summary>True if the kernel holds bytes that cannot be read, because earlier ones are missing. False if it does not tell.</summary>
     public static bool HasGap(Socket socket)
