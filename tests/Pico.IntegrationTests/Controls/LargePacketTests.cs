@@ -2,7 +2,7 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Controls;
 
-/// <summary>A line that drops the customer's packets above 1,300 bytes, and tells nobody.</summary>
+/// <summary>A line that drops the customer's packets above 1,300 bytes, or the vendor's, and tells nobody.</summary>
 [Slow(OnlyWaits = true)]
 public sealed class LargePacketTests
 {
@@ -53,18 +53,46 @@ public sealed class LargePacketTests
         Assert.Contains("may drop large packets (MTU)", forwarder.Log, StringComparison.Ordinal);
     }
 
+    [Theory(Timeout = 300_000)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task PostQuantumHandshake_ThatLosesPacketsEitherWay_PassesWithSmallSegments_AndCheckNamesThePackets(bool dropsCustomers)
+    {
+        string[] program = ["env", "OPENSSL_CONF=/dev/null", HeldOpenSsl.Agent];
+        await using var vendor = await Site.CreateAsync();
+        await using var customer = await Site.CreateAsync();
+        var tls = await Certificates.MakeAsync(vendor.Folder, "pico.test");
+        string[] secure = ["--upstream.tls.certificate-file", tls.Certificate, "--upstream.tls.key-file", tls.Key];
+        var address = await ConnectAsync(vendor, customer, dropsCustomers, secure);
+        await StartWebAsync(customer);
+        string[] options = ["web/tcp://127.0.0.1:80", "--server", $"wss://{address}:8001", "--server-tls.insecure", "--connections", "1"];
+
+        var agent = await customer.StartAsync("Registered ", [.. program, "agent", .. options]);
+        var download = await vendor.RunAsync("curl -sS --retry 20 --retry-connrefused 127.0.0.1:9000/large | wc -c");
+        var check = await customer.RunAsync(string.Join(' ', [.. program, "check", .. options]));
+
+        Assert.Equal($"{Size}", download.Succeeded().Text.Trim());
+        Assert.Contains("the TLS handshake hangs; the next dials use smaller packets", agent.Log, StringComparison.Ordinal);
+        Assert.Contains("FAILED  packets     small messages pass, but the TLS handshake loses its large ones", check.Text, StringComparison.Ordinal);
+        Assert.Contains("tcp_mtu_probing=1", check.Text, StringComparison.Ordinal);
+    }
+
     private static string[] AgentOf(string address) =>
         [.. PicoProgram.Pico, "agent", "web/tcp://127.0.0.1:80", "--server", $"ws://{address}:8001", "--connections", "1"];
 
     /// <summary>Makes the line, and starts the vendor's server.</summary>
-    private static async Task<string> ConnectAsync(Site vendor, Site customer)
+    private static async Task<string> ConnectAsync(Site vendor, Site customer, bool dropsCustomers = true, params string[] options)
     {
         var address = await vendor.ConnectAsync(customer);
-        // The vendor's end announces full segments, and cannot take them. A veth would pass segments that travel as one.
-        (await vendor.RunAsync("ip link set line1 mtu 1300 && ip route replace 198.18.1.0/24 dev line1 advmss 1460")).Succeeded();
-        (await customer.RunAsync("ip link set up0 gso_max_segs 1")).Succeeded();
+        (Site Site, string Device) ofVendor = (vendor, "line1"), ofCustomer = (customer, "up0");
+        var (receiver, sender) = dropsCustomers ? (ofVendor, ofCustomer) : (ofCustomer, ofVendor);
+        // One end announces full segments, and cannot take them. A veth would pass segments that travel as one.
+        (await receiver.Site.RunAsync($"ip link set {receiver.Device} mtu 1300")).Succeeded();
+        (await receiver.Site.RunAsync($"ip route replace 198.18.1.0/24 dev {receiver.Device} advmss 1460")).Succeeded();
+        (await sender.Site.RunAsync($"ip link set {sender.Device} gso_max_segs 1")).Succeeded();
+        string[] program = ["env", "OPENSSL_CONF=/dev/null", .. PicoProgram.Pico];
         var server = await vendor.StartAsync(
-            "", [.. PicoProgram.Pico, "server", "--cluster.bind-addr", "127.0.0.1:0", "--proxy.ports", "web=127.0.0.1:9000"]);
+            "", [.. program, "server", "--cluster.bind-addr", "127.0.0.1:0", "--proxy.ports", "web=127.0.0.1:9000", .. options]);
         await server.WaitUntilAsync(
             "the server is ready", async _ => (await vendor.RunAsync("curl -sf localhost:8003/ready")).ExitCode == 0, BackgroundProcess.StartPatience);
         return address;

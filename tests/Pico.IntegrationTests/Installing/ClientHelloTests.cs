@@ -3,66 +3,132 @@ using System.Net;
 using System.Net.Sockets;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Tests;
-using static Pico.IntegrationTests.Installing.Installed;
 
 namespace Pico.IntegrationTests.Installing;
 
-/// <summary>What a release's agent offers in its first TLS message, which a customer's firewall sees.</summary>
-public sealed class ClientHelloTests
+/// <summary>What the native agent offers in its first TLS message, which a customer's firewall sees, and what comes of it.</summary>
+public sealed class ClientHelloTests : IDisposable
 {
-    private const int KeyShare = 51, CompressCertificate = 27;
+    private const int SupportedGroups = 10, CompressCertificate = 27, KeyShare = 51;
     private const int X25519 = 0x001d, X25519MlKem768 = 0x11ec;
+    private const byte Handshake = 22, ClientHello = 1;
+    private const int HeaderSize = 5;
     private const int OnePacket = 1200;
+    private const string LargeHello = "Groups = *X25519MLKEM768:X25519";
 
-    [Fact]
-    public async Task Agent_WithoutAConfiguration_OffersAPostQuantumKey_AndNoCompression()
+    private readonly TempFolder _folder = new();
+    private readonly TcpListener _firewall = new(IPAddress.Loopback, 0);
+
+    public ClientHelloTests() => _firewall.Start();
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    private Uri Url => new($"wss://{_firewall.LocalEndpoint}");
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("MinProtocol = TLSv1.2")]
+    [InlineData("Groups = nonsense")]
+    [InlineData("ECDHParameters = Automatic")]
+    public async Task Agent_WithoutGroupsOfTheMachine_NeedsOnePacket_PrefersAPostQuantumKey_AndOffersNoCompression(string line)
     {
-        var extensions = ExtensionsOf(await ReadHelloAsync(configuration: ""));
+        var hello = await ReadFirstHelloAsync(HeldOpenSsl.Configure(line));
 
-        Assert.Equal(X25519MlKem768, FirstGroupOf(extensions[KeyShare]));
-        Assert.DoesNotContain(CompressCertificate, extensions.Keys);
+        Assert.InRange(hello.Length, 0, OnePacket);
+        Assert.Equal(X25519MlKem768, FirstGroupOf(ExtensionsOf(hello)[SupportedGroups]));
+        Assert.DoesNotContain(CompressCertificate, ExtensionsOf(hello).Keys);
     }
 
-    [Fact]
-    public async Task Agent_WithTheFileOfTheUpgradePage_NeedsOnePacket()
+    [Fact(Timeout = 120_000)]
+    public async Task Agent_WithTheFileOfTheUpgradePage_OffersOnlyItsGroups()
     {
-        var page = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "upgrade.md"));
+        var page = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "upgrade.md"), Stop);
 
-        var hello = await ReadHelloAsync(page.Split("```ini\n")[1].Split("```")[0]);
+        var hello = await ReadFirstHelloAsync(page.Split("```ini\n")[1].Split("```")[0]);
 
-        Assert.Equal(X25519, FirstGroupOf(ExtensionsOf(hello)[KeyShare]));
+        Assert.Equal(X25519, FirstGroupOf(ExtensionsOf(hello)[SupportedGroups]));
         Assert.InRange(hello.Length, 0, OnePacket);
     }
 
-    private static async Task<byte[]> ReadHelloAsync(string configuration)
+    [Fact(Timeout = 120_000)]
+    public async Task AgentAndServer_AgreeOnAPostQuantumKey()
     {
-        using var folder = ReleaseFolder.Copy($"pico-agent-*-linux-{ReleaseFolder.Architecture}.tar.gz");
-        await RunAsync(folder, "tar -xzf *.tar.gz");
-        folder.Write("openssl.cnf", configuration);
-        using var firewall = new TcpListener(IPAddress.Loopback, 0);
-        firewall.Start();
-        var surroundings = new Surroundings
-        {
-            Programs = new([folder.File("pico-agent")], Agent: null),
-            Environment = new Dictionary<string, string> { ["OPENSSL_CONF"] = folder.File("openssl.cnf") },
-        };
-        await using var agent = AgentProcess.Launch(new($"wss://{firewall.LocalEndpoint}"), "web/127.0.0.1:1", surroundings, "--http-proxy", "none");
+        var tls = await Certificates.MakeAsync(_folder, "pico.test");
+        await using var server = HeldOpenSsl.LaunchServer(HeldOpenSsl.With(), tls);
+        await server.WaitUntilReadyAsync();
+        await using var agent = LaunchAgent(HeldOpenSsl.With(), "--server-tls.ca-file", tls.Certificate);
+        using var near = await _firewall.AcceptTcpClientAsync(Stop);
+        using var far = new TcpClient();
+        await far.ConnectAsync(IPAddress.Loopback, server.Upstream.Port, Stop);
+        var (fromAgent, fromServer) = (near.GetStream(), far.GetStream());
 
-        using var patience = new CancellationTokenSource(BackgroundProcess.StartPatience, TimeProvider.System);
-        using var connection = await firewall.AcceptTcpClientAsync(patience.Token);
-        var header = new byte[5];
-        await connection.GetStream().ReadExactlyAsync(header, patience.Token);
-        var hello = new byte[BinaryPrimitives.ReadUInt16BigEndian(header.AsSpan(3))];
-        await connection.GetStream().ReadExactlyAsync(hello, patience.Token);
-        return hello;
+        var first = await PassHelloAsync(fromAgent, fromServer);
+        await PassHelloAsync(fromServer, fromAgent); // which asks for the other key
+        await PassHelloAsync(fromAgent, fromServer);
+        var answer = await PassHelloAsync(fromServer, fromAgent);
+        var passing = Task.WhenAny(fromAgent.CopyToAsync(fromServer, Stop), fromServer.CopyToAsync(fromAgent, Stop));
+
+        Assert.Equal(X25519, FirstGroupOf(ExtensionsOf(first)[KeyShare]));
+        Assert.Equal(X25519MlKem768, BinaryPrimitives.ReadUInt16BigEndian(ExtensionsOf(answer)[KeyShare]));
+        await agent.Process.WaitForLogAsync("Registered ");
+        Assert.False(passing.IsCompleted);
     }
 
-    /// <summary>RFC 8446 4.1.2.</summary>
+    [Fact(Timeout = 120_000)]
+    public async Task Check_WhoseSmallHelloGetsNoAnswer_NamesTheHandshake_AtTheServerAndAtAService()
+    {
+        var check = await CheckBehindTheFirewallAsync(HeldOpenSsl.With());
+
+        Assert.Contains("FAILED  TLS         no answer within 5 s to the first TLS message", check, StringComparison.Ordinal);
+        Assert.Matches("FAILED  service .* no answer within 5 s to the first TLS message", check);
+        Assert.DoesNotContain("key exchange", check, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task CheckAndAgent_WhoseLargeHelloGetsNoAnswer_NameTheKeyExchange_AndTheFile()
+    {
+        var file = _folder.Write("openssl.cnf", HeldOpenSsl.Configure(LargeHello));
+        await using var agent = LaunchAgent(HeldOpenSsl.With(file));
+        using (var refused = await _firewall.AcceptTcpClientAsync(Stop))
+        {
+            await PassHelloAsync(refused.GetStream(), Stream.Null);
+            refused.Client.Close(timeout: 0);
+        }
+
+        var check = await CheckBehindTheFirewallAsync(HeldOpenSsl.With(file));
+
+        var advice = $"some firewalls read only one packet. Remove Groups from {file}";
+        Assert.Equal(2, check.Split('\n').Count(line => line.Contains(advice, StringComparison.Ordinal)));
+        await agent.Process.WaitForLogAsync(advice);
+    }
+
+    public void Dispose()
+    {
+        _firewall.Dispose();
+        _folder.Dispose();
+    }
+
+    /// <summary>Passes records on until one of the handshake has passed, and gives its content.</summary>
+    private static async Task<byte[]> PassHelloAsync(Stream from, Stream to)
+    {
+        while (true)
+        {
+            var header = new byte[HeaderSize];
+            await from.ReadExactlyAsync(header, Stop);
+            var content = new byte[BinaryPrimitives.ReadUInt16BigEndian(header.AsSpan(3))];
+            await from.ReadExactlyAsync(content, Stop);
+            await to.WriteAsync((byte[])[.. header, .. content], Stop);
+            if (header[0] == Handshake)
+                return content;
+        }
+    }
+
+    /// <summary>RFC 8446 4.1.2 and 4.1.3.</summary>
     private static Dictionary<int, byte[]> ExtensionsOf(ReadOnlySpan<byte> hello)
     {
+        var isClients = hello[0] == ClientHello;
         var rest = hello[(4 + 2 + 32)..]; // the message's header, the version and the random bytes
         rest = rest[(1 + rest[0])..]; // the session
-        rest = rest[(2 + BinaryPrimitives.ReadUInt16BigEndian(rest))..]; // the ciphers
+        rest = rest[(2 + (isClients ? BinaryPrimitives.ReadUInt16BigEndian(rest) : 0))..]; // the ciphers
         rest = rest[(1 + rest[0] + 2)..]; // the compression methods, and the length of the extensions
         Dictionary<int, byte[]> extensions = [];
         while (!rest.IsEmpty)
@@ -75,5 +141,19 @@ public sealed class ClientHelloTests
         return extensions;
     }
 
-    private static int FirstGroupOf(byte[] keyShare) => BinaryPrimitives.ReadUInt16BigEndian(keyShare.AsSpan(2));
+    private static int FirstGroupOf(byte[] list) => BinaryPrimitives.ReadUInt16BigEndian(list.AsSpan(2));
+
+    private AgentProcess LaunchAgent(Surroundings machine, params string[] options) =>
+        AgentProcess.Launch(Url, "web/127.0.0.1:1", machine, ["--http-proxy", "none", "--connections", "1", "--server-connect-timeout", "60s", .. options]);
+
+    private async Task<byte[]> ReadFirstHelloAsync(string configuration)
+    {
+        await using var agent = LaunchAgent(HeldOpenSsl.With(_folder.Write("openssl.cnf", configuration)));
+        using var connection = await _firewall.AcceptTcpClientAsync(Stop);
+        return await PassHelloAsync(connection.GetStream(), Stream.Null);
+    }
+
+    // The firewall's kernel takes the connections, and nobody answers.
+    private async Task<string> CheckBehindTheFirewallAsync(Surroundings machine) => (await HeldOpenSsl.CheckAsync(
+        machine, $"web/https://{Url.Authority}?insecure=true", "--server", $"{Url}", "--server-tls.insecure")).Text;
 }
