@@ -21,7 +21,7 @@ public sealed class AgentReturnTests
         var left = TimeSpan.FromMilliseconds(patience);
         var ticket = new SessionTicket { Secret = 1, Patience = left, FollowsOutage = followsOutage };
 
-        var (known, mistyped) = (Open("db"), Open("bd"));
+        var (known, mistyped) = (Open("db", Stop), Open("bd", Stop));
 
         if (waits)
         {
@@ -34,7 +34,7 @@ public sealed class AgentReturnTests
 
         Assert.Equal(StreamError.UnknownEndpoint, (await Assert.ThrowsAsync<StreamException>(() => mistyped)).Error);
 
-        Task<TunnelStream> Open(string id) =>
-            forward.Tunnel.OpenAsync(new() { EndpointId = id, Protocol = EndpointProtocol.Tcp, Session = ticket }, Stop).AsTask();
+        Task<TunnelStream> Open(string id, CancellationToken cancellationToken) =>
+            forward.Tunnel.OpenAsync(new() { EndpointId = id, Protocol = EndpointProtocol.Tcp, Session = ticket }, cancellationToken).AsTask();
     }
 }
