@@ -13,7 +13,8 @@ namespace Pico.AgentCommands;
 public static class ForwardVerb
 {
     private static readonly OptionType<string> Endpoint =
-        OptionTypes.Matching("endpoint", $"{EndpointId.Rule}; for a destination, write PORT=ENDPOINT/HOST:PORT, and for any endpoint, PORT=*", t => EndpointId.IsValid(t));
+        OptionTypes.Matching(
+            "endpoint", $"{EndpointId.Rule}; for a destination, write PORT=ENDPOINT/HOST:PORT, and for any endpoint, PORT=*", t => EndpointId.IsValid(t));
 
     private static readonly OptionType<IReadOnlyList<ForwardedPort>> Ports =
         OptionTypes.List("ports", ForwardedPort.Form, ForwardedPort.Parse, port => port.ToString());

@@ -21,7 +21,8 @@ public sealed class AgentReturnTests
         var left = TimeSpan.FromMilliseconds(patience);
         var ticket = new SessionTicket { Secret = 1, Patience = left, FollowsOutage = followsOutage };
 
-        var (known, mistyped) = (Open("db", Stop), Open("bd", Stop));
+        var stop = TestContext.Current.CancellationToken;
+        var (known, mistyped) = (Open("db", stop), Open("bd", stop));
 
         if (waits)
         {
