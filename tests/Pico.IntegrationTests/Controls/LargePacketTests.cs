@@ -86,9 +86,8 @@ public sealed class LargePacketTests
         var address = await vendor.ConnectAsync(customer);
         (Site Site, string Device) ofVendor = (vendor, "line1"), ofCustomer = (customer, "up0");
         var (receiver, sender) = dropsCustomers ? (ofVendor, ofCustomer) : (ofCustomer, ofVendor);
-        // One end announces full segments, and cannot take them. A veth would pass segments that travel as one.
-        (await receiver.Site.RunAsync($"ip link set {receiver.Device} mtu 1300")).Succeeded();
-        (await receiver.Site.RunAsync($"ip route replace 198.18.1.0/24 dev {receiver.Device} advmss 1460")).Succeeded();
+        // Not by a small MTU: the sender's kernel would see that drop, and count no time-out. A veth would pass segments that travel as one.
+        (await receiver.Site.RunAsync($"iptables --append INPUT --in-interface {receiver.Device} --match length --length 1301: --jump DROP")).Succeeded();
         (await sender.Site.RunAsync($"ip link set {sender.Device} gso_max_segs 1")).Succeeded();
         string[] program = ["env", "OPENSSL_CONF=/dev/null", .. PicoProgram.Pico];
         var server = await vendor.StartAsync(

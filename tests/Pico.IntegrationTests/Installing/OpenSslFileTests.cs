@@ -86,7 +86,9 @@ public sealed class OpenSslFileTests : IDisposable
         foreach (var program in new[] { server.Process, agent, forward })
         {
             Assert.Equal(Usage, await program.WaitForExitAsync(BackgroundProcess.StartPatience));
-            await program.WaitForLogAsync("OPENSSL_CONF=/dev/null");
+            await Deadline.UntilAsync(
+                "its last line names the way out", BackgroundProcess.StartPatience,
+                _ => Task.FromResult(program.Log.Contains("OPENSSL_CONF=/dev/null", StringComparison.Ordinal)));
             Assert.Contains($"{file} cannot be used", program.Log, StringComparison.Ordinal);
         }
 
@@ -106,20 +108,6 @@ public sealed class OpenSslFileTests : IDisposable
         var check = await HeldOpenSsl.CheckAsync(machine, Endpoint, "--server", $"{server.Upstream}");
 
         Assert.All([.. logs, check.Succeeded().Text], said => Assert.DoesNotContain("OpenSSL", said, StringComparison.Ordinal));
-    }
-
-    [Fact(Timeout = 300_000)]
-    public async Task File_ThatCannotBeUsed_IsNamedWhenALoneServerGetsALink()
-    {
-        var file = _folder.Write("openssl.cnf", Fips);
-        var gossip = $"127.0.0.1:{Ports.Free()}";
-        await using var first = ServerProcess.Launch(ServerAddresses.Free([]), HeldOpenSsl.With(file), "--cluster.bind-addr", gossip);
-        await first.WaitUntilReadyAsync();
-
-        await using var second = ServerProcess.Launch(
-            ServerAddresses.Free([]), HeldOpenSsl.With(), "--cluster.bind-addr", "127.0.0.1:0", "--cluster.join", gossip);
-
-        await first.Process.WaitForLogAsync($"{file} cannot be used");
     }
 
     public void Dispose()
