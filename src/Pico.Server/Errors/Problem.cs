@@ -14,9 +14,9 @@ internal static class Problem
         response.Headers[ProxyErrors.HeaderName] = code;
         response.Headers.CacheControl = "no-store";
         var problem = new ProblemBody(code, status, detail, code);
-        // In one piece, since an agent reads the detail without undoing chunks.
+        // In one chunk, since an agent reads the detail without undoing chunks.
         var body = JsonSerializer.SerializeToUtf8Bytes(problem, ProblemJsonContext.Default.ProblemBody);
-        (response.ContentType, response.ContentLength) = ("application/problem+json", body.Length);
+        response.ContentType = "application/problem+json";
         return response.Body.WriteAsync(body, context.RequestAborted).AsTask();
     }
 }
