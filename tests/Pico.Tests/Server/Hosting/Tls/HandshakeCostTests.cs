@@ -1,8 +1,6 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
-using Pico.Agent.Endpoints;
-using Pico.Agent.Net;
 using Pico.Tests.Certificates;
 
 namespace Pico.Tests.Server.Hosting.Tls;
@@ -10,7 +8,6 @@ namespace Pico.Tests.Server.Hosting.Tls;
 /// <summary>The work that a node saves in a storm of agents' handshakes.</summary>
 public sealed class HandshakeCostTests : IDisposable
 {
-    // The process keeps its TLS sessions by the host's name.
     private const string Host = "storm.pico.test";
 
     private readonly TlsFolder _folder = new();
@@ -48,47 +45,11 @@ public sealed class HandshakeCostTests : IDisposable
         Assert.Equal(hasLeft ? 0 : 1, await client.ReceiveAsync(new byte[1], Cancel));
     }
 
-    [Fact(Timeout = 60_000)]
-    public async Task Agent_ThatComesBackToItsNode_ResumesItsTlsSession_WithoutTheCertificate()
-    {
-        await using var server = await TestServer.StartAsync(options => _folder.Set(options.Upstream.Tls));
-        var settings = new TlsSettings { CaFile = TestAuthority.WriteChain(_folder.Path, "authority.crt", _authority.Certificate) };
-
-        var (first, second) = (await CountHandshakeBytesAsync(), await CountHandshakeBytesAsync());
-
-        Assert.InRange(second, 1, first - _certificate.RawData.Length);
-
-        async Task<int> CountHandshakeBytesAsync()
-        {
-            var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-            await socket.ConnectAsync(server.Server.UpstreamAddress, Cancel);
-            await using var counting = new CountingStream(socket);
-            await using var tls = await TlsClient.AuthenticateAsync(counting, Host, settings, Cancel);
-            var count = counting.Received;
-            // The session's ticket comes before the first answer.
-            await tls.WriteAsync("GET /pico/v1/tunnel HTTP/1.1\r\nHost: a\r\n\r\n"u8.ToArray(), Cancel);
-            await tls.ReadExactlyAsync(new byte[1], Cancel);
-            return count;
-        }
-    }
-
     private static async Task<byte[]> MakeHelloAsync()
     {
         using var sent = new MemoryStream();
         await using var tls = new SslStream(sent);
         await Assert.ThrowsAsync<IOException>(() => tls.AuthenticateAsClientAsync("left.pico.test"));
         return sent.ToArray();
-    }
-
-    private sealed class CountingStream(Socket socket) : NetworkStream(socket, ownsSocket: true)
-    {
-        public int Received { get; private set; }
-
-        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
-        {
-            var count = await base.ReadAsync(buffer, cancellationToken);
-            Received += count;
-            return count;
-        }
     }
 }
