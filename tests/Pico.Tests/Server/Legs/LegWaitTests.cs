@@ -163,6 +163,22 @@ public sealed class LegWaitTests
     }
 
     [Fact(Timeout = 180_000)]
+    public async Task Forwarder_WarnsOfItsTokensEnd_AndNamesItWhenARollCutsASession()
+    {
+        await using var scene = await LegScene.StartAsync(clientsNode: 1, "{name: db, public: true}", configure: o => o.GracePeriod = TimeSpan.FromSeconds(4));
+        // The nodes' date stands still, and they tolerate half a minute.
+        await using var client = await LegScene.OpenAsync(scene.Forward(scene.Jwt(hours: 0)));
+        await scene.Log.WaitForAsync("end with their server", Patience);
+
+        scene.Date.Advance(TimeSpan.FromSeconds(31));
+        await scene.DrainAsync(1);
+
+        await scene.Log.WaitForAsync("Lost 1 open connection", TimeSpan.FromMinutes(1));
+        var cut = scene.Log.Messages.First(static line => line.Message.Contains("Lost 1 open connection", StringComparison.Ordinal));
+        Assert.Contains("expired", cut.Message, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 180_000)]
     public async Task Forwarder_SaysThatTheAgentHasStopped()
     {
         await using var scene = await LegScene.StartAsync(clientsNode: 1);
