@@ -21,7 +21,9 @@ internal static class HandshakeWatch
     /// <summary>Where the kernel does not tell, silence counts as a sign after so many looks. A node gives a handshake 10 s.</summary>
     private const int UnobservedLooks = 5;
 
-    /// <summary>Waits until <paramref name="handshake"/> has ended in any way, and gives false; or gives true, and the caller has to end it. Only on Linux.</summary>
+    /// <summary>
+    /// Waits until <paramref name="handshake"/> has ended in any way, and gives false; or gives true, and the caller has to end it. Only on Linux.
+    /// </summary>
     public static async Task<bool> LosesLargePacketsAsync(Task handshake, Socket socket, HandshakeTrace trace, TimeProvider time)
     {
         if (!SegmentSize.IsSupported)

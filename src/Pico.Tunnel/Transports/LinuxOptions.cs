@@ -9,24 +9,28 @@ namespace Pico.Tunnel.Transports;
 /// </summary>
 /// <remarks>
 /// All that Pico asks of a kernel beyond POSIX. It never asks for the version, since distributions add and mend things in old kernels.
-/// gVisor accepts options that it lacks, and refuses only to read them. So what Pico depends on, it reads back.
+/// gVisor accepts options that it lacks, and refuses to read only some of them. So Pico reads back what it depends on, or checks the effect.
 /// <code>
 /// option or call        since  4.18  5.4  5.10  5.15  gVisor    without it
 /// SO_RCVBUF             2.2    yes   yes  yes   yes   yes       (set only where the window can still grow)
 /// SO_RCVLOWAT grows it  4.18   yes   yes  yes   yes   ignored   the kernel tunes receive buffers, outside any budget
 /// SO_BUF_LOCK           5.15   no    no   no    yes   ignored   under a memory limit, a buffer begins at 128 KiB, and ends at twice rmem_max
-/// TCP_WINDOW_CLAMP      2.4    yes   yes  yes   HANGS yes       never set: 5.15 keeps the window of that moment for good, even one of zero
+/// TCP_WINDOW_CLAMP      2.4    yes   yes  yes   HANGS ignored   never set: 5.15 keeps the window of that moment for good, even one of zero
 /// SO_MEMINFO            4.12   yes   yes  yes   yes   no        backlogs are guessed, and an overflowed buffer gets no room
 /// TCP_INFO, counters    4.9    yes   yes  yes   yes   zeros     no socket budget, no figures of a line, and deliveries are awaited by the clock
 /// TCP_NOTSENT_LOWAT     3.12   yes   yes  yes   yes   ignored   a tunnel's queue lies in the kernel, and the next three are not used
 /// MSG_EOR               4.7    yes   yes  yes   yes   unused    small messages wait longer on a thin line
 /// TCP_CONGESTION, bbr   4.9    yes   yes  yes   yes   unused    the system's algorithm; also if the module is not loaded or not allowed
 /// SO_MAX_PACING_RATE    4.13   yes   yes  yes   yes   unused    BBR is not braked; before 4.13, only the queue fq obeys it
-/// TCP_MAXSEG            2.2    yes   yes  yes   yes   yes       a path that drops large packets stays broken
+/// TCP_MAXSEG            2.6.28 yes   yes  yes   yes   partly    a path that drops large packets stays broken; gVisor limits only what it receives
 /// TCP_KEEPIDLE and kin  2.4    yes   yes  yes   yes   yes       the system's times
 /// SO_LINGER of zero     2.2    yes   yes  yes   yes   yes       (always there)
 /// TCP_QUICKACK          2.4    yes   yes  yes   yes   ignored   a service sees the connections of health checks
 /// SO_ATTACH_FILTER      2.2    yes   yes  yes   yes   ignored   a connect in the instant in which a port closes is reset
+/// SO_REUSEADDR on UDP   2.2    yes   yes  yes   yes   partly    a lone node does not yield its gossip port; gVisor ignores a change after the bind
+/// MSG_DONTWAIT          2.2    yes   yes  yes   yes   yes       (always there)
+/// FIONREAD              2.2    yes   yes  yes   yes   yes       (always there)
+/// socketpair, CLOEXEC   2.6.27 yes   yes  yes   yes   yes       the threads of sockets leave their batches to the thread pool
 /// openat2, from cache   5.12   no    no   no    yes   no        a token's file is read each time, on the thread pool
 /// statx                 4.11   yes   yes  yes   yes   yes       the same; and no file counts as a regular one or a socket
 /// getrandom             3.17   yes   yes  yes   yes   yes       OpenSSL's generator
