@@ -142,7 +142,8 @@ public sealed class AgentSettings
         .Add(
             "connection-log", OptionTypes.Matching("output", "stdout, or a file's path", t => t.Length > 0 && !t.Contains('\0', StringComparison.Ordinal)),
             o => o.ConnectionLog, (o, v) => o.ConnectionLog = v,
-            "Write a line of JSON for each connection to a service: to stdout, or to a file that is reopened after rotation. Off if unset.",
+            "Write a line of JSON for each connection to a service, and one more if it lasts: to stdout, or to a file that is reopened after rotation. "
+            + "Off if unset.",
             effect: ChangeRule.By<string>("a first log records more", (before, _) => before.Length == 0 ? Effect.Changes : Effect.Widens)
                 .Naming(FileUse.Written))
         .Add(

@@ -17,6 +17,9 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
     /// <summary>See <see cref="FleetSnapshot.NodeWithoutRecords"/>.</summary>
     public string? NodeWithoutRecords { get; init; }
 
+    /// <summary>The TCP connections to its endpoints that were lately refused or cut.</summary>
+    public IReadOnlyList<TcpTrouble> Troubles { get; init; } = [];
+
     private bool HasAgent => Presence.Agents.Count > 0;
 
     private bool IsServed => Endpoints.Count > 0 ? Endpoints.Any(static endpoint => endpoint.IsServed) : HasAgent;
@@ -34,7 +37,8 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
             : WhyDegraded(endpoints) is { } trouble ? (CustomerState.Degraded, trouble)
             : (CustomerState.Connected, (HealthCause.None, null));
         var since = HasAgent ? Presence.Agents[0].ConnectedAt : IsServed ? null : LastLoss?.Since ?? Presence.LastSeen?.At;
-        return new CustomerHealth(state, cause, reason, since, endpoints, AgentWarnings.Of(Presence));
+        var ofConnections = Record.IsSuspended || Troubles.Count == 0 ? [] : TcpWarnings.Of(Troubles);
+        return new CustomerHealth(state, cause, reason, since, endpoints, [.. ofConnections, .. AgentWarnings.Of(Presence)]);
     }
 
     private static (HealthCause, string?) WhyRefused(Refusal refusal) => refusal.IsOutdated

@@ -6,6 +6,7 @@ public sealed class FleetSnapshot
     private readonly ILookup<string, CustomerPresence> _presence;
     private readonly ILookup<string, CustomerTraffic> _traffic;
     private readonly ILookup<string, (NodeReport Node, PortStatus Port)> _ports;
+    private readonly ILookup<string, TcpTrouble> _troubles;
     private readonly Dictionary<string, Outage> _outages = new(StringComparer.OrdinalIgnoreCase);
 
     private FleetSnapshot(IReadOnlyList<NodeReport> reports)
@@ -14,6 +15,7 @@ public sealed class FleetSnapshot
         NodeWithoutRecords = reports.FirstOrDefault(static report => report is { IsReady: true, AwaitsCustomers: true })?.Node;
         _presence = reports.SelectMany(static report => report.Customers).ToLookup(static part => part.Name);
         _traffic = reports.SelectMany(static report => report.Traffic ?? []).ToLookup(static part => part.Name);
+        _troubles = reports.SelectMany(static report => report.Troubles ?? []).ToLookup(static trouble => trouble.EndpointId);
         _ports = reports.SelectMany(static report => report.Ports ?? [], static (report, port) => (report, port)).ToLookup(static each => each.port.Endpoint);
         foreach (var outage in reports.SelectMany(static report => report.Outages))
             _outages[outage.Id] = _outages.TryGetValue(outage.Id, out var known) ? known.Merge(outage) : outage;
@@ -34,11 +36,17 @@ public sealed class FleetSnapshot
     /// <summary>The endpoints that some node takes for offline, in no order.</summary>
     public IEnumerable<Outage> Outages => _outages.Values;
 
+    /// <summary>The endpoints of which some node reports refused or cut TCP connections.</summary>
+    public IEnumerable<string> TroubledEndpoints => _troubles.Select(static troubles => troubles.Key);
+
     /// <summary>Joins <paramref name="reports"/>. Where one node is named for many, it is the first of them.</summary>
     public static FleetSnapshot Merge(IReadOnlyList<NodeReport> reports) => new(reports);
 
     /// <summary>Why the endpoint is offline; null if no node says that it is.</summary>
     public Outage? OutageOf(string endpointId) => _outages.GetValueOrDefault(endpointId);
+
+    /// <summary>What the nodes report of an endpoint's refused and cut TCP connections.</summary>
+    public IEnumerable<TcpTrouble> TroublesOf(string endpointId) => _troubles[endpointId];
 
     /// <summary>What the nodes know of a customer's agents.</summary>
     public CustomerPresence PresenceOf(string name) => CustomerPresence.Merge(name, [.. _presence[name]]);

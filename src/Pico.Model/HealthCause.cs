@@ -49,6 +49,12 @@ public enum HealthCause
     /// <summary>Requests fail, or tunnels are left out. Only the nodes see this, since the controller gets no traffic.</summary>
     RequestsFail,
 
+    /// <summary>A warning: clients were refused TCP connections to its endpoints. Only the nodes see this and the next.</summary>
+    ClientNotAdmitted,
+
+    /// <summary>A warning: open TCP connections to its endpoints were cut.</summary>
+    ConnectionsCut,
+
     /// <summary>A warning: two agents have one secret and one name, at different addresses.</summary>
     ClonedAgent,
 
@@ -82,4 +88,8 @@ public static class HealthCauses
 /// <summary>One cause, with its explanation.</summary>
 /// <param name="Cause">What is wrong.</param>
 /// <param name="Reason">The same for people, in whole sentences.</param>
-public sealed record HealthFinding(HealthCause Cause, string Reason);
+public sealed record HealthFinding(HealthCause Cause, string Reason)
+{
+    /// <summary>Since when; null if that is not known.</summary>
+    public DateTimeOffset? Since { get; init; }
+}

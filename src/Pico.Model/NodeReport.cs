@@ -31,6 +31,9 @@ public sealed record NodeReport(
     /// <summary>The certificates that its agents saw at something in front of it, such as an ingress.</summary>
     public IReadOnlyList<SeenCertificate>? SeenCertificates { get; init; }
 
+    /// <summary>The TCP connections that it has lately refused, or knows to be cut. Nodes before 0.6.0 leave that out.</summary>
+    public IReadOnlyList<TcpTrouble>? Troubles { get; init; }
+
     /// <summary>Its ports for remote endpoints. Only the controller asks for them, by <see cref="PortChanges"/>.</summary>
     [JsonIgnore]
     public IReadOnlyList<PortStatus>? Ports { get; init; }
@@ -66,7 +69,12 @@ public sealed record SeenCertificate(DateTimeOffset EndsAt, DateTimeOffset SeenA
 /// <param name="BytesReceived">Payload from its agents.</param>
 /// <param name="BytesSent">Payload to its agents.</param>
 /// <param name="Connections">The connections to its services that are open now, idle ones included.</param>
-public sealed record CustomerTraffic(string Name, long BytesReceived, long BytesSent, int Connections);
+public sealed record CustomerTraffic(string Name, long BytesReceived, long BytesSent, int Connections)
+{
+    /// <summary>How many agents have those tunnels now. Only the node's own metrics use it.</summary>
+    [JsonIgnore]
+    public int Agents { get; init; }
+}
 
 /// <summary>How an endpoint does for the clients of one node. The members mean what they do in the status of an endpoint.</summary>
 public sealed record EndpointAtNode

@@ -15,8 +15,20 @@ public sealed record Outage(string Id, string Protocol, DateTimeOffset Since, bo
     /// <summary>The reason if an agent is gone and nobody knows why.</summary>
     public const string Vanished = "Its last agent is gone. The node that held its tunnel has stopped, or does not say why.";
 
+    /// <summary>The reason if an agent has stopped in order.</summary>
+    public const string Closed = "The agent closed its connection.";
+
+    /// <summary>How long an endpoint is missed after its agent has stopped in order, and after a client has asked for it.</summary>
+    public static readonly TimeSpan Grace = TimeSpan.FromMinutes(10);
+
     /// <summary>Nodes notice the same loss at different times, and their clocks differ.</summary>
     public static readonly TimeSpan Slack = TimeSpan.FromSeconds(30);
+
+    /// <summary>True if a record, a port or a PicoEndpoint has its ID, or a client has lately asked for it. Nodes before 0.6.0 do not say.</summary>
+    public bool IsWanted { get; init; }
+
+    /// <summary>True if it seems to have been removed on purpose: its agent has stopped in order a while ago, and nobody wants it.</summary>
+    public bool IsAbandoned(DateTimeOffset now) => this is { IsWanted: false, LastRefusal: null, LastSeen.Reason: Closed } && now - Since >= Grace;
 
     /// <summary>Why it is offline, as a sentence.</summary>
     public string Explain() => LastRefusal?.Reason ?? LastSeen?.Reason ?? (WasServed ? Vanished : NeverSeen);
@@ -32,6 +44,7 @@ public sealed record Outage(string Id, string Protocol, DateTimeOffset Since, bo
         };
         return better with
         {
+            IsWanted = IsWanted || other.IsWanted,
             LastSeen = other.LastSeen is null || other.LastSeen.At < LastSeen?.At ? LastSeen : other.LastSeen,
             LastRefusal = other.LastRefusal is null || other.LastRefusal.At < LastRefusal?.At ? LastRefusal : other.LastRefusal,
         };

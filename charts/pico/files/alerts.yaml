@@ -40,11 +40,14 @@ groups:
       - alert: PicoNodeFailed
         expr: >-
           increase(pico_events_total{kind="node_failed"}[10m]) > 0
+          or changes(pico_node_start_time_seconds[10m]) > 0
+          unless on (job, instance) max_over_time(pico_node_draining[20m]) == 1
+          unless on (job) increase(pico_events_total{kind="node_left"}[20m]) > 0
         labels: {severity: warning}
         annotations:
           summary: 'A node has failed'
-          description: 'It stopped answering, and its requests were cut. Its agents connect to other nodes within seconds.'
-          cause: 'It was killed, or lost its machine or network.'
+          description: 'It stopped answering, or was started again without a drain. Its requests were cut. Its agents connect to other nodes within seconds.'
+          cause: 'It was killed, or lost its machine or network. A single server also raises this alert if you restart it, and no scrape sees its drain.'
           remedy: 'Run `pico status nodes` and `kubectl describe pod`. If `pico_gossip_refutations_total` grows, look for packet loss.'
           runbook_url: 'runbook.md#piconodefailed'
       - alert: PicoClusterSplit
@@ -179,6 +182,41 @@ groups:
           cause: 'One replica is broken, or some requests fail everywhere.'
           remedy: 'Check `pico status endpoint ID` and the Endpoint dashboard.'
           runbook_url: 'runbook.md#picoendpointerrors'
+      - alert: PicoConnectionsFail
+        expr: >-
+          sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total{cause="not_admitted"}[5m])) > 0
+          or sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total[5m])) > 0
+          unless sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total[5m]))
+          < on (job, endpoint) group_left 0.05 * sum by (job, endpoint) (rate(pico_tcp_connections_total[5m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'TCP connections to {{ $labels.endpoint }} fail ({{ $labels.cause }})'
+          description: 'More than 5 % of them fail, or a client keeps being refused. The client sees only a reset.'
+          cause: >-
+            With `not_admitted`, the record's `clients` lack the pod's ServiceAccount, or the client's token or address does not lead to the endpoint.
+            With `unreachable`, there is no agent, or it cannot connect to the service. With `limit`, a [limit](sizing.md#limits) refuses them.
+          remedy: >-
+            Run `pico status endpoint ID`, which names a refused account. Add that to the record, or stop its pods.
+            Silence this alert for a port whose `access` keeps out the internet's scanners.
+          runbook_url: 'runbook.md#picoconnectionsfail'
+      - alert: PicoConnectionsCut
+        expr: >-
+          sum by (job, endpoint, customer, cause) (
+          increase(pico_tcp_cuts_total{cause!="withdrawn"}[10m]) > 0
+          or pico_tcp_cuts_total{cause!="withdrawn"} > 0 and on (job, instance) time() - pico_node_start_time_seconds < 600)
+        labels: {severity: warning}
+        annotations:
+          summary: 'Open TCP connections to {{ $labels.endpoint }} were cut ({{ $labels.cause }})'
+          description: 'Their clients saw a reset, and their transactions are lost. `pico status` shows the cuts for ten minutes.'
+          cause: >-
+            With `agent_lost`, an agent stopped, was killed, or stayed away for too long.
+            With `node_lost`, a server crashed or could not be reached. With `node_stopped`, a server stopped, as in a roll.
+          remedy: >-
+            Check that the clients have connected again. For `agent_lost`, ask the customer.
+            Connections of `forward` [outlive their servers](rolls.md#connections-of-forward), and for the others a server can
+            [linger](rolls.md#keep-sessions-through-a-roll).
+          runbook_url: 'runbook.md#picoconnectionscut'
       - alert: PicoEndpointUnavailable
         expr: >-
           max by (job, endpoint) (pico_endpoint_upstreams{state="open"}) == 0 and on (job, endpoint) max by (job, endpoint) (pico_endpoint_upstreams{state="ejected"}) > 0

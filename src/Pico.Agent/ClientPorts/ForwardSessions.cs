@@ -3,6 +3,7 @@ using Pico.Agent.Forwarding;
 using Pico.Options;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Sessions;
 using Pico.Tunnel.Streams;
 
@@ -20,6 +21,7 @@ internal sealed partial class ForwardSessions : IDisposable
     private readonly SessionKeeper _keeper;
     private readonly RepeatedMessage _lost;
     private readonly ExpiryWarning _expiry;
+    private readonly CutNotices _cuts;
     private readonly ILogger _logger;
 
     public ForwardSessions(ForwardTunnel tunnel, TimeProvider time, ILogger logger)
@@ -28,7 +30,9 @@ internal sealed partial class ForwardSessions : IDisposable
         _lost = new RepeatedMessage(time);
         _keeper = new SessionKeeper(tunnel.Options, time) { Unprotected = new UnprotectedReport(time, logger).Record };
         _expiry = new ExpiryWarning(tunnel.TryReadCredentialAsync, () => _keeper.Count, time, logger);
+        _cuts = new CutNotices(() => tunnel.Current is { } current ? current.OpenAsync : null, time, logger);
         tunnel.FellSilent += OnSilent;
+        tunnel.Connected += () => _ = _cuts.SendAsync();
     }
 
     /// <summary>Where legs are opened.</summary>
@@ -86,6 +90,15 @@ internal sealed partial class ForwardSessions : IDisposable
     {
         if (_lost.ShouldSay(reason) && PrintableText.Of(reason) is var printable)
             LogLost(printable);
+    }
+
+    /// <summary>
+    /// Tells a node of <paramref name="session"/> if that has found no further leg, which no node can see. It dials no tunnel for that, but waits for the next.
+    /// </summary>
+    public void RecordCut(Session session, string endpointId)
+    {
+        if (session.Error == StreamError.TunnelLost)
+            _cuts.Add(new(endpointId, session.Legs.Current.Error == StreamError.EndLost ? CutCause.AgentLost : CutCause.NodeLost, 1));
     }
 
     /// <summary>Resets the sessions that are left, so that their agents need not wait for them.</summary>

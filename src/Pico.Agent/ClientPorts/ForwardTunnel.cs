@@ -42,6 +42,9 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     /// <summary>Raised by a timer when a tunnel has left a probe unanswered, also one that only finishes its streams.</summary>
     public event Action<TunnelConnection>? FellSilent;
 
+    /// <summary>Raised when there may be a <see cref="Current"/> tunnel again.</summary>
+    public event Action? Connected;
+
     /// <summary>What holds for its tunnels.</summary>
     public TunnelOptions Options { get; } = DialedTunnels.CreateOptions() with { Timers = TimerThread.For(time) };
 
@@ -50,6 +53,9 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
 
     /// <summary>Why the last dial has failed; null if it has not, or if a tunnel serves new connections all the same.</summary>
     public Exception? Trouble => _failed is { } failed && (failed.IsRefusal || _held is not { Answers: true }) ? failed.Failure : null;
+
+    /// <summary>The tunnel, if it takes streams now; null if a dial is needed.</summary>
+    public TunnelConnection? Current => _held is { Answers: true } held ? held.Tunnel : null;
 
     /// <summary>What the last tunnel was opened with; null if there was none.</summary>
     public Credential? Credential => _held?.Credential;
@@ -139,6 +145,8 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
         _silenceChanged.Raise();
         if (isSilent)
             FellSilent?.Invoke(tunnel);
+        else
+            Connected?.Invoke();
     }
 
     /// <summary>Null if <paramref name="tunnel"/> has fallen silent, and another has taken its place.</summary>
@@ -332,6 +340,7 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
             _held = dialed;
         if ((isNeedless ? dialed : former) is { } left)
             _ = CloseWhenIdleAsync(left.Tunnel);
+        Connected?.Invoke();
     }
 
     /// <summary>This tunnel cannot resume, so a path that drops large packets must be found before a stream stalls on it.</summary>

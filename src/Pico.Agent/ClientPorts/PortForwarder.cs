@@ -237,6 +237,8 @@ public sealed partial class PortForwarder : IAsyncDisposable
                 var logged = stream is Session ? reason : CutReport.Explain(stream.Error, reason);
                 _cuts.Record(port.Target, stream.Tunnel.Remote.Id, logged);
                 port.Outcome?.RecordFailure(logged);
+                if (stream is Session session)
+                    _sessions.RecordCut(session, port.Open.EndpointId);
             }
         }
         catch (Exception e)

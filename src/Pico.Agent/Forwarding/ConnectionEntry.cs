@@ -65,7 +65,8 @@ internal sealed class ConnectionEntry(string endpoint, IPEndPoint? caller, TimeP
                 json.WriteString("subject", Subject);
             json.WriteNumber("bytesToService", Traffic.Received);
             json.WriteNumber("bytesFromService", Traffic.Sent);
-            json.WriteNumber("durationMs", (long)time.GetElapsedTime(_timestamp, _endedAt).TotalMilliseconds);
+            var until = outcome.Result == ConnectionResult.Open ? time.GetTimestamp() : _endedAt;
+            json.WriteNumber("durationMs", (long)time.GetElapsedTime(_timestamp, until).TotalMilliseconds);
             json.WriteString("result", outcome.Result.ToString().ToLowerInvariant());
             if (outcome.Reason.Length > 0)
                 json.WriteString("reason", outcome.Reason);

@@ -9,6 +9,7 @@ namespace Pico.Agent.Forwarding;
 
 /// <summary>
 /// The agent's own record: one line for each connection to a service, written in the background when the connection ends.
+/// One that lasts gets a line before that (<see cref="LastingConnections"/>). Only one such line waits at a time, so they never fill the queue.
 /// The line of a refused stream waits a moment, because the node may try again (<see cref="FailedAttempts"/>).
 /// It drops no line, since a flood of connections could then hide one. While too many lines wait, the agent takes no connection.
 /// The log is whole, or it says that it is not: <see cref="Problem"/> while the agent runs, and <see cref="Unwritten"/> at its end.
@@ -31,9 +32,12 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
 
     private readonly Channel<(byte[] Text, long QueuedAt)> _lines = Channel.CreateUnbounded<(byte[], long)>();
     private readonly Lock _lock = new();
-    private readonly HashSet<ConnectionEntry> _open = []; // under _lock, as the next four
+    private readonly HashSet<ConnectionEntry> _open = []; // under _lock, as the next seven
     private readonly FailedAttempts _failed = new();
+    private readonly LastingConnections _lasting = new();
     private ITimer? _failedTimer;
+    private ITimer? _lastingTimer; // there while it waits for the next connection to become due
+    private byte[]? _lastingLine; // the one that is in the queue
     private bool _isClosed;
     private Task? _disposing;
     private readonly CancellationTokenSource _abandoned = new();
@@ -93,6 +97,7 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
     {
         lock (_lock)
         {
+            _lasting.Remove(entry);
             if (!_open.Remove(entry) || outcome is not { } known)
                 return;
             entry.RecordEnd();
@@ -112,7 +117,13 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
     public void RecordConnected(ConnectionEntry entry)
     {
         lock (_lock)
+        {
             _failed.RecordLast(entry);
+            if (!_open.Contains(entry))
+                return;
+            _lasting.Add(entry, Now);
+            QueueLasting();
+        }
     }
 
     /// <summary>Gives the connections that are still open their lines, and takes no more.</summary>
@@ -124,6 +135,7 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
             foreach (var entry in _open.ToArray())
                 End(entry, new Outcome(ConnectionResult.Reset, "the agent has stopped"));
             _isClosed = true;
+            _lastingTimer?.Dispose();
             _lines.Writer.TryComplete();
         }
     }
@@ -167,6 +179,42 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
         }
     }
 
+    /// <summary>With the lock held: queues the next line with <c>open</c>, or sets the timer for it.</summary>
+    private void QueueLasting()
+    {
+        if (_lastingLine is not null || _lastingTimer is not null || _lasting.Due is not { } due)
+            return;
+        if (due - Now is { Ticks: > 0 } wait)
+        {
+            _lastingTimer = _time.CreateTimer(_ => OnLastingDue(), null, wait, Timeout.InfiniteTimeSpan);
+            return;
+        }
+
+        _lastingLine = _lasting.Take().ToLine(new Outcome(ConnectionResult.Open));
+        _lines.Writer.TryWrite((_lastingLine, _time.GetTimestamp()));
+    }
+
+    private void OnLastingDue()
+    {
+        lock (_lock)
+        {
+            _lastingTimer?.Dispose();
+            _lastingTimer = null;
+            QueueLasting();
+        }
+    }
+
+    private void OnWritten(byte[] line)
+    {
+        lock (_lock)
+        {
+            if (line != _lastingLine)
+                return;
+            _lastingLine = null;
+            QueueLasting();
+        }
+    }
+
     private async Task FlushAndAbandonAsync()
     {
         await FlushAsync(CancellationToken.None);
@@ -190,6 +238,7 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
             }
 
             _lines.Reader.TryRead(out _);
+            OnWritten(line.Text);
         }
     }
 

@@ -26,6 +26,9 @@ internal enum ConnectionResult
 
     /// <summary>The client of a proxy endpoint sent no request that the agent serves.</summary>
     Invalid,
+
+    /// <summary>It has lasted for a minute, and has not ended. Another line follows when it does.</summary>
+    Open,
 }
 
 /// <summary>A <see cref="ConnectionResult"/> with its reason in words, which may be empty.</summary>

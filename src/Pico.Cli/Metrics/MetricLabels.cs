@@ -9,6 +9,8 @@ internal static class MetricLabels
         ["pico.request.duration"] = ["endpoint"],
         ["pico.request.time_to_head"] = ["endpoint"],
         ["pico.tcp.connections"] = ["endpoint", "error"],
+        ["pico.tcp.failures"] = ["endpoint", "customer", "cause"],
+        ["pico.tcp.cuts"] = ["endpoint", "customer", "cause"],
         ["pico.endpoint.bytes"] = ["endpoint", "direction"],
         ["pico.endpoint.in_flight"] = ["endpoint"],
         ["pico.endpoint.upstreams"] = ["endpoint", "state"],
@@ -22,6 +24,7 @@ internal static class MetricLabels
         ["pico.customers.warned"] = ["cause"],
         ["pico.customer.bytes"] = ["customer", "direction"],
         ["pico.customer.connections"] = ["customer"],
+        ["pico.customer.agents"] = ["customer"],
         ["pico.certificate.remaining"] = ["port"],
         ["pico.list.broken"] = ["list"],
         ["pico.list.digest"] = ["list"],
@@ -57,8 +60,9 @@ internal static class MetricLabels
         ("direction", "`received` or `sent`, as seen by this process"),
         ("state", "upstreams: `open` or `ejected` (temporarily skipped); members: `alive`, `suspect`, `left` or `dead`; "
             + "customers: `connected`, `offline` or `suspended`"),
-        ("customer", "the name of the customer's record"),
-        ("cause", "`cloned_agent`, `served_by_token` or `old_agent`"),
+        ("customer", "the name of the customer's record; empty for an endpoint without one"),
+        ("cause", "warnings: `cloned_agent`, `served_by_token` or `old_agent`; failures: `unreachable`, `limit` or `not_admitted`; "
+            + "cuts: `agent_lost`, `node_lost`, `node_stopped` or `withdrawn`"),
         ("list", "the option that names its file, or `customers` for records from Kubernetes"),
         ("subject", "the token's `sub`, else the agent's name"),
         ("reason", "the cause: `ping_timeout`, `token_expired`, …"),

@@ -25,8 +25,10 @@ internal static class MetricsPage
           Requests for an offline endpoint keep its name. Requests for an unknown name have an empty label.
         * Counters forget an endpoint after it has had no upstream and no request for 10 minutes.
           Histograms keep 2,000 names, and count further ones under `otel_metric_overflow="true"`.
-        * A node has at most 7,000 series with the label `customer`. Up to 1,000 are for offline customers,
-          and there are three for each of the 2,000 customers with the most traffic.
+        * `pico_tcp_failures_total` and `pico_tcp_cuts_total` begin at 0: seven series for each of 2,000 TCP endpoints, and for `other`. Unknown names get none.
+          A node that stops has another node count its cuts. A crash hides those cuts that no other node sees, and a broken link counts at both of its ends.
+        * The metrics `pico_customer_…` have at most 9,000 series at a node. Up to 1,000 are for offline customers,
+          and there are four for each of the 2,000 customers with the most traffic.
           Until the node restarts, each of these metrics remembers 10,000 sets of labels. It counts further ones under `otel_metric_overflow="true"`.
         * The buckets of histograms end at 1, 2.5, 5, 10, 25, 50, 100, 250 and 500 ms, and 1, 2.5, 5, 10, 30 and 60 s.
           The controller's buckets end at 30 s.

@@ -16,7 +16,7 @@ namespace Pico.Server.Hosting;
 ///   5 what runs finishes: the connections of clients, and with them the streams of tunnels; meanwhile agents register elsewhere, and leave; idle TCP connections are closed one by one
 ///     the sessions of forwarders are asked to move to other nodes
 ///   6 the other nodes are told that nothing is left here; each tunnel closes when its last stream has ended, those relayed for other nodes included
-///   7 the other nodes are told that this one is gone, and the links to them close
+///   7 the other nodes are told what was cut and that this one is gone, and the links to them close
 /// </code>
 /// The admin port answers to the end. A node without others stays longer in 2 and shorter in 5 (<see cref="LoneDrain"/>).
 /// A node that lingers stays in 5 and 6 for as long as its sessions are in use (<see cref="Linger"/>).
@@ -56,7 +56,8 @@ internal sealed partial class Drain(
             if (!isAlone)
                 await clientPorts.CloseRawAsync(deadline.Left, finishing);
             await finishing;
-            await cluster.LeaveAsync(patience); // 7
+            await clientPorts.Sessions.Cuts.FinishAsync(2 * Haste); // 7
+            await cluster.LeaveAsync(patience);
             return true;
         }
         catch (OperationCanceledException)
@@ -98,6 +99,7 @@ internal sealed partial class Drain(
     {
         clientPorts.Sessions.RecordAbandoned();
         using var moment = new CancellationTokenSource(Haste, time);
+        await clientPorts.Sessions.Cuts.FinishAsync(Haste / 2);
         try
         {
             await cluster.LeaveAsync(moment.Token);

@@ -16,6 +16,7 @@ using Pico.Server.Hosting.Ports;
 using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Observing;
+using Pico.Server.Observing.Outcomes;
 using Pico.Server.Observing.Tracing;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Connections;
@@ -140,6 +141,7 @@ internal static class ServerComposition
         .AddSingleton<LoneDrain>()
         .AddSingleton<Linger>()
         .AddSingleton<Sessions>()
+        .AddSingleton<CutHandover>()
         .AddSingleton<PortAdmission>()
         .AddSingleton<ListeningPorts>()
         .AddSingleton<IConnectionListenerFactory>(provider => provider.GetRequiredService<ListeningPorts>());
@@ -151,6 +153,7 @@ internal static class ServerComposition
         services.GetRequiredService<CustomerMetrics>();
         services.GetRequiredService<HealthMetrics>();
         services.GetRequiredService<UpstreamMetrics>();
+        services.GetRequiredService<TcpSeries>();
         services.GetRequiredService<AuthMetrics>();
         services.GetRequiredService<TokenExpiryMetrics>();
         services.GetRequiredService<TraceExport>();

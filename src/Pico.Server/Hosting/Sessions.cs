@@ -6,11 +6,14 @@ using Pico.Server.Upstreams.Metrics;
 namespace Pico.Server.Hosting;
 
 /// <summary>What would break if this node stopped now: TCP connections, WebSockets and running requests, relayed ones included.</summary>
-internal sealed class Sessions(RawConnections raw, ClientConnections connections, ServerMetrics metrics, CarriedLegs legs)
+internal sealed class Sessions(RawConnections raw, ClientConnections connections, ServerMetrics metrics, CarriedLegs legs, CutHandover cuts)
 {
     // So that no session counts both as cut and as abandoned.
     private readonly Lock _counting = new();
     private int? _abandoned;
+
+    /// <summary>Tells another node what this one cuts.</summary>
+    public CutHandover Cuts => cuts;
 
     /// <summary>How many are open.</summary>
     public int Count => raw.Count + (int)metrics.InFlight;

@@ -58,6 +58,9 @@ internal sealed class OpenConnection(OpenConnections list) : IDisposable
     /// <summary>The number of the session that it is a leg of; 0 if it is none.</summary>
     public ulong Session { get; init; }
 
+    /// <summary>True for a TCP connection that is no session, and whose agent's tunnel is at this node. No other node sees it end.</summary>
+    public bool PassesOnlyThisNode { get; set; }
+
     /// <inheritdoc/>
     public void Dispose() => list.Remove(this);
 }

@@ -6,6 +6,7 @@ using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Observing;
+using Pico.Server.Observing.Outcomes;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Forwarded;
@@ -51,13 +52,16 @@ internal readonly record struct RelayedStream(
 /// (<see cref="UpstreamConnector"/>), and joins the two until both directions have ended.
 /// </summary>
 internal sealed partial class TcpRelay(
-    RouteTable routes, ClientAccess access, UpstreamConnector connector, RawConnections raw, RequestObserver observer, ProxyOptions options, TimeProvider time,
-    ILogger<TcpRelay> logger)
+    RouteTable routes, ClientAccess access, UpstreamConnector connector, RawConnections raw, RequestObserver observer, TcpOutcomes outcomes,
+    ProxyOptions options, TimeProvider time, ILogger<TcpRelay> logger)
 {
     private readonly MySqlProbes _probes = new(logger);
 
     /// <summary>Who is connected now.</summary>
     public OpenConnections Connections { get; } = new(time);
+
+    /// <summary>Counts what fails or is cut.</summary>
+    public TcpOutcomes Outcomes => outcomes;
 
     /// <summary>
     /// Gives a stream to a service of <paramref name="endpointId"/>, or what to refuse the client with. The caller then owes <see cref="RunAsync"/>.
@@ -69,7 +73,8 @@ internal sealed partial class TcpRelay(
         var relayed = Admit(endpointId, caller, watch, out var verdict);
         if (relayed.Error == ProxyError.None)
             relayed = await OpenAsync(relayed with { Watch = watch, Caller = caller }, verdict.Policy, caller, waitOver, cancellationToken);
-        verdict.Offline?.Traffic.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, status: 0, relayed.Error);
+        var isHidden = verdict is { Error: ProxyError.NoAvailableUpstreams, Offline: null } && caller.Token?.Endpoints.Name(endpointId) != true;
+        outcomes.RecordOpen(endpointId, relayed.Error, caller.Token, isHidden);
         var knownId = verdict.Endpoint?.EndpointId ?? verdict.Offline?.Id ?? "";
         observer.Metrics.TcpConnected(knownId, relayed.Error);
         if (relayed.Error != ProxyError.None)
@@ -77,13 +82,15 @@ internal sealed partial class TcpRelay(
         return relayed;
     }
 
-    /// <summary>Counts and logs a client whose login was refused. It counts for no endpoint.</summary>
-    public void RecordRefusal(TcpCaller caller, ProxyError error, RefusalNote note)
+    /// <summary>Counts and logs a client whose login was refused. It counts for an endpoint only if its token is valid.</summary>
+    public void RecordRefusal(TcpCaller caller, DoorLogin login)
     {
-        observer.Metrics.TcpConnected("", error);
+        observer.Metrics.TcpConnected("", login.Error);
+        if (login.Unnamed is { } endpointId)
+            outcomes.RecordOpen(endpointId, login.Error, login.Token);
         var watch = caller.Observe(observer);
-        watch?.Explain(note);
-        watch?.End("", status: 0, error);
+        watch?.Explain(login.Note);
+        watch?.End("", status: 0, login.Error);
     }
 
     /// <summary>
@@ -112,6 +119,7 @@ internal sealed partial class TcpRelay(
             {
                 var service = new TunnelStreamEnd(stream);
                 using var listed = Connections.Add(upstream.EndpointId, relayed.Caller, () => (bytes.There, bytes.Back));
+                listed.PassesOnlyThisNode = upstream.Proximity == Proximity.Here;
                 using var permission = access.Streams.Watch(client, service, upstream, relayed.Client);
                 end = await raw.SpliceAsync(client, service, relayed.IdleTimeout, bytes, cancellationToken);
                 if (end == StreamError.None)
@@ -125,6 +133,7 @@ internal sealed partial class TcpRelay(
                 }
 
                 LogBroken(upstream.EndpointId, end);
+                outcomes.RecordBreak(upstream, cause, stream.Error);
                 relayed.Watch?.Explain(isPeersReset && !bytes.HasFirstSideBroken ? EndCause.UpstreamReset : cause);
             }
         }
@@ -228,7 +237,6 @@ internal sealed partial class TcpRelay(
         }
 
         var result = await ConnectWhileWantedAsync(destination, client, caller, watch?.Context ?? default, waitOver, cancellationToken);
-        endpoint.Traffic.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, status: 0, result.Error);
         if (result.IsConnected)
         {
             watch?.Connected(result.Upstream, isReused: false);

@@ -46,9 +46,7 @@ internal sealed class EndpointTraffic
     public void Count(long now, long frequency, long elapsed, int status, ProxyError error)
     {
         var second = (int)(now / frequency); // a clock that is beyond that turns over, and nothing else
-        ref var slot = ref _seconds[second & (Seconds - 1)];
-        if (Volatile.Read(ref slot.Number) != second)
-            slot.Renew(second);
+        ref var slot = ref SlotOf(second);
         Interlocked.Increment(ref slot.Requests);
         if (IsError(status, error))
         {
@@ -73,11 +71,14 @@ internal sealed class EndpointTraffic
         Interlocked.Increment(ref slice.Counts[BucketOf((ulong)(elapsed * 1e6 / frequency))]);
     }
 
+    /// <summary>Counts a TCP connection that was refused for its client's sake. It is an error in the rates, but says nothing of the endpoint.</summary>
+    public void CountRefused(long now, long frequency) => Interlocked.Increment(ref SlotOf((int)(now / frequency)).Refused);
+
     /// <summary>The figures at the timestamp <paramref name="now"/>.</summary>
     public TrafficFigures Read(long now, long frequency)
     {
         var second = (int)(now / frequency);
-        var (requests, errors) = (0, 0);
+        var (requests, errors, refused) = (0, 0, 0);
         var (current, before) = ((Requests: 0, Errors: 0), (Requests: 0, Errors: 0)); // of this second, and of the one before
         foreach (ref readonly var slot in _seconds.AsSpan())
         {
@@ -86,6 +87,7 @@ internal sealed class EndpointTraffic
                 continue;
             requests += slot.Requests;
             errors += slot.Errors;
+            refused += slot.Refused;
             if (age == 0)
                 current = (slot.Requests, slot.Errors);
             else if (age == 1)
@@ -99,8 +101,9 @@ internal sealed class EndpointTraffic
         var lastError = Volatile.Read(ref _lastError);
         return new TrafficFigures
         {
-            RequestsPerSecond = requests / span,
-            ErrorsPerSecond = errors / span,
+            RequestsPerSecond = (requests + refused) / span,
+            ErrorsPerSecond = (errors + refused) / span,
+            ErrorShare = requests == 0 ? 0 : (double)errors / requests,
             RecentErrorShare = recent.Requests < Enough ? 0 : (double)recent.Errors / recent.Requests,
             ErrorsInARow = Volatile.Read(ref _errorsInARow),
             FailingFor = Volatile.Read(ref _failingSince) is not 0 and var since ? Between(since, now, frequency) : null,
@@ -155,11 +158,20 @@ internal sealed class EndpointTraffic
 
     private static double LowerBound(int bucket) => bucket == 0 ? 0 : (1L << (LowestOctave + (bucket / 2))) * (bucket % 2 == 0 ? 1 : 1.5);
 
+    private ref Second SlotOf(int second)
+    {
+        ref var slot = ref _seconds[second & (Seconds - 1)];
+        if (Volatile.Read(ref slot.Number) != second)
+            slot.Renew(second);
+        return ref slot;
+    }
+
     private struct Second
     {
         public int Number;
         public int Requests;
         public int Errors;
+        public int Refused;
 
         public void Renew(int number)
         {
@@ -168,6 +180,7 @@ internal sealed class EndpointTraffic
                 return; // somebody else did
             Volatile.Write(ref Requests, 0);
             Volatile.Write(ref Errors, 0);
+            Volatile.Write(ref Refused, 0);
         }
     }
 
@@ -193,6 +206,9 @@ internal readonly record struct TrafficFigures
 
     /// <summary>Those of them that were errors, per second.</summary>
     public double ErrorsPerSecond { get; init; }
+
+    /// <summary>The share of errors, 0 to 1, over the same time. It leaves out what <see cref="EndpointTraffic.CountRefused"/> has counted.</summary>
+    public double ErrorShare { get; init; }
 
     /// <summary>The share of errors, 0 to 1, in this second, or this and the one before while this one has few requests; 0 if there are few in both.</summary>
     public double RecentErrorShare { get; init; }

@@ -82,15 +82,19 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         await StartControllersAsync(controllers, webhook);
         await WaitForAsync("three nodes are a cluster", "sum(pico_node_ready) == 3 and sum(pico_cluster_peers == 2) == 6");
 
-        var token = issuer.Mint(TimeSpan.FromMinutes(4), "obs-*");
+        // The token that is about to expire goes to the agent that is killed, so that no other loses its tunnels to a slow machine.
+        var (token, ending) = (issuer.Mint(TimeSpan.FromHours(1), "obs-*"), issuer.Mint(TimeSpan.FromSeconds(299), "obs-*"));
         var (dead, flappy) = (Ports.Free(), Ports.Free());
         var web = Keep(await WebService.StartAsync(Map));
         var tcp = Keep(RawService.Start(static connection => connection.ReadHeadAsync()));
+        var silent = Keep(RawService.Start(ListenAsync));
         var endpoints = string.Join(',',
             $"obs-web/http://127.0.0.1:{web.Port}", $"obs-down/http://127.0.0.1:{web.Port}", $"obs-sick/http://127.0.0.1:{web.Port}?health=/broken&health-interval=1s",
             $"obs-dead/http://127.0.0.1:{dead}", $"obs-flappy/http://127.0.0.1:{flappy}", $"obs-tcp/tcp://127.0.0.1:{tcp.Port}", $"forbidden/http://127.0.0.1:{web.Port}");
         Keep(Agent(agents[0], nodes[0].Upstream, endpoints, "--connections", "1", "--token", token));
-        var lost = Keep(Agent(agents[1], nodes[1].Upstream, $"obs-dead/http://127.0.0.1:{dead}", "--connections", "4", "--token", token, "--reconnect.min-delay", "100ms", "--reconnect.max-delay", "200ms"));
+        var lost = Keep(Agent(
+            agents[1], nodes[1].Upstream, $"obs-dead/http://127.0.0.1:{dead},obs-held/tcp://127.0.0.1:{silent.Port}",
+            "--connections", "4", "--token", ending, "--reconnect.min-delay", "100ms", "--reconnect.max-delay", "200ms"));
         Keep(Agent(agents[2], nodes[2].Upstream, $"obs-web/http://127.0.0.1:{web.Port}", "--connections", "2", "--token", token));
         await WaitForAsync("everything is registered", $"min(pico_agent_registrations{{instance=\"127.0.0.1:{agents[0]}\"}} == 5) and on () sum(pico_tunnels{{instance=\"{hosts[1]}:{admin}\"}}) == 4 and on () sum(pico_tunnels{{instance=\"{hosts[2]}:{admin}\"}}) >= 1");
 
@@ -100,6 +104,7 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         await WaitForAsync("an upstream is left out", "sum(pico_upstream_ejections_total{endpoint=\"obs-flappy\"}) > 0");
         Keep(RawService.Start(Answer, flappy));
         await WaitForAsync("streams are refused to other nodes", "sum(pico_relays_refused_total) > 0 and sum(pico_request_retries_total) > 0");
+        await WaitForAsync("a connection can be cut", "pico_endpoint_in_flight{endpoint=\"obs-held\"} > 0 and on () pico_agent_token_remaining_seconds < 300");
 
         nodes[2].Process.Signal(Sigkill);
         lost.Signal(Sigkill);
@@ -147,6 +152,12 @@ public sealed class MonitoredDeployment : IAsyncLifetime
             await connection.ReadHeadAsync();
             await connection.SendAsync("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
         }
+    }
+
+    private static async Task ListenAsync(RawConnection connection)
+    {
+        while (true)
+            await connection.ReadPatientlyAsync();
     }
 
     private static BackgroundProcess Agent(int port, Uri server, string endpoints, params string[] options) =>

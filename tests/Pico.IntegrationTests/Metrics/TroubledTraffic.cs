@@ -36,6 +36,8 @@ internal sealed class TroubledTraffic(MonitoredTargets targets) : IAsyncDisposab
         Repeat(() => ReviewAsync(Review("kube-system")));
         Repeat(() => ConnectTlsAsync("obs-tcp"));
         Repeat(() => ConnectTlsAsync("obs-nothing"));
+        Repeat(() => ConnectTlsAsync("obs-held")); // until its agent is killed
+        Repeat(() => ConnectTlsAsync("quiet-db"));
         Repeat(SendGarbageAsync);
     }
 

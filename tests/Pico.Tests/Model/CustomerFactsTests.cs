@@ -62,7 +62,7 @@ public sealed class CustomerFactsTests
 
     [Fact]
     public void Cause_OfACustomer_HasARow() =>
-        Assert.Empty(HealthCauses.OfCustomers.Except(AgentWarnings.Causes).Except(Table.Select(row => row.Data.Item3)));
+        Assert.Empty(HealthCauses.OfCustomers.Except(AgentWarnings.Causes).Except(TcpWarnings.Causes).Except(Table.Select(row => row.Data.Item3)));
 
     private static CustomerFacts Facts(string words)
     {

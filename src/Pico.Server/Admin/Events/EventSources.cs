@@ -9,6 +9,7 @@ using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Tunnels;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Resuming;
 
 namespace Pico.Server.Admin.Events;
 
@@ -20,6 +21,7 @@ internal sealed class EventSources(EventLog log)
     {
         services.GetRequiredService<Expectations>().Listen();
         services.GetRequiredService<AgentHistory>().Listen();
+        services.GetRequiredService<ResumeTable>().OutageBegan += services.GetRequiredService<AgentHistory>().RecordOutage;
         services.GetRequiredService<OwnCustomers>().Listen();
         services.GetRequiredService<OwnLists>().Listen();
         var logger = services.GetRequiredService<ILogger<Inheritance>>();
@@ -109,7 +111,8 @@ internal sealed class EventSources(EventLog log)
             var (kind, level, what) = reason switch
             {
                 MemberDownReason.Left => (EventKind.NodeLeft, EventLevel.Info, "has drained and stopped"),
-                MemberDownReason.Replaced => (EventKind.NodeLeft, EventLevel.Info, "was started again"),
+                MemberDownReason.Replaced when peer.IsDraining => (EventKind.NodeLeft, EventLevel.Info, "was started again"),
+                MemberDownReason.Replaced => (EventKind.NodeFailed, EventLevel.Error, "has crashed, and was started again"),
                 MemberDownReason.Declared => (EventKind.NodeFailed, EventLevel.Error, "is down: its pod is gone"),
                 _ => (EventKind.NodeFailed, EventLevel.Error, "is down: it does not answer"),
             };

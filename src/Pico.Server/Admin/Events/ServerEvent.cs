@@ -60,7 +60,7 @@ public enum EventKind
     [JsonStringEnumMemberName("nodeLeft")]
     NodeLeft,
 
-    /// <summary>A node does not answer, or was declared dead.</summary>
+    /// <summary>A node does not answer, was declared dead, or was started again without a drain.</summary>
     [JsonStringEnumMemberName("nodeFailed")]
     NodeFailed,
 

@@ -25,6 +25,9 @@ internal sealed class AgentHistory(
     /// <summary>A refused agent tries again within this time.</summary>
     private static readonly TimeSpan RetryTime = TimeSpan.FromMinutes(5);
 
+    /// <summary>Agents that one outage cuts are last heard at most so long after it was noticed.</summary>
+    private static readonly TimeSpan OutageSpread = TimeSpan.FromSeconds(2);
+
     private readonly RecentMap<Departure> _customerDepartures = new(Capacity);
     private readonly RecentMap<Refusal> _customerRefusals = new(Capacity);
     private readonly RecentMap<Withdrawal> _withdrawals = new(Capacity);
@@ -33,6 +36,7 @@ internal sealed class AgentHistory(
     private readonly ConditionalWeakTable<TunnelRecord, StrongBox<Departure?>> _ends = [];
     private readonly ConditionalWeakTable<Upstream, ServiceChange> _services = [];
     private readonly ConditionalWeakTable<Refusal, CustomerRecord> _refusedUnder = []; // the record that held at a customer's refusal
+    private long _outageAt; // a timestamp; 0 if there was none
 
     /// <summary>The IP address in <paramref name="address"/>, without the port, which changes with each connection.</summary>
     public static string HostOf(string address) => IPEndPoint.TryParse(address, out var endPoint) ? endPoint.Address.ToString() : address;
@@ -50,6 +54,9 @@ internal sealed class AgentHistory(
         connector.Ejected += OnEjected;
         connector.Recovered += upstream => RecordService(upstream, error: null);
     }
+
+    /// <summary>Many agents have just lost their connections at once, so none of them is to blame.</summary>
+    public void RecordOutage() => Volatile.Write(ref _outageAt, time.GetTimestamp());
 
     /// <summary>Takes over the departures in another node's report that are later than those known here.</summary>
     public void Adopt(NodeReport report)
@@ -105,17 +112,23 @@ internal sealed class AgentHistory(
         : upstream is LocalUpstream { UnreachableAt: { } at } ? new ServiceChange(at, CannotConnect)
         : null;
 
-    private static string ReasonOf(TunnelRecord tunnel)
+    private string ReasonOf(TunnelRecord tunnel)
     {
         var end = tunnel.Connection.Completion.IsCompletedSuccessfully ? tunnel.Connection.Completion.Result : null;
         return end?.Error switch
         {
-            TunnelError.None => "The agent closed its connection.",
-            null or TunnelError.TransportLost or TunnelError.TooManyTunnels => "The connection broke: the agent was killed, or its network failed.",
-            TunnelError.PingTimeout => "The agent stopped answering: its machine or its network is down.",
+            TunnelError.TransportLost or TunnelError.PingTimeout when WasLostWithMany(tunnel) =>
+                "Many agents lost their connections at once: check your load balancer and your network.",
+            TunnelError.None => Outage.Closed,
+            null or TunnelError.TransportLost or TunnelError.TooManyTunnels =>
+                "The connection broke: the agent was killed, or its network or your load balancer failed.",
+            TunnelError.PingTimeout => "The agent stopped answering: its machine, its network or your load balancer is down.",
             _ => $"The tunnel ended: {EventLog.Cut(end.Message.Length > 0 ? end.Message : $"{end.Error}").TrimEnd('.')}.",
         };
     }
+
+    private bool WasLostWithMany(TunnelRecord tunnel) =>
+        Volatile.Read(ref _outageAt) is not 0 and var at && time.GetElapsedTime(at) <= tunnel.Connection.Silence + OutageSpread;
 
     private static bool WasReplaced(TunnelRecord tunnel) =>
         tunnel.Connection.Completion is { IsCompletedSuccessfully: true, Result: { Error: TunnelError.None } end }

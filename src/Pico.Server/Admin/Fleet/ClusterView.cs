@@ -9,14 +9,15 @@ internal sealed class ClusterView
 {
     private readonly ILookup<string, EndpointAtNode> _figures;
     private readonly RouteTable _routes;
+    private readonly DateTimeOffset _now;
 
-    public ClusterView(Survey<NodeReport> others, NodeReport own, RouteTable routes, CustomerList customers)
+    public ClusterView(Survey<NodeReport> others, NodeReport own, RouteTable routes, CustomerList customers, DateTimeOffset now)
     {
-        (Others, Customers, _routes) = (others, customers, routes);
+        (Others, Customers, _routes, _now) = (others, customers, routes, now);
         Snapshot = FleetSnapshot.Merge([own, .. others.Answers]);
         _figures = others.Answers.SelectMany(static report => report.Endpoints).ToLookup(static endpoint => endpoint.Id, StringComparer.Ordinal);
         // The routes are newer than any report.
-        Outages = [.. Snapshot.Outages.Where(outage => routes.Offline.Counts(outage.Id))];
+        Outages = [.. Snapshot.Outages.Where(IsMissed)];
     }
 
     /// <summary>What all nodes that answered know, this one included.</summary>
@@ -32,7 +33,13 @@ internal sealed class ClusterView
     public IReadOnlyCollection<Outage> Outages { get; }
 
     /// <summary>Why the endpoint is offline; null if it is served or unknown.</summary>
-    public Outage? OutageOf(string endpointId) => _routes.Offline.Counts(endpointId) ? Snapshot.OutageOf(endpointId) : null;
+    public Outage? OutageOf(string endpointId) => Snapshot.OutageOf(endpointId) is { } outage && IsMissed(outage) ? outage : null;
+
+    /// <summary>True if the endpoint has an agent.</summary>
+    public bool IsServed(string endpointId) => _routes.TryGet(endpointId, out _);
+
+    /// <summary>The warnings about the endpoint's refused and cut TCP connections.</summary>
+    public IReadOnlyList<HealthFinding> WarningsOf(string endpointId) => TcpWarnings.Of(Snapshot.TroublesOf(endpointId));
 
     /// <summary>Where this node counts the refused requests of an offline endpoint; null if there were none.</summary>
     public EndpointTraffic? TrafficOf(Outage outage) => _routes.Offline.Find(outage.Id)?.KnownTraffic;
@@ -42,4 +49,6 @@ internal sealed class ClusterView
 
     /// <summary>The name of the customer whose record has the endpoint; null if none has.</summary>
     public string? CustomerOf(string endpointId) => Customers.FindEndpoint(endpointId)?.Customer.Name;
+
+    private bool IsMissed(Outage outage) => _routes.Offline.Counts(outage.Id) && !outage.IsAbandoned(_now);
 }

@@ -74,7 +74,7 @@ internal sealed class CustomerPages(CustomerReporter customers)
         "offline" => 2 + PageSelection.Recency(customer.Since ?? customer.LastRefusal?.At),
         "degraded" => 1,
         _ when customer.Cause == MetricLabel.Of(HealthCause.StillConnected) => 0.75,
-        _ when customer.Warnings!.Any(static warning => warning.Cause == MetricLabel.Of(HealthCause.ClonedAgent)) => 0.5,
+        _ when customer.Warnings!.Any(static warning => ProblemFinder.Warnings.Any(cause => MetricLabel.Of(cause) == warning.Cause)) => 0.5,
         _ => 0,
     };
 }

@@ -26,7 +26,7 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
             State = MetricLabel.Of(health.State),
             Cause = NameOf(health.Cause),
             Reason = health.Reason,
-            Warnings = [.. health.Warnings.Select(static warning => new CustomerWarning(MetricLabel.Of(warning.Cause), warning.Reason))],
+            Warnings = [.. health.Warnings.Select(CustomerWarning.Of)],
             Since = health.Since,
             ExpiresAt = lastsForEver ? null : record.Credentials.Max(static credential => credential.Expires),
             RequestsPerSecond = Math.Round(views.Sum(static view => view.RequestsPerSecond), 2),
@@ -49,6 +49,7 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
         new(record, cluster.Snapshot.PresenceOf(record.Name), [.. views.Select(FactsOf)])
         {
             Problems = [.. cluster.Customers.ProblemsOf(record)],
+            Troubles = [.. record.Endpoints.SelectMany(entry => cluster.Snapshot.TroublesOf(entry.Id))],
             NodeWithoutRecords = cluster.Snapshot.NodeWithoutRecords,
         };
 

@@ -1,4 +1,5 @@
 using Pico.Model;
+using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Fleet;
 
@@ -72,7 +73,11 @@ public sealed record CustomerStatus
 /// <param name="Cause">The same for programs, as in <see cref="CustomerStatus.Cause"/>.</param>
 public sealed record PermittedEndpoint(string Id, string Protocol, bool IsPublic, EndpointState State, string? Reason, string? Cause = null);
 
-/// <summary>A warning about a customer.</summary>
-/// <param name="Cause"><c>cloned_agent</c>, <c>served_by_token</c> or <c>old_agent</c>.</param>
+/// <summary>A warning about a customer or an endpoint.</summary>
+/// <param name="Cause"><c>client_not_admitted</c>, <c>connections_cut</c>, <c>cloned_agent</c>, <c>served_by_token</c> or <c>old_agent</c>.</param>
 /// <param name="Reason">The same for people.</param>
-public sealed record CustomerWarning(string Cause, string Reason);
+public sealed record CustomerWarning(string Cause, string Reason)
+{
+    /// <summary>Puts <paramref name="finding"/> into the words of the Admin API.</summary>
+    internal static CustomerWarning Of(HealthFinding finding) => new(MetricLabel.Of(finding.Cause), finding.Reason);
+}

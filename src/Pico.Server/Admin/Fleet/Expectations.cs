@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Proxy.Ports;
@@ -7,8 +8,12 @@ using Pico.Server.Upstreams.Restarts;
 namespace Pico.Server.Admin.Fleet;
 
 /// <summary>Keeps <see cref="OfflineEndpoints"/> true to the routes, and to the endpoints that records and ports expect.</summary>
-internal sealed class Expectations(CustomerBook customers, IPortList ports, RouteTable routes, FleetChanges changes)
+internal sealed class Expectations(CustomerBook customers, IPortList ports, RouteTable routes, FleetChanges changes, UpstreamOptions options, TimeProvider time)
 {
+    /// <summary>A sidecar learns from a ConfigMap that its PicoEndpoint is gone, for which the kubelet can take two minutes.</summary>
+    private static readonly TimeSpan TimeToWithdraw = TimeSpan.FromMinutes(3);
+
+    private readonly RecentMap<StrongBox<DateTimeOffset>> _claimChanges = new(OfflineEndpoints.Capacity);
     private readonly Lock _refreshing = new();
     private Dictionary<string, string> _protocols = []; // under _refreshing
     private int _isStale;
@@ -20,8 +25,15 @@ internal sealed class Expectations(CustomerBook customers, IPortList ports, Rout
         routes.Disappeared += routes.Offline.RecordLost;
         customers.Changed += OnChanged;
         ports.Changed += OnChanged;
+        options.Claims?.Changed += OnClaimChanged;
         OnChanged();
     }
+
+    /// <summary>True if a PicoEndpoint has <paramref name="endpointId"/>.</summary>
+    public bool IsClaimed(string endpointId) => options.Claims?.OwnerOf(endpointId) is not null;
+
+    /// <summary>True if the endpoint's PicoEndpoint was deleted after its last agent went, or shortly before.</summary>
+    public bool WasDeleted(OfflineEndpoint offline) => _claimChanges.Find(offline.Id)?.Value > offline.Since - TimeToWithdraw && !IsClaimed(offline.Id);
 
     /// <summary>Applies the changes that are pending. Returns each expected endpoint's protocol, which is empty if any is permitted.</summary>
     public IReadOnlyDictionary<string, string> Refresh()
@@ -36,6 +48,12 @@ internal sealed class Expectations(CustomerBook customers, IPortList ports, Rout
 
             return _protocols;
         }
+    }
+
+    private void OnClaimChanged(string endpointId)
+    {
+        _claimChanges.Set(endpointId, new(time.GetUtcNow()));
+        changes.Raise();
     }
 
     // The ports raise their event under a lock, and a thousand of them may open at once.

@@ -122,7 +122,10 @@ internal sealed class OwnCustomers(AgentTunnels tunnels, CustomerBook customers,
         public CustomerTraffic Read(string name)
         {
             var totals = Open.Aggregate(Ended, static (sum, tunnel) => sum.With(tunnel.Connection));
-            return new CustomerTraffic(name, totals.Received, totals.Sent, Open.Sum(static tunnel => tunnel.Connection.StreamCount));
+            return new CustomerTraffic(name, totals.Received, totals.Sent, Open.Sum(static tunnel => tunnel.Connection.StreamCount))
+            {
+                Agents = Open.DistinctBy(static tunnel => tunnel.Connection.Remote.Id).Count(),
+            };
         }
     }
 }

@@ -1,5 +1,6 @@
 using Pico.Model;
 using Pico.Server.Admin.Status;
+using Pico.Server.Observing.Outcomes;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
 
@@ -32,7 +33,8 @@ internal sealed class OwnReport(
     public NodeReport Facts()
     {
         var (self, expected) = (nodes.Self(), expectations.Refresh());
-        var outages = routes.Offline.All.Select(offline => Describe(offline, expected.GetValueOrDefault(offline.Id, "")));
+        var outages = routes.Offline.All.Where(offline => expected.ContainsKey(offline.Id) || !expectations.WasDeleted(offline))
+            .Select(offline => Describe(offline, expected.GetValueOrDefault(offline.Id)));
         return new NodeReport(self.Id, self.ClientConnections ?? 0, self.RequestsInFlight ?? 0, [], [.. outages], customers.Presence())
         {
             IsReady = self.State == "ready",
@@ -41,6 +43,7 @@ internal sealed class OwnReport(
             Lists = setup.Lists.Look(),
             Certificates = setup.Certificates.OfPorts(),
             SeenCertificates = setup.Certificates.Seen(),
+            Troubles = setup.Outcomes.Troubles,
         };
     }
 
@@ -57,20 +60,25 @@ internal sealed class OwnReport(
         return false;
     }
 
-    private Outage Describe(OfflineEndpoint offline, string expectedProtocol)
+    private Outage Describe(OfflineEndpoint offline, string? expectedProtocol)
     {
         var (departure, refusal) = (history.DepartureOfEndpoint(offline.Id), history.RefusalOfEndpoint(offline.Id));
         var wasServed = offline.WasServed;
+        var figures = endpoints.Look(offline.Id, offline.KnownTraffic).Figures;
+        var isAskedFor = figures.FailingFor is not null && figures.SinceLastError < Outage.Grace;
         // What happened while another agent still served it is no cause.
         return new Outage(
             offline.Id,
-            offline.Protocol ?? expectedProtocol,
+            offline.Protocol ?? expectedProtocol ?? "",
             offline.Since,
             wasServed,
             wasServed && departure?.At > offline.Since - Outage.Slack ? departure : null,
-            !wasServed || refusal?.At > offline.Since ? refusal : null);
+            !wasServed || refusal?.At > offline.Since ? refusal : null)
+        {
+            IsWanted = expectedProtocol is not null || isAskedFor || expectations.IsClaimed(offline.Id),
+        };
     }
 }
 
-/// <summary>What the operator has given this node, and must keep up to date.</summary>
-internal sealed record OwnSetup(OwnLists Lists, OwnCertificates Certificates);
+/// <summary>What the operator has given this node and must keep up to date, and what has become of its TCP connections.</summary>
+internal sealed record OwnSetup(OwnLists Lists, OwnCertificates Certificates, TcpOutcomes Outcomes);

@@ -13,12 +13,15 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
     /// <summary>More that never connected are one problem, so that they do not hide the others.</summary>
     private const int MaxUnseen = 3;
 
+    /// <summary>The warnings that are problems. Old agents and tokens are there on purpose or by the hundred, so only the list shows those.</summary>
+    public static IReadOnlyList<HealthCause> Warnings { get; } = [.. TcpWarnings.Causes, HealthCause.ClonedAgent];
+
     /// <summary>Sums up the cluster. <paramref name="unhealthy"/> are all endpoints that are not healthy.</summary>
     public ClusterSummary Summarize(ClusterView cluster, IReadOnlyList<NodeStatus> nodes, IReadOnlyList<EndpointView> unhealthy)
     {
         var verdicts = cluster.Customers.All.Select(record => (record.Name, Health: customers.Assess(record, cluster))).ToList();
         var ofEndpoints = unhealthy.Where(view => cluster.CustomerOf(view.Id) is null).Select(view => Of(endpoints.Describe(view, mostUpstreams: 0)));
-        var byUnseen = verdicts.SelectMany(static each => Of(each.Name, each.Health)).Concat(ofEndpoints)
+        var byUnseen = verdicts.SelectMany(static each => Of(each.Name, each.Health)).Concat(ofEndpoints).Concat(OfConnections(cluster))
             .OrderBy(static problem => problem.State switch { "offline" => 0, "degraded" => 2, "warning" => 3, _ => 1 })
             .ThenByDescending(static problem => problem.Since)
             .ThenBy(static problem => problem.Name, StringComparer.Ordinal)
@@ -43,7 +46,6 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
         ? unseen
         : [new ClusterProblem($"{unseen.Key}s", $"{count} {unseen.Key}s", "offline", Outage.NeverSeen)];
 
-    // Old agents and tokens are there on purpose or by the hundred, so only the list shows those warnings.
     private static IEnumerable<ClusterProblem> Of(string name, CustomerHealth health)
     {
         var hasLeft = health is { State: CustomerState.Offline, Cause: not (HealthCause.Registering or HealthCause.NotRegistered) };
@@ -51,8 +53,21 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
             yield return new("customer", name, MetricLabel.Of(health.State), health.Reason, hasLeft ? health.Since : null);
         if (health.Cause == HealthCause.StillConnected)
             yield return new("customer", name, "warning", $"It is suspended. {health.Reason}");
-        else if (health.Warnings is [{ Cause: HealthCause.ClonedAgent } clones, ..])
-            yield return new("customer", name, "warning", clones.Reason);
+        else if (health.State != CustomerState.Offline && Join("customer", name, health.Warnings) is { } warning)
+            yield return warning;
+    }
+
+    private static IEnumerable<ClusterProblem> OfConnections(ClusterView cluster) => cluster.Snapshot.TroubledEndpoints
+        .Where(id => cluster.CustomerOf(id) is null && cluster.IsServed(id))
+        .Select(id => Join("endpoint", id, cluster.WarningsOf(id)))
+        .OfType<ClusterProblem>();
+
+    /// <summary>One line for all of a subject's warnings; null if none is a problem.</summary>
+    private static ClusterProblem? Join(string kind, string name, IEnumerable<HealthFinding> all)
+    {
+        var warnings = all.Where(static warning => Warnings.Contains(warning.Cause)).ToList();
+        var reason = string.Join(' ', warnings.Select(static warning => warning.Reason));
+        return warnings is [var first, ..] ? new(kind, name, "warning", reason, first.Since) : null;
     }
 
     private static ClusterProblem Of(ClusterFinding finding)

@@ -41,6 +41,8 @@ internal sealed class CustomerMetrics
             SeriesLimits.CustomerConnections, MeasureConnections, "{connection}",
             "Open connections to a customer's services through its tunnels to this node, idle ones included; the same customers.");
         meter.CreateObservableGauge(
+            SeriesLimits.CustomerAgents, MeasureAgents, "{agent}", "A customer's agents that have a tunnel to this node; the same customers.");
+        meter.CreateObservableGauge(
             "pico.endpoints.offline", () => routes.Offline.All.Count(), "{endpoint}",
             "Endpoints without an agent that are expected, or were lost within a day.");
     }
@@ -93,6 +95,8 @@ internal sealed class CustomerMetrics
             yield return new Measurement<long>(traffic.BytesSent, Customer(traffic.Name), new("direction", "sent"));
         }
     }
+
+    private IEnumerable<Measurement<int>> MeasureAgents() => Busiest().Select(static traffic => new Measurement<int>(traffic.Agents, Customer(traffic.Name)));
 
     private IEnumerable<Measurement<int>> MeasureConnections() =>
         Busiest().Select(static traffic => new Measurement<int>(traffic.Connections, Customer(traffic.Name)));

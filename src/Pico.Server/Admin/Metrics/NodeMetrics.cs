@@ -18,6 +18,7 @@ internal sealed class NodeMetrics
         var meter = ServerMeter.Of(meters);
         meter.CreateObservableGauge("pico.node.info", MeasureNode, null, "Always 1. Labels give the node's ID, version and zone.");
         meter.CreateObservableGauge("pico.node.ready", () => lifecycle.IsReady ? 1 : 0, null, "1 if the node listens, has joined, has the required token keys and is not draining.");
+        meter.CreateObservableGauge("pico.node.start_time", () => MeasureStart(lifecycle), "s", "When the node started, in seconds since 1970.");
         meter.CreateObservableGauge("pico.node.draining", () => lifecycle.IsDraining ? 1 : 0, null, "1 if the node is draining.");
         meter.CreateObservableGauge(
             "pico.node.lingering_sessions", () => lifecycle.Lingering?.Sessions ?? 0, "{session}", "Sessions for which a draining node lingers.");
@@ -25,6 +26,9 @@ internal sealed class NodeMetrics
         meter.CreateObservableGauge("pico.ports.failed", ports.CountFailed, "{port}", "Ports of endpoints that the node cannot open.");
         meter.CreateObservableCounter("pico.events", MeasureEvents, "{event}", "Events, including those omitted from /events.");
     }
+
+    private static IEnumerable<Measurement<double>> MeasureStart(NodeLifecycle lifecycle) =>
+        lifecycle.StartedAt is { } start ? [new(start.ToUnixTimeMilliseconds() / 1000.0)] : [];
 
     private IEnumerable<Measurement<int>> MeasureNode()
     {

@@ -5,7 +5,10 @@ import { Table } from "./table.js";
 
 const mostEndpoints = 6;
 const soon = 14 * 86400; // a secret that ends earlier is marked
-const badges = { cloned_agent: "cloned agent", served_by_token: "served by a token", old_agent: "old agent" };
+const badges = {
+  client_not_admitted: "client not admitted", connections_cut: "connections cut",
+  cloned_agent: "cloned agent", served_by_token: "served by a token", old_agent: "old agent",
+};
 
 const columns = [
   { name: "Customer", kind: "name", cell: nameOf },

@@ -26,6 +26,7 @@ internal sealed class EndpointDetails(EndpointReporter reporter, RouteTable rout
         {
             Settings = endpoint is null ? [] : [.. SettingsOf(endpoint)],
             Nodes = cluster is null ? null : reporter.ByNode(view),
+            Warnings = cluster?.WarningsOf(view.Id).Select(CustomerWarning.Of).ToList(),
             TakesDestinations = endpoint is null ? null : TakesDestinations(endpoint),
         };
     }

@@ -115,7 +115,7 @@ internal sealed class EndpointReporter(NodeIdentity node, TimeProvider time)
             return EndpointState.Unavailable;
         if (figures.RecentErrorShare >= FailingShare || (figures.ErrorsInARow >= FailingRow && figures.SinceLastError < Memory))
             return EndpointState.Failing;
-        return open < all || figures.ErrorsPerSecond > figures.RequestsPerSecond * DegradedShare ? EndpointState.Degraded : EndpointState.Healthy;
+        return open < all || figures.ErrorShare > DegradedShare ? EndpointState.Degraded : EndpointState.Healthy;
     }
 
     private static string? ReasonOf(in TrafficFigures figures) => figures switch

@@ -1,4 +1,5 @@
 using Pico.Model;
+using Pico.Server.Admin.Fleet;
 
 namespace Pico.Server.Admin.Status;
 
@@ -23,7 +24,7 @@ public sealed record EndpointStatus
     /// <summary>Requests (TCP: connections) that ended (began) per second, over the last 10 s.</summary>
     public required double RequestsPerSecond { get; init; }
 
-    /// <summary>Those of them that were errors: a status of 500 and above, or cut off by the service.</summary>
+    /// <summary>Those of them that were errors: a status of 500 and above, cut off by the service, or a TCP connection that was refused.</summary>
     public required double ErrorsPerSecond { get; init; }
 
     /// <summary>Half of the requests of the last quarter of a minute took less; null if there were none. Accurate to a fifth.</summary>
@@ -58,6 +59,9 @@ public sealed record EndpointStatus
 
     /// <summary>Its figures at this node, and at the others that have any. Null in a list of endpoints, and without <c>scope=cluster</c>.</summary>
     public IReadOnlyList<EndpointAtNode>? Nodes { get; init; }
+
+    /// <summary>Its TCP connections that were lately refused or cut. Null in a list of endpoints, and without <c>scope=cluster</c>.</summary>
+    public IReadOnlyList<CustomerWarning>? Warnings { get; init; }
 
     /// <summary>Its figures for the report of <paramref name="node"/>, which has described it.</summary>
     internal EndpointAtNode At(string node) => new()

@@ -2,11 +2,13 @@ using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Errors;
+using Pico.Server.Observing.Outcomes;
 using Pico.Server.Observing.Tracing;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Splicing;
 
 namespace Pico.Server.Cluster.Relaying;
@@ -21,7 +23,7 @@ namespace Pico.Server.Cluster.Relaying;
 /// </summary>
 internal sealed partial class StreamRelay(
     RouteTable routes, UpstreamConnector connector, RawConnections raw, OpenStreams streams, Lazy<IPeerAnswers> answers, ClusterMetrics metrics, Tracer tracer,
-    LegRelay legs, TimeProvider time, ILogger<StreamRelay> logger) : ITunnelHandler
+    LegRelay legs, TcpOutcomes outcomes, TimeProvider time, ILogger<StreamRelay> logger) : ITunnelHandler
 {
     /// <summary>How many questions of other nodes are answered at once.</summary>
     public const int MaxQuestions = 16;
@@ -54,6 +56,13 @@ internal sealed partial class StreamRelay(
             var span = open.Session is { IsResume: true } ? null : tracer.StartRelay(open);
             try
             {
+                if (open.EndpointId == CutNotice.Address && CutNotice.Read(open) is { } cuts)
+                {
+                    outcomes.RecordNotice(cuts);
+                    asked.Refuse(StreamError.Cancelled, "");
+                    return;
+                }
+
                 if (open.Session is { IsResume: true })
                 {
                     await legs.ResumeAsync(asked, open);
@@ -149,6 +158,8 @@ internal sealed partial class StreamRelay(
             var end = open.Protocol == EndpointProtocol.Tcp // 4
                 ? await raw.SpliceAsync(client, service, idleTimeout: TimeSpan.Zero, new SpliceBytes(), CancellationToken.None)
                 : await raw.RelayHttpAsync(client, service, isLong: isOneClients);
+            if (open is { Protocol: EndpointProtocol.Tcp, CarriesRequests: false })
+                outcomes.RecordRelayedEnd(connected.Upstream!.EndpointId, end, asked, connected.Stream);
             if (end != StreamError.None)
                 LogBroken(open.EndpointId, asked.Tunnel.Remote.Id, end);
         }

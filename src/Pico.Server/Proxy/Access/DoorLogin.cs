@@ -32,6 +32,9 @@ internal sealed class DoorLogin(AuthGates gates, CancellationToken cancellationT
     /// <summary>The same for the access log. It has the endpoint if the login was accepted before.</summary>
     public RefusalNote Note { get; private set; }
 
+    /// <summary>The ID that the client has asked for, if it was refused only because its valid token does not name that; else null.</summary>
+    public string? Unnamed => Error == ProxyError.EndpointNotPermitted ? _login!.User : null;
+
     /// <summary>Judges <paramref name="login"/>. True if it is accepted.</summary>
     public async ValueTask<bool> AdmitAsync(ProxyLogin login)
     {

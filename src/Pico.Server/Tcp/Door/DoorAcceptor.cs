@@ -62,7 +62,7 @@ internal sealed partial class DoorAcceptor(
         };
         if (login.Error != ProxyError.None)
         {
-            relay.RecordRefusal(caller, login.Error, login.Note);
+            relay.RecordRefusal(caller, login);
             ReportRefusal(caller, login.Reason);
             return;
         }

@@ -9,6 +9,7 @@ using Pico.Server.Upstreams.Metrics;
 using Pico.Server.Upstreams.Tunnels;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Sessions;
 
 namespace Pico.Server.Tcp.Forward;
@@ -83,6 +84,16 @@ internal sealed class ForwardLegs(
         leg.Watch(access.Streams, client, note.Token); // 3
         observer.Metrics.Resumed(leg.Break is null ? ResumeOutcome.Resumed : ResumeOutcome.Withdrawn);
         await RunAsync(leg, CountIn(id, caller, connected) with { IdleTimeout = note.IdleTimeout }); // 4
+    }
+
+    /// <summary>Counts the sessions that <paramref name="caller"/> has lost for good, if it may use their endpoint.</summary>
+    public void RecordLost(CutNotice lost, TcpCaller caller)
+    {
+        var (id, terms) = (lost.EndpointId, access.Streams.TermsOf(lost.EndpointId));
+        var client = new AdmittedClient(caller.SureAddress, caller.Token, IsAtOwnPort: false);
+        var hasToken = !access.AsksClientsOf(id) || caller.Token?.Endpoints.Permit(id) == true;
+        if (hasToken && !terms.IsClosed && client.FindRefusal(id, terms.Rule, isPrivate: terms.Entry is { IsPublic: false }) == AccessRefusal.None)
+            relay.Outcomes.RecordNotice(lost);
     }
 
     private static (ProxyError Error, EndCause Cause) Explain(LegJoin leg) => leg.Break switch
@@ -185,6 +196,8 @@ internal sealed class ForwardLegs(
         finally
         {
             var (error, cause) = Explain(leg);
+            if (error != ProxyError.None)
+                relay.Outcomes.RecordLegBreak(leg.Upstream.EndpointId, leg.Break!);
             relayed.Watch?.Explain(cause);
             relay.CountOut(relayed, bytes, error);
         }

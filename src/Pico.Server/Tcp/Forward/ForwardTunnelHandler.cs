@@ -4,6 +4,7 @@ using Pico.Server.Tcp.Door;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Splicing;
 
 namespace Pico.Server.Tcp.Forward;
@@ -48,6 +49,8 @@ internal sealed partial class ForwardTunnelHandler(
         {
             try
             {
+                if (open.EndpointId == CutNotice.Address && CutNotice.Read(open) is { } lost)
+                    legs.RecordLost(lost, caller); // it is refused below
                 if (stream.Error != StreamError.None)
                     return; // its reset has come with it
                 if (open.Protocol != EndpointProtocol.Tcp)

@@ -24,17 +24,17 @@ internal static class SeriesLimits
     public const int MaxCustomers = 2000;
 
     /// <summary>The instruments of that traffic.</summary>
-    public const string CustomerBytes = "pico.customer.bytes", CustomerConnections = "pico.customer.connections";
+    public const string CustomerBytes = "pico.customer.bytes", CustomerConnections = "pico.customer.connections", CustomerAgents = "pico.customer.agents";
 
     /// <summary>The instruments whose labels name endpoints.</summary>
     public static FrozenSet<string> PerEndpoint { get; } = FrozenSet.Create(
         StringComparer.Ordinal,
         "pico.requests", "pico.request.duration", "pico.request.time_to_head", "pico.tcp.connections", "pico.endpoint.bytes", "pico.endpoint.in_flight", "pico.endpoint.upstreams",
-        "pico.upstream.ejections", "pico.upstream.recoveries");
+        "pico.upstream.ejections", "pico.upstream.recoveries", "pico.tcp.failures", "pico.tcp.cuts");
 
     public static int Of(Instrument instrument, bool hasCustomers = true) =>
         instrument.Name == TokenExpiryMetrics.Name ? 2 * TokenExpiryMetrics.MaxSubjects
-        : instrument.Name is PerCustomer or CustomerBytes or CustomerConnections ? (hasCustomers ? OfEndpoints : OfOthers)
+        : instrument.Name is PerCustomer or CustomerBytes or CustomerConnections or CustomerAgents ? (hasCustomers ? OfEndpoints : OfOthers)
         : !PerEndpoint.Contains(instrument.Name) ? OfOthers
         : instrument is Histogram<double> ? OfEndpointHistograms
         : OfEndpoints;

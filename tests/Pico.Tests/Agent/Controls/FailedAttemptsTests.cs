@@ -38,10 +38,10 @@ public sealed class FailedAttemptsTests : IAsyncDisposable
         _clock.Advance(TimeSpan.FromSeconds(1));
         var entry = Begin(Caller);
         _log.RecordConnected(entry);
-        _clock.Advance(TimeSpan.FromMinutes(1));
+        _clock.Advance(TimeSpan.FromSeconds(59));
         _log.End(entry, new Outcome(ConnectionResult.Closed));
 
-        Assert.Equal([$"{Caller} closed 2 61000"], await LinesAsync());
+        Assert.Equal([$"{Caller} closed 2 60000"], await LinesAsync());
     }
 
     [Theory]

@@ -173,6 +173,20 @@ public sealed class ClusterEndpointTests
         }
     }
 
+    [Fact]
+    public async Task Node_ThatIsReplacedWithoutADrain_HasFailed()
+    {
+        await using var scene = await FleetScene.StartAsync();
+        await using var first = await scene.JoinAsync();
+        await scene.Cluster[0].StatusAsync(status => status.Nodes.Count(node => node.State == "ready") == 3);
+
+        // Nobody has missed the first one yet, as after a crash and a quick restart.
+        await using var second = await scene.JoinAsync();
+
+        await scene.GetAsync("/events", StatusJson.Default.EventPage, page => page.Items.Any(each =>
+            each is { Kind: EventKind.NodeFailed, Subject: "newcomer" } && each.Message.EndsWith("was started again.", StringComparison.Ordinal)));
+    }
+
     private static ServerEvent Of(EventKind kind, string node, int second) =>
         new($"{second}", DateTimeOffset.UnixEpoch.AddSeconds(second), kind, EventLevel.Warning, "web", "") { Node = node };
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.RegularExpressions;
 using Pico.Model;
 using Pico.Options.Customers;
 using Pico.Server.Admin.Events;
@@ -137,8 +138,8 @@ public sealed class CustomerListTests
         Assert.Matches("""pico_customers\{[^}]*state="offline"\} 2\s""", metrics);
         Assert.Matches("""pico_customers\{[^}]*state="connected"\} 1\s""", metrics);
         Assert.Matches("""pico_customer_offline\{[^}]*customer="bolt"\} 1\s""", metrics);
-        Assert.DoesNotContain("customer=\"acme\"", metrics, StringComparison.Ordinal);
-        await Eventually.TrueAsync(async () => !(await scene.TextAsync("/metrics")).Contains("customer=\"bolt\"", StringComparison.Ordinal));
+        Assert.DoesNotMatch("""pico_customer_offline\{[^}]*customer="acme"\}""", metrics);
+        await Eventually.TrueAsync(async () => !Regex.IsMatch(await scene.TextAsync("/metrics"), """pico_customer_offline\{[^}]*customer="bolt"\}"""));
     }
 
     [Fact]

@@ -1,0 +1,67 @@
+using System.Globalization;
+
+namespace Pico.Model;
+
+/// <summary>TCP connections to one endpoint that one node has refused, or knows to be cut, for one reason.</summary>
+/// <param name="EndpointId">The endpoint.</param>
+/// <param name="Cause">One of the constants of <see cref="TcpWarnings"/>. A later version may have others.</param>
+/// <param name="Client">Who was refused; empty for cuts, and for a client without a token.</param>
+/// <param name="Count">How many they were.</param>
+/// <param name="Since">When the first of them was.</param>
+public sealed record TcpTrouble(string EndpointId, string Cause, string Client, long Count, DateTimeOffset Since);
+
+/// <summary>What is worth a warning about TCP connections. It changes no state, since the endpoint may work well for everybody else.</summary>
+public static class TcpWarnings
+{
+    /// <summary>The client is a ServiceAccount that the record does not list.</summary>
+    public const string Unlisted = "unlisted";
+
+    /// <summary>The client's token or address does not lead to the endpoint.</summary>
+    public const string NotAdmitted = "not_admitted";
+
+    /// <summary>The causes of cuts, as the metrics name them.</summary>
+    public const string AgentLost = "agent_lost", NodeLost = "node_lost", NodeStopped = "node_stopped";
+
+    /// <summary>How long a node reports a trouble after its last connection.</summary>
+    public static readonly TimeSpan Memory = TimeSpan.FromMinutes(10);
+
+    /// <summary>A warning has a sentence for so many troubles, the largest first.</summary>
+    private const int MaxNamed = 3;
+
+    /// <summary>The causes of these warnings, the most urgent first.</summary>
+    public static IReadOnlyList<HealthCause> Causes { get; } = [HealthCause.ClientNotAdmitted, HealthCause.ConnectionsCut];
+
+    /// <summary>At most one warning of each cause, from what all nodes report.</summary>
+    public static IReadOnlyList<HealthFinding> Of(IEnumerable<TcpTrouble> troubles) =>
+    [
+        .. troubles.GroupBy(static trouble => (trouble.EndpointId, trouble.Cause, trouble.Client))
+            .Select(static same => same.First() with { Count = same.Sum(static each => each.Count), Since = same.Min(static each => each.Since) })
+            .GroupBy(static trouble => trouble.Cause is Unlisted or NotAdmitted ? HealthCause.ClientNotAdmitted : HealthCause.ConnectionsCut)
+            .OrderBy(static kind => kind.Key)
+            .Select(static kind => new HealthFinding(kind.Key, Explain([.. kind])) { Since = kind.Min(static trouble => trouble.Since) }),
+    ];
+
+    private static string Explain(List<TcpTrouble> troubles)
+    {
+        var ordered = troubles.OrderByDescending(static trouble => trouble.Count).ThenBy(static trouble => trouble.Since).ToList();
+        var named = string.Join(' ', ordered.Take(MaxNamed).Select(Describe));
+        var rest = ordered.Skip(MaxNamed).Sum(static trouble => trouble.Count);
+        return rest == 0 ? named : string.Create(CultureInfo.InvariantCulture, $"{named} And {rest:N0} more.");
+    }
+
+    private static string Describe(TcpTrouble trouble)
+    {
+        var (noun, verb) = trouble.Count == 1 ? ("connection", "was") : ("connections", "were");
+        var those = string.Create(CultureInfo.InvariantCulture, $"{trouble.Count:N0} {noun} to {trouble.EndpointId} {verb}");
+        return trouble.Cause switch
+        {
+            Unlisted => $"The account {trouble.Client} is not among the record's clients, so {those} refused.",
+            NotAdmitted when trouble.Client.Length == 0 => $"{those} refused for the client's address.",
+            NotAdmitted => $"The client {trouble.Client} is not admitted, so {those} refused.",
+            AgentLost => $"{those} cut when an agent stopped or was lost.",
+            NodeLost => $"{those} cut when a server was lost.",
+            NodeStopped => $"{those} cut when a server stopped.",
+            _ => $"{those} cut.",
+        };
+    }
+}

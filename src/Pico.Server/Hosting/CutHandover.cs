@@ -1,0 +1,56 @@
+using Microsoft.Extensions.Logging;
+using Pico.Server.Cluster;
+using Pico.Server.Cluster.Members;
+using Pico.Server.Observing.Outcomes;
+using Pico.Server.Tcp;
+using Pico.Tunnel.Relaying;
+
+namespace Pico.Server.Hosting;
+
+/// <summary>A node cuts its TCP connections just before it exits, when no scrape and no status sees its counts. So a node that stays counts them.</summary>
+internal sealed class CutHandover
+{
+    private readonly TcpOutcomes _outcomes;
+    private readonly OpenConnections _open;
+    private readonly ICluster _cluster;
+    private readonly TimeProvider _time;
+    private readonly CutNotices _notices;
+    private volatile bool _isFinished;
+
+    /// <summary>Takes the cuts of the node's stop from now on.</summary>
+    public CutHandover(TcpOutcomes outcomes, OpenConnections open, ICluster cluster, TimeProvider time, ILogger<CutHandover> logger)
+    {
+        (_outcomes, _open, _cluster, _time) = (outcomes, open, cluster, time);
+        _notices = new CutNotices(FindHeir, time, logger);
+        outcomes.Heir = TryTell;
+    }
+
+    /// <summary>The node is about to leave the cluster. Tells the last cuts, and those that its exit will make, for <paramref name="limit"/> at most.</summary>
+    public async Task FinishAsync(TimeSpan limit)
+    {
+        if (_isFinished)
+            return;
+        // Connections through a link are counted by the node at its other end.
+        foreach (var left in _open.All.Where(static connection => connection.PassesOnlyThisNode).CountBy(static connection => connection.EndpointId))
+            _outcomes.RecordCuts(new(left.Key, CutCause.NodeStopped, left.Value));
+        _isFinished = true;
+        await _notices.SendAsync().WaitAsync(limit, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private bool TryTell(CutNotice cuts)
+    {
+        if (_isFinished)
+            return true; // they were counted in advance
+        if (FindHeir() is null)
+            return false;
+        _notices.Add(cuts);
+        return true;
+    }
+
+    // In a roll, the youngest node stays for longest.
+    private StreamOpener? FindHeir()
+    {
+        var staying = _cluster.Others.Select(static node => node.Peer).OfType<PeerNode>().Where(static peer => peer is { IsUsable: true, IsDraining: false });
+        return staying.MaxBy(static peer => peer.Life.Start) is { } heir ? heir.Link.OpenAsync : null;
+    }
+}

@@ -1,0 +1,83 @@
+using Microsoft.Extensions.Logging;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Tunnel.Relaying;
+
+/// <summary>Opens a stream at a node, as <see cref="TunnelConnection.OpenAsync"/> does.</summary>
+/// <param name="open">What the stream is for.</param>
+/// <param name="cancellationToken">Gives it up.</param>
+public delegate ValueTask<TunnelStream> StreamOpener(StreamOpen open, CancellationToken cancellationToken);
+
+/// <summary>
+/// Gathers cuts, and sends one <see cref="CutNotice"/> at a time. They wait while no node can be told. A notice is never repeated,
+/// since it may have arrived. Any thread.
+/// </summary>
+/// <param name="findNode">Gives the way to a node; null if there is none now. It must return at once.</param>
+/// <param name="time">The clock.</param>
+/// <param name="logger">Where a fault is logged.</param>
+public sealed class CutNotices(Func<StreamOpener?> findNode, TimeProvider time, ILogger logger)
+{
+    /// <summary>Cuts of further endpoints and causes are not told.</summary>
+    private const int MaxWaiting = 10_000;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<(string EndpointId, CutCause Cause), int> _waiting = []; // under _lock
+    private Task? _sending; // under _lock
+    private volatile bool _hasWaiting;
+
+    /// <summary>Adds <paramref name="cuts"/>, and sends them if a node can be told.</summary>
+    public void Add(CutNotice cuts)
+    {
+        lock (_lock)
+        {
+            if (_waiting.TryGetValue((cuts.EndpointId, cuts.Cause), out var count) || _waiting.Count < MaxWaiting)
+                _waiting[(cuts.EndpointId, cuts.Cause)] = Math.Min(count + cuts.Count, CutNotice.MaxCount);
+            _hasWaiting = true;
+        }
+
+        _ = SendAsync();
+    }
+
+    /// <summary>Sends what waits. Completes when that is done, or no node can be told. It never fails.</summary>
+    public Task SendAsync()
+    {
+        if (!_hasWaiting)
+            return Task.CompletedTask;
+        lock (_lock)
+            return _sending ??= Task.Run(SendAllAsync).LogFaultAsync(logger, "telling a node of cut connections");
+    }
+
+    private async Task SendAllAsync()
+    {
+        while (TakeNext() is var (node, notice))
+        {
+            using var timeout = new CancellationTokenSource(Patience, time);
+            try
+            {
+                await using var accepted = await node(notice.ToOpen(), timeout.Token);
+            }
+            catch (Exception e) when (e is IOException or OperationCanceledException)
+            {
+                // A refusal is the usual answer.
+            }
+        }
+    }
+
+    private (StreamOpener Node, CutNotice Notice)? TakeNext()
+    {
+        lock (_lock)
+        {
+            if (_waiting.Count == 0 || findNode() is not { } node)
+            {
+                (_sending, _hasWaiting) = (null, _waiting.Count > 0);
+                return null;
+            }
+
+            var (key, count) = _waiting.First();
+            _waiting.Remove(key);
+            return (node, new CutNotice(key.EndpointId, key.Cause, count));
+        }
+    }
+}

@@ -1,0 +1,35 @@
+using Pico.Model;
+
+namespace Pico.Tests.Model;
+
+public sealed class TcpWarningsTests
+{
+    private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch.AddDays(1);
+
+    [Theory]
+    [InlineData(TcpWarnings.Unlisted, "jobs/sync", 4334, "The account jobs/sync is not among the record's clients, so 4,334 connections to db were refused.")]
+    [InlineData(TcpWarnings.NotAdmitted, "ann", 1, "The client ann is not admitted, so 1 connection to db was refused.")]
+    [InlineData(TcpWarnings.NotAdmitted, "", 2, "2 connections to db were refused for the client's address.")]
+    [InlineData(TcpWarnings.NodeLost, "", 12, "12 connections to db were cut when a server was lost.")]
+    [InlineData(TcpWarnings.NodeStopped, "", 12, "12 connections to db were cut when a server stopped.")]
+    [InlineData("of_a_later_version", "", 1, "1 connection to db was cut.")]
+    public void Trouble_OfEachCause_HasItsSentence(string cause, string client, int count, string sentence) =>
+        Assert.Equal(sentence, Assert.Single(TcpWarnings.Of([new("db", cause, client, count, Now)])).Reason);
+
+    [Fact]
+    public void Troubles_OfManyNodesAndClients_AreOneWarningOfEachKind_ThatNamesTheLargest()
+    {
+        TcpTrouble[] troubles =
+        [
+            new("db", TcpWarnings.NodeLost, "", 2, Now),
+            new("db", TcpWarnings.NodeLost, "", 3, Now.AddMinutes(-1)),
+            .. Enumerable.Range(1, 5).Select(count => new TcpTrouble("db", TcpWarnings.Unlisted, $"jobs/{count}", count, Now)),
+        ];
+
+        var warnings = TcpWarnings.Of(troubles);
+
+        Assert.Equal(TcpWarnings.Causes, warnings.Select(warning => warning.Cause));
+        Assert.Matches(@"^The account jobs/5 .* jobs/4 .* jobs/3 [^/]*\. And 3 more\.$", warnings[0].Reason);
+        Assert.Equal(("5 connections to db were cut when a server was lost.", Now.AddMinutes(-1)), (warnings[1].Reason, warnings[1].Since));
+    }
+}
