@@ -50,8 +50,12 @@ public sealed class AdminApiTests
     {
         await using var cluster = await TestCluster.StartAsync(2);
         await cluster[1].Server.StopAsync(Cancel);
-        // A node stops without waiting until the others have dropped it, and its metadata goes last.
-        await cluster[0].StatusAsync(s => s.Nodes.Skip(1).All(n => n.Software == ""));
+        // A node stops without waiting until the others have dropped it. Until then, it is only unreachable.
+        await Eventually.TrueAsync(async () =>
+        {
+            using var early = await cluster[0].AdminAsync("/status?node=node-1");
+            return (int)early.StatusCode != 502;
+        });
 
         using var response = await cluster[0].AdminAsync("/status?node=node-1");
 
