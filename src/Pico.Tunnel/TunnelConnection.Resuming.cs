@@ -23,7 +23,7 @@ public sealed partial class TunnelConnection
     private readonly Resumption? _resumption;
 
     private volatile TunnelEnd? _timedOut; // why this side has dropped the connection
-    private ResumeWait? _wait; // the reader's: the last one, until the agent has used a connection
+    private ResumeWait? _wait; // the reader's: the last one
     private volatile WrittenAtBreak? _writtenAtBreak;
 
     /// <summary>True while the tunnel has no connection, and waits for another.</summary>
@@ -145,7 +145,8 @@ public sealed partial class TunnelConnection
         _receiver.Restart();
         _options.ResumeTable?.CountBreak();
         var wasAbandoned = _resumable.WasAbandoned;
-        if (!wasAbandoned)
+        // A tunnel that is cut again while its outage lasts is part of that outage.
+        if (!wasAbandoned && _wait is not null && !_options.ResumeTable!.IsOutageLasting(_wait.Loss, _time.GetElapsedTime(0)))
             _wait = null;
         var isRelayGone = failure is StreamException { Error: StreamError.Draining or StreamError.TunnelLost };
         if (!_resumable.TryTakeConnection() && await WaitForResumeAsync(_resumable, lost, isRelayGone, wasAbandoned) is { } end)

@@ -95,6 +95,13 @@ public sealed partial class TunnelConnection
         }
     }
 
+    /// <summary>Breaks the streams that carry requests, as the tunnel's loss would. All others stay.</summary>
+    public void FailRequests(string reason)
+    {
+        foreach (var stream in Streams.All.Where(static stream => stream.CarriesRequests))
+            Streams.Lose(stream, reason);
+    }
+
     /// <summary>The tunnel is about to be used: keeps <see cref="IsSilent"/> up to date from now on. Cheap enough for every request.</summary>
     public void WatchForSilence() => _silence.Watch();
 }

@@ -102,6 +102,9 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     /// <summary>True if both sides have said that they probe only while an answer is owed, and that otherwise the agent does.</summary>
     internal bool ProbesOnDemand { get; }
 
+    /// <summary>Without enough CPU the reader can be many seconds behind. What waits for it in the kernel shows that the peer lives.</summary>
+    internal bool HasUnread => _transport.HasUnread;
+
     internal bool IsEnding => Volatile.Read(ref _ending) != 0;
 
     /// <summary>
@@ -248,6 +251,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     {
         var (ping, timedOut, wait) = (false, false, _options.PingInterval);
         var isQuietNode = ProbesOnDemand && !_isClient;
+        var hasUnread = Silence >= _options.PingInterval && HasUnread;
         // This thread sends the ping. Otherwise all tunnels of one tick would each hold a batch until the pool comes to them.
         Burst.Begin();
         try
@@ -256,6 +260,12 @@ public sealed partial class TunnelConnection : IAsyncDisposable
             {
                 var now = _time.GetTimestamp();
                 var next = now;
+                if (hasUnread)
+                {
+                    _keepAlive.OnReceived(now);
+                    Sender.AppendUnaskedPong(); // the peer's pings wait among those bytes
+                }
+
                 if (!IsResuming)
                     (ping, timedOut, next) = _keepAlive.Check(now);
                 ping |= CanResume && !IsResuming && _keepAlive.IsSampleOld(now);
@@ -278,9 +288,10 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         if (probesWhenIdle && _silence.ProbeIfIdle() is var untilProbe && untilProbe < wait)
             wait = untilProbe;
         // A peer that is heard but acknowledges nothing would keep memory that all of a node's tunnels share.
-        var stall = _isClient ? null : _resumable?.PollStall();
-        var dead = timedOut ? $"the peer was silent for more than {_options.PingTimeout.TotalSeconds:0.#} s"
-            : stall >= _options.PingInterval + _options.PingTimeout ? $"the peer has acknowledged nothing for {stall.Value.TotalSeconds:0} s"
+        var stall = _isClient || hasUnread ? null : _resumable?.PollStall();
+        var patience = _options.PingInterval + _options.PingTimeout;
+        var dead = timedOut ? $"the peer was silent for more than {patience.TotalSeconds:0.#} s"
+            : stall >= patience ? $"the peer has acknowledged nothing for {stall.Value.TotalSeconds:0} s"
             : null;
         // A node whose agent probes needs its keep-alive only to find a dead connection.
         var step = isQuietNode && !_keepAlive.AwaitsPong ? SharedTicks.QuietStep : SharedTicks.Step;

@@ -15,7 +15,7 @@ public sealed record TunnelOptions
     /// <summary>A ping is sent when nothing was received for this long. Default 10 s: well under the idle limits of common load balancers.</summary>
     public TimeSpan PingInterval { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The tunnel ends when nothing was received for this long after a ping. Default 15 s.</summary>
+    /// <summary>The tunnel ends when the silence of <see cref="PingInterval"/> has lasted for this much longer. Default 15 s.</summary>
     public TimeSpan PingTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>A peer that leaves a ping unanswered for this long is silent (<see cref="TunnelConnection.WatchForSilence"/>). Default: nobody looks.</summary>

@@ -114,6 +114,9 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
     /// <summary>The timestamp at which its owner first kept it for another request; null before. The tunnel does not use it.</summary>
     public long? KeptSince { get; set; }
 
+    /// <summary>True while it carries HTTP requests, which <see cref="TunnelConnection.FailRequests"/> ends. An upgrade makes it a connection.</summary>
+    public bool CarriesRequests { get; set; }
+
     /// <summary>
     /// The larger of the windows that the stream would keep while it is idle: 0 unless the peer is too old to return credit.
     /// An owner that keeps idle streams closes those that hold much.

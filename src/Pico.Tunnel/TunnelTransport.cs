@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Lines;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Tunnel;
 
@@ -24,6 +25,9 @@ public abstract class TunnelTransport : IAsyncDisposable
 
     /// <summary>The socket under it; null if batches need no pacing.</summary>
     public virtual ILine? Line { get; init; }
+
+    /// <summary>True if the kernel holds bytes of the peer that nobody has read yet. Any thread.</summary>
+    public virtual bool HasUnread => Line is LineStream line && TcpState.HasUnread(line.Socket);
 
     /// <summary>What the far end has said when it closed the connection, in words; null if it has not said why.</summary>
     public virtual string? CloseReason => null;

@@ -56,6 +56,15 @@ internal sealed class TestClock : TimeProvider
     /// <summary>Moves the clock, and fires the timers that become due, on this thread.</summary>
     public void Advance(TimeSpan delta) => _time.Advance(delta);
 
+    /// <summary>As <see cref="Advance"/>, but each timer fires on time. After a jump, a tunnel believes that its process has stood still.</summary>
+    public void Pass(TimeSpan delta)
+    {
+        var end = GetUtcNow() + delta;
+        while (Timers.FirstOrDefault(left => left > TimeSpan.Zero) is { Ticks: > 0 } next && GetUtcNow() + next < end)
+            Advance(next);
+        Advance(end - GetUtcNow());
+    }
+
     /// <summary>Sets the date, as an operator does. No timer fires, and each has as much time left as before.</summary>
     public void AdjustTime(DateTimeOffset value)
     {

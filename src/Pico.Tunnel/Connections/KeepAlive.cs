@@ -9,6 +9,8 @@ internal sealed class KeepAlive(long interval, long timeout, long sampleEvery, l
     private long _lastReceived = now;
     private long _pingSent = now;
     private long _pingOutstanding;
+    private long _checkDue = long.MaxValue;
+    private long _excusedUntil; // a pause of this process has moved the end of the wait for an answer to here
     private RecentMinimum _recent = new(RecentSamples * sampleEvery, now);
     private RecentMinimum _path = new(PathSamples * sampleEvery, now);
     private long _roundTrip;
@@ -33,20 +35,24 @@ internal sealed class KeepAlive(long interval, long timeout, long sampleEvery, l
     /// <summary>True while a ping is unanswered.</summary>
     public bool AwaitsPong => _pingOutstanding != 0;
 
-    /// <summary>On the tunnel's reader: the peer is alive.</summary>
+    /// <summary>The peer is alive. From any thread.</summary>
     public void OnReceived(long now) => Volatile.Write(ref _lastReceived, now);
 
-    /// <summary>Should the tunnel ping, or end? And when is that to be asked again: at <c>Next</c> at the latest.</summary>
+    /// <summary>
+    /// Should the tunnel ping, or end? And when is that to be asked again: at <c>Next</c> at the latest.
+    /// If it is asked later, this process has stood still, and that time is not the peer's silence.
+    /// </summary>
     public (bool Ping, bool TimedOut, long Next) Check(long now)
     {
         var received = Volatile.Read(ref _lastReceived);
         var due = received + interval;
         if (_pingOutstanding == 0)
-            return now >= due ? (true, false, now + Math.Min(interval, timeout)) : (false, false, due);
+            return now >= due ? (true, false, _checkDue = now + Math.Min(interval, timeout)) : (false, false, _checkDue = due);
 
-        // What was under way when the ping was sent may come after it, and is no answer; but silence counts only from there.
-        var end = Math.Max(received, _pingSent) + timeout;
-        return (false, now >= end, Math.Min(end, due > now ? due : now + interval));
+        // A ping that only measures the round trip goes out sooner than after a silence. It must not shorten the patience.
+        var pause = Math.Max(0, now - Math.Max(_checkDue, Math.Max(received, _pingSent)));
+        var end = _excusedUntil = Math.Max(Math.Max(due, _pingSent) + timeout, _excusedUntil) + pause;
+        return (false, now >= end, _checkDue = Math.Min(end, due > now ? due : now + interval));
     }
 
     /// <summary>The last round trip with its queues, or the age of the unanswered ping if that is more.</summary>
@@ -58,7 +64,7 @@ internal sealed class KeepAlive(long interval, long timeout, long sampleEvery, l
     /// <summary>The tunnel has a new connection: the peer is alive, and the answer to an earlier ping would measure the break.</summary>
     public void Restart(long now)
     {
-        (_pingOutstanding, _lastSample) = (0, 0);
+        (_pingOutstanding, _lastSample, _checkDue) = (0, 0, long.MaxValue);
         OnReceived(now);
     }
 

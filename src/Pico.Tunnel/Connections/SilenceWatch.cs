@@ -216,7 +216,7 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
             return false; // the handler has heard of that
         }
 
-        var isAnswered = LastReceived != _heardAtProbe;
+        var isAnswered = LastReceived != _heardAtProbe || (_waited >= _timeout && tunnel.HasUnread);
         var since = isAnswered || _waited < _timeout ? Never : _heardAtProbe;
         if (Interlocked.Exchange(ref _silentSince, since) != since)
             handler.OnSilenceChanged(tunnel, isSilent: !isAnswered);

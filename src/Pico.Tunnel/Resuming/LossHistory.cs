@@ -55,22 +55,27 @@ internal sealed class LossHistory
     }
 
     /// <summary>Until when other tunnels' resumes extend the wait after <paramref name="loss"/>; null if none does.</summary>
-    public TimeSpan? FindExtension(ConnectionLoss loss)
-    {
-        var resumes = Enumerable.Range(1, _resumes.Count).Select(back => _resumes[^back]);
-        var latest = resumes.Where(resume => (resume.LostAt - loss.At).Duration() <= Together).Take(MinResumes).ToList();
-        if (latest.Count < MinResumes)
-            return null;
-        // The longer the queue has lasted, the more rarely its last agents try.
-        var waited = latest[0].ResumedAt - latest[0].LostAt;
-        return latest[0].ResumedAt + (waited > Extension ? waited : Extension);
-    }
+    public TimeSpan? FindExtension(ConnectionLoss loss) => FindEndOfQueue(loss, MinResumes);
+
+    /// <summary>True if <paramref name="loss"/> was part of an outage from which tunnels still come back.</summary>
+    public bool IsOutageLasting(ConnectionLoss loss, TimeSpan now) => loss.IsPartOfOutage && now <= FindEndOfQueue(loss, minResumes: 1);
 
     /// <summary>Changes the number that <paramref name="counts"/> has for <paramref name="key"/>. It holds no zeros.</summary>
     public static void Count(Dictionary<string, int> counts, string key, int change)
     {
         if ((CollectionsMarshal.GetValueRefOrAddDefault(counts, key, out _) += change) == 0)
             counts.Remove(key);
+    }
+
+    private TimeSpan? FindEndOfQueue(ConnectionLoss loss, int minResumes)
+    {
+        var resumes = Enumerable.Range(1, _resumes.Count).Select(back => _resumes[^back]);
+        var latest = resumes.Where(resume => (resume.LostAt - loss.At).Duration() <= Together).Take(minResumes).ToList();
+        if (latest.Count < minResumes)
+            return null;
+        // The longer the queue has lasted, the more rarely its last agents try.
+        var waited = latest[0].ResumedAt - latest[0].LostAt;
+        return latest[0].ResumedAt + (waited > Extension ? waited : Extension);
     }
 
     private void Count(ConnectionLoss loss, int change)

@@ -44,6 +44,9 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
     public override ILine? Line => _current?.Line;
 
     /// <inheritdoc/>
+    public override bool HasUnread => _current is { HasUnread: true };
+
+    /// <inheritdoc/>
     public override string? CloseReason => _reading?.CloseReason;
 
     /// <summary>True while there is no connection.</summary>

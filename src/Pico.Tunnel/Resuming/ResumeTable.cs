@@ -110,6 +110,13 @@ public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
             _history.RecordResume(loss, now);
     }
 
+    /// <summary>As <see cref="LossHistory.IsOutageLasting"/>, within the long time: one bad line must not prolong an outage for ever.</summary>
+    internal bool IsOutageLasting(ConnectionLoss loss, TimeSpan now)
+    {
+        lock (_lock)
+            return now - loss.At <= timeout && _history.IsOutageLasting(loss, now);
+    }
+
     /// <summary>The length of <paramref name="wait"/>, by what the other tunnels have done so far.</summary>
     internal TimeSpan LengthOf(ResumeWait wait)
     {

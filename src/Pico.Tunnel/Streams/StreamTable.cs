@@ -189,6 +189,20 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
         FailStream(stream, error, Message, isPeers: false);
     }
 
+    /// <summary>Resets a stream. Its owner sees what it would see if the tunnel were lost.</summary>
+    public void Lose(TunnelStream stream, string message)
+    {
+        lock (Sender.Gate)
+        {
+            if (stream.OutputClosed && stream.InputClosed)
+                return;
+            AppendReason(FrameType.Reset, stream.Id, StreamError.Cancelled, "");
+            BreakStream(stream, StreamError.TunnelLost, stream.PeerReason = message);
+        }
+
+        FailStream(stream, StreamError.TunnelLost, message, isPeers: true);
+    }
+
     /// <summary>An OPEN frame has come. Gives the stream that the tunnel's owner has to answer; null if it was refused.</summary>
     public TunnelStream? OnOpen(uint id, ReadOnlySpan<byte> payload, out StreamOpen open)
     {

@@ -1,3 +1,5 @@
+using System.Net.Sockets;
+
 namespace Pico.Tunnel.Transports;
 
 /// <summary>A tunnel over any byte stream: TCP, TLS, or pipes in memory. Takes ownership of <paramref name="stream"/>.</summary>
@@ -5,6 +7,12 @@ public sealed class StreamTransport(Stream stream, string remoteAddress) : Tunne
 {
     /// <inheritdoc/>
     public override string RemoteAddress { get; } = remoteAddress;
+
+    /// <summary>The socket under the stream, if there is one.</summary>
+    public Socket? Socket { get; init; }
+
+    /// <inheritdoc/>
+    public override bool HasUnread => Socket is not null && TcpState.HasUnread(Socket);
 
     /// <inheritdoc/>
     public override ValueTask<int> ReceiveAsync(Memory<byte> buffer) => stream.ReadAsync(buffer);

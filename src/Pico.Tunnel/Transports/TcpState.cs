@@ -145,15 +145,11 @@ public static class TcpState
     public static bool HasGap(Socket socket)
     {
         ArgumentNullException.ThrowIfNull(socket);
-        try
-        {
-            return KernelBuffer.MeasureReceived(socket) > 0 && socket.Available == 0;
-        }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
-        {
-            return false;
-        }
+        return KernelBuffer.MeasureReceived(socket) > 0 && CountUnread(socket) == 0;
     }
+
+    /// <summary>True if the kernel holds bytes that a read would get.</summary>
+    internal static bool HasUnread(Socket socket) => CountUnread(socket) > 0;
 
     /// <summary>Null if the kernel does not tell.</summary>
     internal static TcpSample? Sample(Socket socket)
@@ -213,6 +209,18 @@ public static class TcpState
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
             return false;
+        }
+    }
+
+    private static int? CountUnread(Socket socket)
+    {
+        try
+        {
+            return socket.Available;
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            return null;
         }
     }
 

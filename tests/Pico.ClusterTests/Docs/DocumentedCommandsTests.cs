@@ -107,7 +107,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
         _ => DocumentedCommand.Of(page).Where(c => !Left.Any(l => Regex.IsMatch(c.Text, l.Pattern))),
     };
 
-    /// <summary>What this cluster has in the place of public images, a name in DNS, a balancer and a database's usual port.</summary>
+    /// <summary>What this cluster has in the place of public images, a name in DNS, a balancer, spare cores and a database's usual port.</summary>
     private static async Task<(string Shown, string Here)[]> FindStandInsAsync(Kubectl kubectl, int databasePort)
     {
         var node = (await kubectl.RunAsync("get", "nodes", "--output", """jsonpath={..addresses[?(@.type=="InternalIP")].address}""")).Split()[0];
@@ -118,6 +118,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
             ("postgres:17", Images.Clients),
             ("helm install ", $"helm install {images} "),
             ("helm upgrade ", $"helm upgrade {images} "),
+            ("cpu: 500m", "cpu: 100m"),
             ("tcp://localhost:5432", $"tcp://localhost:{databasePort}"),
             ("wss://agents.example.com", $"wss://{node}:30443"),
             ("pico-agent agent ", "pico-agent agent --server-tls.server-name agents.example.com "),

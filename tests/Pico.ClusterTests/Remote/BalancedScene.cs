@@ -63,9 +63,14 @@ internal sealed partial class BalancedScene(PicoRelease pico) : IAsyncDisposable
         await RestartBalancerAsync();
     }
 
-    /// <summary>Installs or upgrades the release with the pages' values but without lingering, and with more as for <c>--set</c>.</summary>
+    /// <summary>Installs or upgrades the release with the pages' values, and with more as for <c>--set</c>.</summary>
+    /// <remarks>No server lingers. The servers request little CPU, so that a small cluster has room for two sets of them and for the load.</remarks>
     public Task UpgradeAsync(params IEnumerable<string> values) => pico.InstallFromAsync(
-        _valueFiles, ["server.sessionGracePeriod=", "auth.agents.keysSecret=agent-keys", "auth.agents.publicKeyEntries={pico.pub}", .. values]);
+        _valueFiles,
+        [
+            "server.sessionGracePeriod=", "server.resources.requests.cpu=100m",
+            "auth.agents.keysSecret=agent-keys", "auth.agents.publicKeyEntries={pico.pub}", .. values,
+        ]);
 
     /// <summary>Kills HAProxy, which cuts every tunnel's connection, and starts it again.</summary>
     public async Task RestartBalancerAsync()

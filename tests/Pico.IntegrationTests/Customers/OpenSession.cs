@@ -75,12 +75,14 @@ internal sealed class OpenSession(string kind, Func<CancellationToken, Task<bool
 
     public void Dispose() => owner.Dispose();
 
-    private static async Task<OpenSession> WebSocketAsync(int port, string endpoint)
+    /// <summary>A WebSocket, over HTTP/1.1 unless another <paramref name="version"/> is given.</summary>
+    public static async Task<OpenSession> WebSocketAsync(int port, string endpoint, Version? version = null)
     {
-        var socket = new ClientWebSocket { Options = { Proxy = null } };
+        var socket = new ClientWebSocket { Options = { HttpVersion = version ?? new(1, 1), HttpVersionPolicy = HttpVersionPolicy.RequestVersionExact } };
+        using var invoker = new HttpMessageInvoker(new SocketsHttpHandler { UseProxy = false });
         socket.Options.SetRequestHeader("x-pico-endpoint", endpoint);
         using var deadline = Deadline.After(Patience);
-        await socket.ConnectAsync(new($"ws://127.0.0.1:{port}/socket"), deadline.Token);
+        await socket.ConnectAsync(new($"ws://127.0.0.1:{port}/socket"), invoker, deadline.Token);
         return new("a WebSocket", EchoAsync, socket);
 
         async Task<bool> EchoAsync(CancellationToken token)

@@ -1,6 +1,11 @@
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Tests.Agent;
 using Pico.Tunnel;
 using Pico.Tunnel.Connections;
+using Pico.Tunnel.Lines;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Tests.Tunnel;
 
@@ -64,8 +69,53 @@ public sealed class KeepAliveTests
         keepAlive.BeginPing(100);
         keepAlive.OnReceived(120);
         Assert.Equal((false, false, 1120), keepAlive.Check(1000));
-        Assert.Equal((false, false, 1620), keepAlive.Check(1120));
-        Assert.Equal((false, true), (keepAlive.Check(1620).Ping, keepAlive.Check(1620).TimedOut));
+        Assert.Equal((false, false, 2120), keepAlive.Check(1120));
+        Assert.Equal((false, false, 2620), keepAlive.Check(2120));
+        Assert.Equal((false, true), (keepAlive.Check(2620).Ping, keepAlive.Check(2620).TimedOut));
+    }
+
+    [Fact]
+    public void Pause_OfThisProcess_IsNotThePeersSilence()
+    {
+        var keepAlive = new KeepAlive(interval: 1000, timeout: 1500, sampleEvery: 50, now: 0);
+        Assert.Equal((true, false, 2000), keepAlive.Check(1000));
+        keepAlive.BeginPing(1000);
+
+        Assert.Equal((false, false, 9500), keepAlive.Check(9000));
+        Assert.True(keepAlive.Check(9500).TimedOut);
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task Bytes_ThatWaitUnreadInTheKernel_AreASignOfLife()
+    {
+        var time = new TestClock();
+        var transport = new SilentTransport(Frames.Hello("peer")) { Waiting = true };
+        await using var tunnel = await TunnelConnection.AcceptAsync(
+            transport, new() { Id = "self" }, _ => null, new TestHandler(), TunnelOptions.Default, time, NullLogger.Instance, CancellationToken.None);
+        tunnel.Start();
+
+        time.Pass(TimeSpan.FromMinutes(5));
+        Assert.True(tunnel.IsOpen);
+        transport.Waiting = false;
+        time.Pass(TimeSpan.FromSeconds(26));
+
+        Assert.Equal(TunnelError.PingTimeout, (await tunnel.Completion.WaitAsync(TestContext.Current.CancellationToken)).Error);
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task Socket_TellsOfUnreadBytes()
+    {
+        using var service = new TestService();
+        using var near = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await near.ConnectAsync("127.0.0.1", service.Port, TestContext.Current.CancellationToken);
+        using var far = await service.Connections.Reader.ReadAsync(TestContext.Current.CancellationToken);
+        await using var line = new LineStream(near, ownsSocket: false);
+        TunnelTransport[] transports = [new StreamTransport(line, "link") { Socket = near }, new WebSocketTransport(line, true, "tunnel") { Line = line }];
+        Assert.DoesNotContain(transports, transport => transport.HasUnread);
+
+        far.Send([1]);
+
+        await Eventually.TrueAsync(() => transports.All(transport => transport.HasUnread));
     }
 
     [Fact]
@@ -75,11 +125,11 @@ public sealed class KeepAliveTests
         var script = Frames.Hello("peer");
         var transport = new SilentTransport(script);
         var tunnel = await TunnelConnection.AcceptAsync(
-            transport, new TunnelHello { Id = "self" }, _ => null, new TestHandler(), TunnelOptions.Default, time, Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, CancellationToken.None);
+            transport, new TunnelHello { Id = "self" }, _ => null, new TestHandler(), TunnelOptions.Default, time, NullLogger.Instance, CancellationToken.None);
         tunnel.Start();
         time.Advance(TimeSpan.FromSeconds(10));
         Assert.False(tunnel.Completion.IsCompleted);
-        time.Advance(TimeSpan.FromSeconds(20));
+        time.Pass(TimeSpan.FromSeconds(20));
         var end = await tunnel.Completion.WaitAsync(TimeSpan.FromSeconds(10), TimeProvider.System);
         Assert.Equal(TunnelError.PingTimeout, end.Error);
     }
@@ -89,7 +139,7 @@ public sealed class KeepAliveTests
     {
         var options = TunnelOptions.Default with { SilentAfter = TimeSpan.FromMilliseconds(400), PingTimeout = TimeSpan.FromMinutes(5) };
         await using var tunnel = await TunnelConnection.AcceptAsync(
-            new SilentTransport(Frames.Hello("peer")), new TunnelHello { Id = "self" }, _ => null, new TestHandler(), options, TimeProvider.System, Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, CancellationToken.None);
+            new SilentTransport(Frames.Hello("peer")), new TunnelHello { Id = "self" }, _ => null, new TestHandler(), options, TimeProvider.System, NullLogger.Instance, CancellationToken.None);
         tunnel.Start();
 
         await Eventually.TrueAsync(() =>
@@ -108,6 +158,10 @@ public sealed class KeepAliveTests
         private int _position;
 
         public override string RemoteAddress => "silent";
+
+        public bool Waiting { get; set; }
+
+        public override bool HasUnread => Waiting;
 
         public override ValueTask<int> ReceiveAsync(Memory<byte> buffer)
         {

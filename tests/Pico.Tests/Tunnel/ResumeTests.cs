@@ -90,8 +90,7 @@ public sealed class ResumeTests
         }
         else
         {
-            pair.Clock.Advance(TimeSpan.FromSeconds(8));
-            pair.Clock.Advance(TimeSpan.FromSeconds(5));
+            pair.Clock.Pass(TimeSpan.FromSeconds(13));
         }
 
         Assert.Equal(ResumablePair.Timeout, await pair.ServerOwner.Lost.Reader.ReadAsync(Cancel));

@@ -101,6 +101,31 @@ public sealed class ResumeWaitTests
         Assert.Contains("not resumed within 120 s", (await second.Server.Completion.WaitAsync(Cancel)).Message, StringComparison.Ordinal);
     }
 
+    [Theory(Timeout = 180_000)]
+    [InlineData(3, 120)]
+    [InlineData(6, 5)]
+    public async Task Tunnel_ThatIsCutAgain_IsPartOfItsOutage_WhileThatLasts(int secondsAfterResume, int wait)
+    {
+        var table = new ResumeTable(Long, maxWaiting: 10);
+        await using var first = await CutAsync(table, "first", Seconds(5));
+        await using var second = await CutAsync(table, "second", Seconds(5));
+        await using var third = await CutAsync(table, "third", Long);
+        var wire = new Wire();
+        await third.ResumeAsync(wire, Cancel);
+        await third.OpenAsync(Cancel);
+        await Eventually.TrueAsync(() => table.Resumes == 1);
+
+        for (var passed = 0; passed < 2 * secondsAfterResume; passed++)
+        {
+            third.Clock.Advance(Seconds(0.5));
+            await third.OpenAsync(Cancel); // the line is not silent
+        }
+
+        wire.Cut();
+
+        Assert.Equal(Seconds(wait), await third.ServerOwner.Lost.Reader.ReadAsync(Cancel));
+    }
+
     [Fact(Timeout = 180_000)]
     public async Task Tunnel_WaitsOnWhileThoseCutWithItResume_AndThenAsLongAgainAsTheLastTook()
     {

@@ -51,8 +51,11 @@ internal sealed partial class LinkAcceptor(
     {
         foreach (var (link, owner) in _links)
         {
-            if (owner == peer)
-                _ = FinishAsync(link, CancellationToken.None);
+            if (owner != peer)
+                continue;
+            // It hears of no changed rule any more, so it must not bring further clients.
+            link.GoAway(TunnelError.None, "this node takes yours for gone");
+            _ = FinishAsync(link, CancellationToken.None);
         }
     }
 
@@ -75,8 +78,9 @@ internal sealed partial class LinkAcceptor(
             throw new AuthenticationException("no certificate was shown");
         }
 
+        var transport = new StreamTransport(secure, remote) { Socket = connection.Socket };
         var link = await TunnelConnection.AcceptAsync( // 2
-            new StreamTransport(secure, remote), node.Hello(), hello => Judge(hello, peer), handler, LinkOptions.Tunnel, time, logger, handshake);
+            transport, node.Hello(), hello => Judge(hello, peer), handler, LinkOptions.Tunnel, time, logger, handshake);
         return (link, peer);
     }
 

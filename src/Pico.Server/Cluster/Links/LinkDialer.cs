@@ -28,8 +28,8 @@ internal sealed class LinkDialer(NodeIdentity node, LinkIdentity identity, TimeP
             {
                 var tcp = await LinkConnection.ConnectAsync(address, either);
                 var secure = await LinkConnection.SecureAsync(tcp, identity.ForDialing(fingerprint), either);
-                var link = await TunnelConnection.ConnectAsync(
-                    new StreamTransport(secure, address.ToString()), node.Hello(), handler, LinkOptions.Tunnel, time, logger, either);
+                var transport = new StreamTransport(secure, address.ToString()) { Socket = tcp.Socket };
+                var link = await TunnelConnection.ConnectAsync(transport, node.Hello(), handler, LinkOptions.Tunnel, time, logger, either);
                 if (link.Remote.Id == nodeId)
                     return link;
                 await link.DisposeAsync();

@@ -24,15 +24,13 @@ internal static class LinkOptions
 
     /// <summary>
     /// A link carries the streams of many clients, so it may have more than a tunnel: streams by the hundred thousand, and windows that let a few slow
-    /// ones stand still. A node that is cut off is noticed by gossip sooner than by pings; they are for connections that hang.
+    /// ones stand still. It has a tunnel's patience: gossip steers new work away from a silent node, and only the link's end cuts connections.
     /// </summary>
     public static TunnelOptions Tunnel { get; } = TunnelOptions.Default with
     {
         MaxStreams = 200_000,
         MaxRegistrations = 0,
         ReceiveBudget = 256 * 1024 * 1024,
-        PingInterval = TimeSpan.FromSeconds(5),
-        PingTimeout = TimeSpan.FromSeconds(5),
         SilentAfter = Upstream.SilentAfter,
         HandshakeTimeout = HandshakeTimeout,
         KeepsReceiveBuffer = true, // there are as many links as other nodes, at the most

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Logging;
+using Pico.Server.Upstreams;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Polly;
@@ -13,11 +14,14 @@ namespace Pico.Server.Cluster.Links;
 ///                         └─failed─▶ down for a growing, random while ─▶ dialling
 /// </code>
 /// Each of two nodes has its own link to the other, and opens streams on that only. A link that is told to go is replaced at once, and closed when its last
-/// stream has ended.
+/// stream has ended. So is the link to a node that gossip has given up, since that node may only be slow. If it is silent too, its HTTP requests fail:
+/// their clients can try elsewhere, which those of TCP connections and WebSockets cannot.
 /// </summary>
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "It has no timer and is linked to nothing.")]
 internal sealed partial class PeerLink : ITunnelHandler
 {
+    private const string SilentAndGone = "the other node does not answer";
+
     private readonly string _nodeId;
     private readonly Func<ITunnelHandler, CancellationToken, Task<TunnelConnection>> _dial;
     private readonly ClusterMetrics _metrics;
@@ -36,6 +40,7 @@ internal sealed partial class PeerLink : ITunnelHandler
     private TaskCompletionSource? _replace; // completes when the current connection is to be replaced
     private StreamException? _failure; // why the last attempt failed
     private bool _isHeld;
+    private volatile bool _failsRequests;
     private Task _finishing = Task.CompletedTask; // of the last connection
 
     /// <param name="nodeId">The other node.</param>
@@ -79,7 +84,9 @@ internal sealed partial class PeerLink : ITunnelHandler
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _over.Token);
         try
         {
-            return await link.OpenAsync(open, either.Token);
+            var stream = await link.OpenAsync(open, either.Token);
+            stream.CarriesRequests = open.Protocol != EndpointProtocol.Tcp || open.CarriesRequests;
+            return stream;
         }
         catch (OperationCanceledException) when (_over.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
@@ -130,6 +137,8 @@ internal sealed partial class PeerLink : ITunnelHandler
     {
         if (isSilent)
             FellSilent?.Invoke();
+        if (isSilent && _failsRequests)
+            tunnel.FailRequests(SilentAndGone);
     }
 
     private StreamException Gone() => new(StreamError.TunnelLost, $"the node {_nodeId} is gone");
@@ -204,6 +213,7 @@ internal sealed partial class PeerLink : ITunnelHandler
         LogConnected(_nodeId, link.RemoteAddress);
         var end = Task.WhenAny(link.Completion, replace.Task, _left.Task);
         Volatile.Write(ref _finishing, FinishAsync(link, end));
+        _ = FailRequestsWhenGoneAsync(link);
         await end;
         lock (_changing)
         {
@@ -227,6 +237,20 @@ internal sealed partial class PeerLink : ITunnelHandler
         var end = await link.Completion;
         var reason = LinkConnection.NameReason(end);
         LogEnded(_nodeId, reason, end.Message);
+    }
+
+    /// <summary>A node that is given up has the time of one more probe, so that a pause of a few seconds costs no request.</summary>
+    private async Task FailRequestsWhenGoneAsync(TunnelConnection link)
+    {
+        await Task.WhenAny(link.Completion, _left.Task);
+        link.WatchForSilence();
+        await ((Task)link.Completion).WaitAsync(Upstream.SilentAfter, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (link.Completion.IsCompleted)
+            return;
+        _failsRequests = true;
+        Interlocked.MemoryBarrier(); // either this finds the silence, or the watch finds the flag
+        if (link.IsSilent)
+            link.FailRequests(SilentAndGone);
     }
 
     private void Fail(Exception exception, int failures)

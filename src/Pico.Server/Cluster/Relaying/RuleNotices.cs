@@ -4,6 +4,7 @@ using Pico.Server.Cluster.Asking;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Upstreams.Access;
 using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Cluster.Relaying;
 
@@ -11,6 +12,7 @@ namespace Pico.Server.Cluster.Relaying;
 /// Makes a changed record or PicoEndpoint of this node hold for the streams that other nodes relay to it, also if those nodes have not read the change.
 /// A relayed stream tells nothing of its client, so the other node gets the rule (<see cref="RelayedRule"/>, one in each line) and judges by it.
 /// Notices are for the streams that are open. For later ones, the rule is part of this node's routes in the gossip.
+/// A node that does not answer keeps no access open: after a narrower rule, this node ends all that the other relays to that endpoint.
 /// </summary>
 internal sealed partial class RuleNotices
 {
@@ -23,6 +25,9 @@ internal sealed partial class RuleNotices
     /// <summary>The other node admits clients until the gossip has brought it the rule, and a notice can fail. So a notice is repeated.</summary>
     private static readonly TimeSpan[] Pauses = [TimeSpan.Zero, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(10)];
 
+    /// <summary>A withdrawal is promised to act within 2 s.</summary>
+    private static readonly TimeSpan TimeToJudge = TimeSpan.FromSeconds(1.5);
+
     private readonly OpenStreams _streams;
     private readonly PeerDirectory _peers;
     private readonly TimeProvider _time;
@@ -32,7 +37,7 @@ internal sealed partial class RuleNotices
     public RuleNotices(OpenStreams streams, PeerDirectory peers, TimeProvider time, ILogger<RuleNotices> logger)
     {
         (_streams, _peers, _time, _logger) = (streams, peers, time, logger);
-        streams.Reviewed += ids => _ = SendAsync([.. ids]).LogFaultAsync(logger, "sending changed access rules to other nodes");
+        streams.Reviewed += (ids, narrowed) => _ = SendAsync([.. ids], narrowed).LogFaultAsync(logger, "sending changed access rules to other nodes");
     }
 
     /// <summary>Takes the notice that another node sends on <paramref name="stream"/>.</summary>
@@ -59,21 +64,35 @@ internal sealed partial class RuleNotices
         yield return notice.ToString();
     }
 
-    private async Task SendAsync(string[] endpointIds)
+    private async Task SendAsync(string[] endpointIds, IReadOnlySet<string> narrowed)
     {
         // Side by side, so that a node that does not answer delays no repetition for the others.
         await Task.WhenAll(Pauses.Select(async pause =>
         {
             await Task.Delay(pause, _time);
             var nodes = endpointIds.SelectMany(_streams.RulesForRelays).GroupBy(relay => relay.NodeId, relay => relay.Rule);
-            await Task.WhenAll(nodes.Select(node => SendAsync(node.Key, node, isLast: pause == Pauses[^1])));
+            await Task.WhenAll(nodes.Select(node => pause == Pauses[0]
+                ? SendOrEndAsync(node.Key, node, narrowed)
+                : TrySendAsync(node.Key, node, isLast: pause == Pauses[^1])));
         }));
     }
 
-    private async Task SendAsync(string nodeId, IEnumerable<RelayedRule> rules, bool isLast)
+    private async Task SendOrEndAsync(string nodeId, IEnumerable<RelayedRule> rules, IReadOnlySet<string> narrowed)
+    {
+        var sending = TrySendAsync(nodeId, rules, isLast: false);
+        await ((Task)sending).WaitAsync(TimeToJudge, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (sending.IsCompletedSuccessfully && await sending)
+            return;
+        foreach (var rule in rules.Where(rule => narrowed.Contains(rule.EndpointId)))
+            _streams.EndRelayed(nodeId, rule.EndpointId);
+        await sending;
+    }
+
+    /// <summary>True if the node has answered, even if only that it cannot judge.</summary>
+    private async Task<bool> TrySendAsync(string nodeId, IEnumerable<RelayedRule> rules, bool isLast)
     {
         if (_peers.FindNode(nodeId) is not { } peer)
-            return;
+            return false;
         try
         {
             foreach (var notice in Notices(rules))
@@ -81,11 +100,14 @@ internal sealed partial class RuleNotices
                 if (await PeerQuestion.AskAsync(peer, notice, _time, CancellationToken.None, EndpointId) is { Status: not Judged and var status })
                     throw new QuestionException(status, "not_judged", "It has no customers' records and reads no PicoEndpoints: give all nodes the same.");
             }
+
+            return true;
         }
         catch (QuestionException exception)
         {
             if (isLast)
                 LogNotSent(_logger, nodeId, exception.Message);
+            return exception.Status == CannotJudge || exception.InnerException is StreamException { Error: StreamError.UnknownEndpoint };
         }
     }
 

@@ -129,6 +129,7 @@ internal sealed partial class Http1Connection
 
         _timeouts.Wait(Waiting.Exchange, UpgradedIdleTicks);
         var (error, stream) = (ProxyError.None, _stream!);
+        stream.CarriesRequests = false;
         using var last = _connection.Features.Get<ConnectionWork>()?.LastBytes.Add(() => stream is { IsInputClosed: true, Error: StreamError.None });
         try
         {

@@ -23,7 +23,7 @@ namespace Pico.Server.Upstreams.Access;
 /// <remarks>
 /// Which node must have read a change: the tunnel's node for a deleted record, a withdrawn secret, a removed entry, or an entry that loses <c>public</c>; the
 /// client's node for a revoked account; either node for a suspension, a removed client, or a narrower <c>access</c>. A new client is admitted once both have
-/// read it. A PicoEndpoint that becomes invalid ends nothing.
+/// read it. A PicoEndpoint that becomes invalid ends nothing. If the client's node does not answer, the tunnel's node acts alone (<see cref="EndRelayed"/>).
 /// </remarks>
 internal sealed partial class OpenStreams
 {
@@ -43,8 +43,8 @@ internal sealed partial class OpenStreams
         _clients.Revoked.Changed += ReviewAll;
     }
 
-    /// <summary>Raised after the streams of these endpoints were judged by new terms.</summary>
-    public event Action<IReadOnlyCollection<string>>? Reviewed;
+    /// <summary>Raised after the streams of these endpoints were judged by new terms. The set has those that now admit fewer clients.</summary>
+    public event Action<IReadOnlyCollection<string>, IReadOnlySet<string>>? Reviewed;
 
     /// <summary>False on a node without records, PicoEndpoints or revoked clients. There only a token can ask for a watch.</summary>
     public bool IsEnabled => _routes.Policies.HasDeclarations || _clients.CanWithdraw;
@@ -86,17 +86,19 @@ internal sealed partial class OpenStreams
     public void Review(IReadOnlyCollection<string> endpointIds)
     {
         var judged = 0;
+        HashSet<string> narrowed = [];
         foreach (var id in endpointIds)
         {
             if (!_endpoints.TryGetValue(id, out var endpoint))
                 continue;
-            TryRenew(endpoint);
+            if (RenewAfterChange(endpoint))
+                narrowed.Add(endpoint.Id);
             judged += Review(endpoint, static watch => watch.Review());
         }
 
         if (judged > 0)
             LogJudged(_logger, judged, endpointIds.Count);
-        Reviewed?.Invoke(endpointIds);
+        Reviewed?.Invoke(endpointIds, narrowed);
     }
 
     /// <summary>Another node's record of <paramref name="endpointId"/> has other clients. Never throws.</summary>
@@ -111,6 +113,13 @@ internal sealed partial class OpenStreams
     {
         if (_endpoints.TryGetValue(rule.EndpointId, out var endpoint))
             Review(endpoint, watch => watch.Review(nodeId, rule));
+    }
+
+    /// <summary>Ends all streams that the node <paramref name="nodeId"/> relays to an endpoint, since that node does not say which of them may stay.</summary>
+    public void EndRelayed(string nodeId, string endpointId)
+    {
+        if (_endpoints.TryGetValue(endpointId, out var endpoint))
+            Review(endpoint, watch => watch.RelayedFor == nodeId ? watch.End(Withdrawal.Unjudged) : null);
     }
 
     /// <summary>
@@ -172,7 +181,7 @@ internal sealed partial class OpenStreams
                 if (endpoint.IsDropped)
                     continue;
                 if (endpoint.Watches.Count == 0)
-                    endpoint.Terms = TermsOf(endpointId);
+                    (endpoint.Terms, endpoint.ForClients) = ReadTerms(endpointId);
                 endpoint.Watches.Add(watch);
                 return endpoint;
             }
@@ -198,15 +207,28 @@ internal sealed partial class OpenStreams
         }
     }
 
-    private void TryRenew(WatchedEndpoint endpoint)
+    private (StreamTerms, ClientTerms) ReadTerms(string endpointId)
+    {
+        var terms = TermsOf(endpointId);
+        return (terms, new(terms.Rule, terms.Entry is { IsPublic: true }, ClientsOf(endpointId)));
+    }
+
+    /// <summary>True if the endpoint admits fewer clients than before.</summary>
+    private bool RenewAfterChange(WatchedEndpoint endpoint)
     {
         try
         {
-            Renew(endpoint);
+            lock (endpoint.Lock)
+            {
+                var earlier = endpoint.ForClients;
+                (endpoint.Terms, endpoint.ForClients) = ReadTerms(endpoint.Id);
+                return earlier is not null && endpoint.ForClients.IsNarrowerThan(earlier);
+            }
         }
         catch (Exception exception)
         {
             AuthLog.NotEnded(_logger, exception); // the other endpoints of this change must still be judged
+            return false;
         }
     }
 

@@ -90,6 +90,13 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
         }
     }
 
+    /// <summary>Ends the user, once, without a judgement. Gives <paramref name="withdrawal"/> if it did.</summary>
+    public Withdrawal? End(Withdrawal withdrawal)
+    {
+        lock (_lock)
+            return _isActive ? EndFor(withdrawal) : null;
+    }
+
     /// <summary>
     /// Why the permission of a stream that has just broken is gone; <see cref="EndCause.None"/> if it is not.
     /// It looks once more, because the same change can close the stream's tunnel or port before the review comes.

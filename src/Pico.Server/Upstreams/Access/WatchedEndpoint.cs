@@ -24,6 +24,9 @@ internal sealed class WatchedEndpoint(string id)
         set => _terms = value;
     }
 
+    /// <summary>What it asked of clients when the first watch came, or at the last change of its record. Under <see cref="Lock"/>.</summary>
+    public ClientTerms? ForClients { get; set; }
+
     /// <summary>The watches at this moment.</summary>
     public StreamWatch[] Snapshot()
     {

@@ -25,6 +25,9 @@ internal sealed record Withdrawal(EndCause Cause, string Reason)
     /// <summary>The client is a ServiceAccount, and the stream's agent has not logged in with the customer's secret.</summary>
     public static readonly Withdrawal OtherAgent = new(EndCause.AccessWithdrawn, "a ServiceAccount reaches only agents with the customer's secret");
 
+    /// <summary>Nobody can judge the client. A session goes on through another node, if that admits it.</summary>
+    public static readonly Withdrawal Unjudged = new(EndCause.NodeLost, "it admits fewer clients now, and the client's node does not answer");
+
     private static readonly Withdrawal Unlisted = new(EndCause.AccessWithdrawn, "the customer's record does not list the client's ServiceAccount");
     private static readonly Withdrawal Private = new(EndCause.AccessWithdrawn, "the endpoint is private");
     private static readonly Withdrawal NoToken = new(EndCause.AccessWithdrawn, "its access rule asks for a token");

@@ -130,7 +130,7 @@ internal sealed class LegJoin : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _permission?.Dispose();
 
-    private static LegBreak Withdrawn(EndCause cause) => new(EndCauses.ToStreamError(cause), cause);
+    private static LegBreak Withdrawn(EndCause cause) => cause == EndCause.NodeLost ? new(StreamError.PathLost) : new(EndCauses.ToStreamError(cause), cause);
 
     private static void RaiseTo(ref long field, long value) => Volatile.Write(ref field, Math.Max(field, value));
 

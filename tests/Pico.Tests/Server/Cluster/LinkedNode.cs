@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Gossip;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Ownership;
 using Pico.Server.Cluster;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Cluster.Discovery;
@@ -28,12 +29,13 @@ internal sealed class LinkedNode : IAsyncDisposable
 
     public LinkedNode(
         string id, string zone = "", IPeerAnswers? answers = null, INodeDiscovery? discovery = null, TimeProvider? time = null, IPEndPoint? advertised = null,
-        ILoggerFactory? loggers = null)
+        ILoggerFactory? loggers = null, IEndpointClaims? claims = null)
     {
         var options = new ServerOptions { NodeId = id };
         options.Cluster.Join = ["127.0.0.1"];
         options.Cluster.Zone = zone;
         options.Cluster.Discovery = discovery;
+        options.Upstream.Claims = claims;
         _services = new ServiceCollection()
             .AddSingleton(options)
             .AddSingleton(options.Proxy)

@@ -5,7 +5,7 @@ namespace Pico.Server.Proxy.General.H2c;
 /// before the head is sent.
 /// </summary>
 /// <remarks>The client stays with its upstream. So a request tries one upstream at a time, and gives each the full connect time-out.</remarks>
-internal sealed class H2cClient(HttpMessageInvoker invoker, TimeProvider time)
+internal sealed class H2cClient(HttpMessageInvoker invoker, Lazy<HttpMessageInvoker> ofUpgrades, TimeProvider time)
 {
     private int _users = 1; // the upstream, until it is withdrawn
     private bool _isRetired;
@@ -14,8 +14,10 @@ internal sealed class H2cClient(HttpMessageInvoker invoker, TimeProvider time)
     /// <summary>How long ago a request last began, or got its whole answer.</summary>
     public TimeSpan Idle => time.GetElapsedTime(Volatile.Read(ref _usedAt));
 
-    /// <summary>Sends the requests. Use it only after entering this client.</summary>
-    public HttpMessageInvoker Invoker => invoker;
+    /// <summary>
+    /// Sends a request. Use it only after entering this client. WebSockets have connections of their own, which outlast a silence that fails requests.
+    /// </summary>
+    public HttpMessageInvoker InvokerFor(bool isUpgrade) => isUpgrade ? ofUpgrades.Value : invoker;
 
     /// <summary>Counts a request in; false if the client is closed. Paired with <see cref="Exit"/>.</summary>
     public bool TryEnter()
@@ -35,8 +37,11 @@ internal sealed class H2cClient(HttpMessageInvoker invoker, TimeProvider time)
     {
         if (wasAnswered)
             Volatile.Write(ref _usedAt, time.GetTimestamp());
-        if (Interlocked.Decrement(ref _users) == 0)
-            invoker.Dispose();
+        if (Interlocked.Decrement(ref _users) != 0)
+            return;
+        invoker.Dispose();
+        if (ofUpgrades.IsValueCreated)
+            ofUpgrades.Value.Dispose();
     }
 
     /// <summary>Counts the upstream out. Only the first call does.</summary>

@@ -40,7 +40,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
         {
             if (_clients.TryGetValue(upstream, out var former) && WillDo(former))
                 return former;
-            client = new H2cClient(new HttpMessageInvoker(new RequestBodyHandler(Handler(upstream))), time);
+            client = Create(upstream);
             _clients.AddOrUpdate(upstream, client);
             upstream.OnWithdrawn(client.Retire);
             former?.Retire();
@@ -50,10 +50,17 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
         bool WillDo(H2cClient found) => found.Idle < Upstream.SilentAfter || !endpoint.HasOtherAgent(upstream);
     }
 
-    private SocketsHttpHandler Handler(Upstream upstream) => new()
+    private H2cClient Create(Upstream upstream)
+    {
+        return new(Invoker(forUpgrades: false), new(() => Invoker(forUpgrades: true)), time);
+
+        HttpMessageInvoker Invoker(bool forUpgrades) => new(new RequestBodyHandler(Handler(upstream, forUpgrades)));
+    }
+
+    private SocketsHttpHandler Handler(Upstream upstream, bool forUpgrades) => new()
     {
         ConnectCallback = (connecting, cancellationToken) =>
-            OpenAsync(upstream, connecting.InitialRequestMessage.Options.TryGetValue(Trace, out var trace) ? trace : default, cancellationToken),
+            OpenAsync(upstream, forUpgrades, connecting.InitialRequestMessage.Options.TryGetValue(Trace, out var trace) ? trace : default, cancellationToken),
         ConnectTimeout = Timeout.InfiniteTimeSpan, // the callback has its own, which says of which upstream it was
         PooledConnectionIdleTimeout = IdleConnection,
         PooledConnectionLifetime = IdleStreams.MaxTimeInUse, // running calls go on
@@ -69,7 +76,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
         ActivityHeadersPropagator = null,
     };
 
-    private async ValueTask<Stream> OpenAsync(Upstream upstream, ActivityContext trace, CancellationToken cancellationToken)
+    private async ValueTask<Stream> OpenAsync(Upstream upstream, bool forUpgrades, ActivityContext trace, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(options.ConnectTimeout > TimeSpan.Zero ? options.ConnectTimeout : Timeout.InfiniteTimeSpan, time);
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
@@ -87,6 +94,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
             }
 
             var stream = await opening;
+            stream.CarriesRequests &= !forUpgrades;
             connector.Accepted(upstream);
             endpoint?.NotePresent();
             stream.Traffic = metrics.TrafficOf(upstream.EndpointId);

@@ -155,7 +155,7 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
             if (body is null)
                 clock.RequestSent();
             var transformer = new H2cTransformer(body, clock, watch, options.MaxResponseHeadSize);
-            error = await forwarder.SendAsync(context, Destination, client.Invoker, config, transformer, clock.Token);
+            error = await forwarder.SendAsync(context, Destination, client.InvokerFor(isUpgrade), config, transformer, clock.Token);
             exception = context.Features.Get<IForwarderErrorFeature>()?.Exception;
             if (error == ForwarderError.None && body is { Sending.IsCompleted: false })
             {

@@ -39,6 +39,7 @@ internal static class UpgradedStream
     public static async Task<ForwardResult> RunAsync(HttpContext context, UpgradeRequest upgrade, TunnelStream stream, ExchangeClock clock, RequestWatch? watch)
     {
         clock.Upgraded();
+        stream.CarriesRequests = false;
         var work = context.Features.Get<ConnectionWork>();
         if (!upgrade.IsExtendedConnect)
             work?.Relayed?.Begin();

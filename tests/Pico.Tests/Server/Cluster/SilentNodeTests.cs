@@ -1,0 +1,76 @@
+using Pico.Gossip;
+using Pico.Options.Endpoints;
+using Pico.Server.Cluster.Links;
+using Pico.Server.Cluster.Relaying;
+using Pico.Server.Upstreams.Access;
+using Pico.Tests.Agent;
+using Pico.Tests.Server.Auth.Issuers;
+using Pico.Tunnel;
+using static Pico.Tests.Server.Hosting.Ports.PortClients;
+
+namespace Pico.Tests.Server.Cluster;
+
+/// <summary>What ends when gossip has given a node up, although its link lives. <c>FrozenNodeTests</c> freezes real nodes.</summary>
+public sealed class SilentNodeTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    [Fact]
+    public void Link_HasThePatienceOfATunnel() => Assert.Equal(
+        (TunnelOptions.Default.PingInterval, TunnelOptions.Default.PingTimeout), (LinkOptions.Tunnel.PingInterval, LinkOptions.Tunnel.PingTimeout));
+
+    [Fact(Timeout = 120_000)]
+    public async Task TunnelsNode_ThatHasGivenTheClientsNodeUp_EndsItsStreamsAlone_ButOnlyForANarrowerRule()
+    {
+        using var log = new RecordingLogger();
+        var claims = new TestClaims();
+        await using var near = new LinkedNode("near");
+        await using var far = new LinkedNode("far", loggers: log, claims: claims);
+        far.Get<RuleNotices>();
+        near.MeetEachOther(far);
+        claims.Declare("db", "access=192.0.2.0/24");
+        await far.ServeAsync("db", TestAgent.EchoAsync);
+        near.Hear(far, "db");
+        var stream = (await near.ConnectAsync("db")).Stream!.AsStream();
+        await stream.EchoAsync();
+        far.Observer.OnMemberDown(near.Member, MemberDownReason.Failed);
+        await stream.EchoAsync(); // GO_AWAY has come before the answer
+        Assert.False((await near.ConnectAsync("db")).IsConnected);
+
+        Change("access=192.0.2.0/24+198.51.100.0/24");
+        await stream.EchoAsync();
+        Change("access=198.51.100.0/24");
+
+        await Assert.ThrowsAnyAsync<IOException>(() => stream.ReadAsync(new byte[1], TestContext.Current.CancellationToken).AsTask());
+        await log.WaitForAsync("Ended 1 open streams to db: it admits fewer clients now, and the client's node does not answer", Patience);
+
+        void Change(string settings)
+        {
+            claims.Declare("db", settings);
+            far.Get<OpenStreams>().Review(["db"]);
+        }
+    }
+
+    [Theory]
+    [InlineData("- public jobs/a", "- public jobs/a", false)]
+    [InlineData("- public jobs/a", "- private jobs/a", true)]
+    [InlineData("- private jobs/a", "- public jobs/a,jobs/b", false)]
+    [InlineData("- private jobs/a", "- private jobs/*", false)]
+    [InlineData("- private jobs/*", "- private jobs/a", true)]
+    [InlineData("- private jobs/a,jobs/b", "- private jobs/b", true)]
+    [InlineData("- private jobs/a", "token private jobs/a", true)]
+    [InlineData("token private jobs/a", "- private jobs/a", false)]
+    [InlineData("10.1.0.0/16 private jobs/a", "10.0.0.0/8 private jobs/a", false)]
+    [InlineData("10.0.0.0/8 private jobs/a", "10.1.0.0/16 private jobs/a", true)]
+    [InlineData("open private jobs/a", "- private jobs/a", false)]
+    public void Terms_AreNarrower_IfTheyCouldRefuseAnEarlierClient(string earlier, string later, bool isNarrower)
+    {
+        Assert.Equal(isNarrower, Read(later).IsNarrowerThan(Read(earlier)));
+
+        static ClientTerms Read(string text)
+        {
+            var words = text.Split(' ');
+            return new(AccessRule.TryParse(words[0], out var rule) ? rule : AccessRule.OfPort, words[1] == "public", words[2].Split(','));
+        }
+    }
+}
