@@ -5,7 +5,7 @@ namespace Pico.Model;
 /// <summary>TCP connections to one endpoint that one node has refused, or knows to be cut, for one reason.</summary>
 /// <param name="EndpointId">The endpoint.</param>
 /// <param name="Cause">One of the constants of <see cref="TcpWarnings"/>. A later version may have others.</param>
-/// <param name="Client">Who was refused; empty for cuts, and for a client without a token.</param>
+/// <param name="Client">Who was refused; empty for cuts.</param>
 /// <param name="Count">How many they were.</param>
 /// <param name="Since">When the first of them was.</param>
 public sealed record TcpTrouble(string EndpointId, string Cause, string Client, long Count, DateTimeOffset Since);
@@ -56,10 +56,9 @@ public static class TcpWarnings
         return trouble.Cause switch
         {
             Unlisted => $"The account {trouble.Client} is not among the record's clients, so {those} refused.",
-            NotAdmitted when trouble.Client.Length == 0 => $"{those} refused for the client's address.",
             NotAdmitted => $"The client {trouble.Client} is not admitted, so {those} refused.",
             AgentLost => $"{those} cut when an agent stopped or was lost.",
-            NodeLost => $"{those} cut when a server was lost.",
+            NodeLost => $"{those} cut when a server, or the way to it, was lost.",
             NodeStopped => $"{those} cut when a server stopped.",
             _ => $"{those} cut.",
         };

@@ -184,21 +184,22 @@ groups:
           runbook_url: 'runbook.md#picoendpointerrors'
       - alert: PicoConnectionsFail
         expr: >-
-          sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total{cause="not_admitted"}[5m])) > 0
-          or sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total[5m])) > 0
-          unless sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total[5m]))
-          < on (job, endpoint) group_left 0.05 * sum by (job, endpoint) (rate(pico_tcp_connections_total[5m]))
-        for: 5m
+          sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total{cause="not_admitted"}[3m])) > 0
+          or sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total[3m])) > 0
+          unless sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total[3m]))
+          < on (job, endpoint) group_left 0.05 * sum by (job, endpoint) (rate(pico_tcp_connections_total[3m]))
+        for: 6m
         labels: {severity: warning}
         annotations:
           summary: 'TCP connections to {{ $labels.endpoint }} fail ({{ $labels.cause }})'
-          description: 'More than 5 % of them fail, or a client keeps being refused. The client sees only a reset.'
+          description: 'For several minutes, more than 5 % of them have failed, or a client with a token was refused. The client sees only a reset.'
           cause: >-
-            With `not_admitted`, the record's `clients` lack the pod's ServiceAccount, or the client's token or address does not lead to the endpoint.
+            With `not_admitted`, the record's `clients` lack the pod's ServiceAccount, or the endpoint does not admit the client's token.
+            With `address`, the endpoint's `access` does not admit the address of a client without a token.
             With `unreachable`, there is no agent, or it cannot connect to the service. With `limit`, a [limit](sizing.md#limits) refuses them.
           remedy: >-
             Run `pico status endpoint ID`, which names a refused account. Add that to the record, or stop its pods.
-            Silence this alert for a port whose `access` keeps out the internet's scanners.
+            If a port's `access` keeps out the internet's scanners, silence only the cause `address`.
           runbook_url: 'runbook.md#picoconnectionsfail'
       - alert: PicoConnectionsCut
         expr: >-
@@ -208,10 +209,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Open TCP connections to {{ $labels.endpoint }} were cut ({{ $labels.cause }})'
-          description: 'Their clients saw a reset, and their transactions are lost. `pico status` shows the cuts for ten minutes.'
+          description: 'Their clients saw a reset, and any open transaction is lost. `pico status` shows the cuts for ten minutes, while the node that counted them runs.'
           cause: >-
             With `agent_lost`, an agent stopped, was killed, or stayed away for too long.
-            With `node_lost`, a server crashed or could not be reached. With `node_stopped`, a server stopped, as in a roll.
+            With `node_lost`, a server crashed or could not be reached. With `node_stopped`, a server stopped, as in a roll; idle connections count too.
           remedy: >-
             Check that the clients have connected again. For `agent_lost`, ask the customer.
             Connections of `forward` [outlive their servers](rolls.md#connections-of-forward), and for the others a server can

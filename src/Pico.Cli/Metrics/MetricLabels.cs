@@ -61,7 +61,7 @@ internal static class MetricLabels
         ("state", "upstreams: `open` or `ejected` (temporarily skipped); members: `alive`, `suspect`, `left` or `dead`; "
             + "customers: `connected`, `offline` or `suspended`"),
         ("customer", "the name of the customer's record; empty for an endpoint without one"),
-        ("cause", "warnings: `cloned_agent`, `served_by_token` or `old_agent`; failures: `unreachable`, `limit` or `not_admitted`; "
+        ("cause", "warnings: `cloned_agent`, `served_by_token` or `old_agent`; failures: `unreachable`, `limit`, `not_admitted` or `address`; "
             + "cuts: `agent_lost`, `node_lost`, `node_stopped` or `withdrawn`"),
         ("list", "the option that names its file, or `customers` for records from Kubernetes"),
         ("subject", "the token's `sub`, else the agent's name"),

@@ -25,8 +25,12 @@ internal static class MetricsPage
           Requests for an offline endpoint keep its name. Requests for an unknown name have an empty label.
         * Counters forget an endpoint after it has had no upstream and no request for 10 minutes.
           Histograms keep 2,000 names, and count further ones under `otel_metric_overflow="true"`.
-        * `pico_tcp_failures_total` and `pico_tcp_cuts_total` begin at 0: seven series for each of 2,000 TCP endpoints, and for `other`. Unknown names get none.
-          A node that stops has another node count its cuts. A crash hides those cuts that no other node sees, and a broken link counts at both of its ends.
+        * `pico_tcp_failures_total` and `pico_tcp_cuts_total` begin at 0: eight series for each of 2,000 TCP endpoints, and for `other`. Unknown names get none.
+          After 2,500 different IDs in a node's life, further ones can count under `otel_metric_overflow="true"`.
+        * A node that stops has another node count its cuts, which are lost if that one stops before a scrape.
+          A crash hides the cuts that no other node sees, and a broken link counts at both of its ends.
+          `forward` reports its lost sessions itself, so whoever may use an endpoint can raise that endpoint's count.
+        * `pico_endpoints_offline` also counts the removed endpoints that the status does not list any more.
         * The metrics `pico_customer_…` have at most 9,000 series at a node. Up to 1,000 are for offline customers,
           and there are four for each of the 2,000 customers with the most traffic.
           Until the node restarts, each of these metrics remembers 10,000 sets of labels. It counts further ones under `otel_metric_overflow="true"`.

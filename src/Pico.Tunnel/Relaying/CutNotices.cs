@@ -9,7 +9,7 @@ namespace Pico.Tunnel.Relaying;
 public delegate ValueTask<TunnelStream> StreamOpener(StreamOpen open, CancellationToken cancellationToken);
 
 /// <summary>
-/// Gathers cuts, and sends one <see cref="CutNotice"/> at a time. They wait while no node can be told. A notice is never repeated,
+/// Gathers cuts, and sends one <see cref="CutNotice"/> at a time. They wait for a while if no node can be told. A notice is never repeated,
 /// since it may have arrived. Any thread.
 /// </summary>
 /// <param name="findNode">Gives the way to a node; null if there is none now. It must return at once.</param>
@@ -22,8 +22,11 @@ public sealed class CutNotices(Func<StreamOpener?> findNode, TimeProvider time, 
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
+    /// <summary>Older cuts are not told, since the node would take them for news.</summary>
+    private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(10);
+
     private readonly Lock _lock = new();
-    private readonly Dictionary<(string EndpointId, CutCause Cause), int> _waiting = []; // under _lock
+    private readonly Dictionary<(string EndpointId, CutCause Cause), (int Count, long LastAt)> _waiting = []; // under _lock
     private Task? _sending; // under _lock
     private volatile bool _hasWaiting;
 
@@ -32,8 +35,8 @@ public sealed class CutNotices(Func<StreamOpener?> findNode, TimeProvider time, 
     {
         lock (_lock)
         {
-            if (_waiting.TryGetValue((cuts.EndpointId, cuts.Cause), out var count) || _waiting.Count < MaxWaiting)
-                _waiting[(cuts.EndpointId, cuts.Cause)] = Math.Min(count + cuts.Count, CutNotice.MaxCount);
+            if (_waiting.TryGetValue((cuts.EndpointId, cuts.Cause), out var before) || _waiting.Count < MaxWaiting)
+                _waiting[(cuts.EndpointId, cuts.Cause)] = (Math.Min(CountOf(before) + cuts.Count, CutNotice.MaxCount), time.GetTimestamp());
             _hasWaiting = true;
         }
 
@@ -69,15 +72,18 @@ public sealed class CutNotices(Func<StreamOpener?> findNode, TimeProvider time, 
     {
         lock (_lock)
         {
-            if (_waiting.Count == 0 || findNode() is not { } node)
+            while (_waiting.Count > 0 && findNode() is { } node)
             {
-                (_sending, _hasWaiting) = (null, _waiting.Count > 0);
-                return null;
+                var (key, waiting) = _waiting.First();
+                _waiting.Remove(key);
+                if (CountOf(waiting) is > 0 and var count)
+                    return (node, new CutNotice(key.EndpointId, key.Cause, count));
             }
 
-            var (key, count) = _waiting.First();
-            _waiting.Remove(key);
-            return (node, new CutNotice(key.EndpointId, key.Cause, count));
+            (_sending, _hasWaiting) = (null, _waiting.Count > 0);
+            return null;
         }
     }
+
+    private int CountOf((int Count, long LastAt) waiting) => time.GetElapsedTime(waiting.LastAt) < MaxAge ? waiting.Count : 0;
 }

@@ -24,7 +24,8 @@ public sealed class TcpAlertsTests(Browser browser)
         await RollWithSessionsAsync(scene);
         await ResetAndScanAsync(scene);
         await scene.WhenEvaluatedAsync();
-        Assert.Empty(await scene.Prometheus.QueryAsync("""last_over_time(ALERTS{alertstate="firing"}[1h])"""));
+        var fired = await scene.Prometheus.QueryAsync("""last_over_time(ALERTS{alertstate="firing"}[1h])""");
+        Assert.Empty(fired.Select(alert => alert.Labels["alertname"]));
         await using var page = await browser.OpenAsync(scene.Nodes[0].Admin);
         await page.ShowsAsync("#problems-head:has-text('Everything works')", Patience);
 
@@ -38,7 +39,7 @@ public sealed class TcpAlertsTests(Browser browser)
         await CrashUnderAServiceAsync(scene);
         await FiresAsync(scene, "PicoConnectionsCut", """customer="bolt", endpoint="bolt-db", cause="node_lost" """);
         await FiresAsync(scene, "PicoNodeFailed", """job="cluster" """);
-        await page.ShowsAsync("#problem-list li:has-text('12 connections to bolt-db were cut when a server was lost')", Patience);
+        await page.ShowsAsync("#problem-list li:has-text('12 connections to bolt-db were cut when a server')", Patience);
         await page.AssertIsAccessibleAsync("warnings about connections");
 
         // No other node sees this one crash, as when all crash together.

@@ -29,7 +29,7 @@ internal sealed partial class WatchedCluster : IAsyncDisposable
         ((string[])["acme", "bolt"]).ToDictionary(name => name, _ => (CustomerSecret.Create(), new[] { Ports.Free(), Ports.Free(), Ports.Free() }));
 
     /// <summary>How long a rule waits before it fires. Only with PICO_TEST_FULL_SIZE does the rule for failed connections keep its wait.</summary>
-    public static TimeSpan LongestWait => BalancedRestartTests.IsFullSize ? TimeSpan.FromMinutes(5) : TimeSpan.Zero;
+    public static TimeSpan LongestWait => BalancedRestartTests.IsFullSize ? TimeSpan.FromMinutes(6) : TimeSpan.Zero;
 
     /// <summary>Watches the jobs <c>cluster</c> and <c>single</c>.</summary>
     public PrometheusProcess Prometheus { get; private set; } = null!;

@@ -9,8 +9,7 @@ public sealed class TcpWarningsTests
     [Theory]
     [InlineData(TcpWarnings.Unlisted, "jobs/sync", 4334, "The account jobs/sync is not among the record's clients, so 4,334 connections to db were refused.")]
     [InlineData(TcpWarnings.NotAdmitted, "ann", 1, "The client ann is not admitted, so 1 connection to db was refused.")]
-    [InlineData(TcpWarnings.NotAdmitted, "", 2, "2 connections to db were refused for the client's address.")]
-    [InlineData(TcpWarnings.NodeLost, "", 12, "12 connections to db were cut when a server was lost.")]
+    [InlineData(TcpWarnings.NodeLost, "", 12, "12 connections to db were cut when a server, or the way to it, was lost.")]
     [InlineData(TcpWarnings.NodeStopped, "", 12, "12 connections to db were cut when a server stopped.")]
     [InlineData("of_a_later_version", "", 1, "1 connection to db was cut.")]
     public void Trouble_OfEachCause_HasItsSentence(string cause, string client, int count, string sentence) =>
@@ -30,6 +29,6 @@ public sealed class TcpWarningsTests
 
         Assert.Equal(TcpWarnings.Causes, warnings.Select(warning => warning.Cause));
         Assert.Matches(@"^The account jobs/5 .* jobs/4 .* jobs/3 [^/]*\. And 3 more\.$", warnings[0].Reason);
-        Assert.Equal(("5 connections to db were cut when a server was lost.", Now.AddMinutes(-1)), (warnings[1].Reason, warnings[1].Since));
+        Assert.Equal(("5 connections to db were cut when a server, or the way to it, was lost.", Now.AddMinutes(-1)), (warnings[1].Reason, warnings[1].Since));
     }
 }

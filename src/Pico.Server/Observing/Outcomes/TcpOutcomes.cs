@@ -48,7 +48,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
         // A stranger who guesses an ID must not raise an alert.
         if ((isUnadmitted && token is null) || error == ProxyError.ProtocolMismatch || Find(endpointId) is not var (id, traffic))
             return;
-        if (error != ProxyError.None && customers.List.IsClosed(id))
+        if ((error != ProxyError.None && customers.List.IsClosed(id)) || (token is null && SpeaksHttp(id)))
             return;
 
         isUnadmitted |= error == ProxyError.AddressNotPermitted;
@@ -57,8 +57,10 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
         else
             traffic?.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, error == ProxyError.Overloaded ? ProxyErrors.Status(error) : 0, error);
 
-        if (isUnadmitted)
+        if (isUnadmitted && token is not null)
             RecordUnadmitted(id, error, token);
+        else if (isUnadmitted)
+            series.CountFailure(id, FailureCause.Address);
         else if (error is ProxyError.Overloaded or ProxyError.RateLimited)
             series.CountFailure(id, FailureCause.Limit);
         else if (EndpointTraffic.IsError(status: 0, error))
@@ -108,7 +110,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
     /// <summary>Counts cuts that another node or a forwarder has told. The caller has judged that it may speak of their endpoint.</summary>
     public void RecordNotice(CutNotice cuts)
     {
-        if (Find(cuts.EndpointId) is not null)
+        if (Find(cuts.EndpointId) is not null && !SpeaksHttp(cuts.EndpointId))
             Count(cuts);
     }
 
@@ -126,21 +128,16 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
         _ => null,
     };
 
-    private static string NameOf(VerifiedToken? token)
+    private static string NameOf(VerifiedToken token)
     {
-        var name = token switch
-        {
-            null => "",
-            { IsClientAccount: true } => token.Account,
-            _ => token.Subject.Length > 0 ? token.Subject : token.Fingerprint,
-        };
+        var name = token.IsClientAccount ? token.Account : token.Subject.Length > 0 ? token.Subject : token.Fingerprint;
         return PrintableText.Of(name.Length <= MaxClientName ? name : name[..MaxClientName]);
     }
 
-    private void RecordUnadmitted(string endpointId, ProxyError error, VerifiedToken? token)
+    private void RecordUnadmitted(string endpointId, ProxyError error, VerifiedToken token)
     {
         series.CountFailure(endpointId, FailureCause.NotAdmitted);
-        var isUnlisted = token is { IsClientAccount: true } && error == ProxyError.EndpointNotPermitted && customers.List.FindEndpoint(endpointId) is not null;
+        var isUnlisted = token.IsClientAccount && error == ProxyError.EndpointNotPermitted && customers.List.FindEndpoint(endpointId) is not null;
         _refusals.Add(endpointId, isUnlisted ? TcpWarnings.Unlisted : TcpWarnings.NotAdmitted, NameOf(token), count: 1);
     }
 
@@ -151,6 +148,8 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
         if (cuts.Cause != CutCause.Withdrawn)
             _cuts.Add(cuts.EndpointId, MetricLabel.Of(cuts.Cause), client: "", cuts.Count);
     }
+
+    private bool SpeaksHttp(string endpointId) => routes.TryGet(endpointId, out var endpoint) && endpoint.Protocol != EndpointProtocol.Tcp;
 
     private bool IsListedAgain(TcpTrouble refusal) =>
         refusal.Cause == TcpWarnings.Unlisted && CustomerClients.Admit(customers.List.ClientsOf(refusal.EndpointId), refusal.Client);

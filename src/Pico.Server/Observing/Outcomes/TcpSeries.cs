@@ -18,8 +18,11 @@ internal enum FailureCause
     /// <summary>A limit of a node or an agent has refused it.</summary>
     Limit,
 
-    /// <summary>The endpoint does not admit the client's token or address.</summary>
+    /// <summary>The endpoint does not admit the client, which has a valid token.</summary>
     NotAdmitted,
+
+    /// <summary>The endpoint does not admit the address of a client without a token. That may be any scanner.</summary>
+    Address,
 }
 
 /// <summary>
@@ -100,7 +103,7 @@ internal sealed class TcpSeries
 
     private sealed class Counts
     {
-        public long[] Failures { get; } = new long[(int)FailureCause.NotAdmitted + 1];
+        public long[] Failures { get; } = new long[(int)FailureCause.Address + 1];
 
         public long[] Cuts { get; } = new long[(int)CutCause.Withdrawn + 1];
 

@@ -89,10 +89,13 @@ internal sealed class ForwardLegs(
     /// <summary>Counts the sessions that <paramref name="caller"/> has lost for good, if it may use their endpoint.</summary>
     public void RecordLost(CutNotice lost, TcpCaller caller)
     {
+        if (lost.Cause is not (CutCause.AgentLost or CutCause.NodeLost))
+            return; // the others are a node's to tell
         var (id, terms) = (lost.EndpointId, access.Streams.TermsOf(lost.EndpointId));
         var client = new AdmittedClient(caller.SureAddress, caller.Token, IsAtOwnPort: false);
         var hasToken = !access.AsksClientsOf(id) || caller.Token?.Endpoints.Permit(id) == true;
-        if (hasToken && !terms.IsClosed && client.FindRefusal(id, terms.Rule, isPrivate: terms.Entry is { IsPublic: false }) == AccessRefusal.None)
+        var isAdmitted = !terms.IsClosed && client.FindRefusal(id, terms.Rule, isPrivate: terms.Entry is { IsPublic: false }) == AccessRefusal.None;
+        if (hasToken && isAdmitted && (!routes.TryRoute(id, out var endpoint) || client.MayReach(id, endpoint.Policy)))
             relay.Outcomes.RecordNotice(lost);
     }
 

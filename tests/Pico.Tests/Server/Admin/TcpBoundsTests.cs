@@ -23,8 +23,8 @@ public sealed class TcpBoundsTests
         using var response = await server.AdminAsync("/metrics");
         var page = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
 
-        Assert.Equal(7 * (TcpSeries.MaxEndpoints + 1), Regex.Count(page, @"^pico_tcp_(failures|cuts)_total\{.* 0\b", RegexOptions.Multiline));
-        Assert.Equal(7, Regex.Count(page, @"^pico_tcp_(failures|cuts)_total\{.*endpoint=""other""", RegexOptions.Multiline));
+        Assert.Equal(8 * (TcpSeries.MaxEndpoints + 1), Regex.Count(page, @"^pico_tcp_(failures|cuts)_total\{.* 0\b", RegexOptions.Multiline));
+        Assert.Equal(8, Regex.Count(page, @"^pico_tcp_(failures|cuts)_total\{.*endpoint=""other""", RegexOptions.Multiline));
         Assert.DoesNotContain("otel_metric_overflow", page, StringComparison.Ordinal);
     }
 
@@ -62,10 +62,13 @@ public sealed class TcpBoundsTests
         CutNotice.Read(new() { EndpointId = CutNotice.Address, Protocol = EndpointProtocol.Http, Destination = text }));
 
     [Fact]
-    public async Task Cuts_WhileNoNodeCanBeTold_Wait_AndAreToldOnce()
+    public async Task Cuts_WhileNoNodeCanBeTold_Wait_AndAreToldOnce_UnlessTheyAreOld()
     {
-        var (told, hasNode) = (new List<CutNotice?>(), false);
-        var notices = new CutNotices(() => hasNode ? Refuse : null, new TestClock(), NullLogger.Instance);
+        var (told, hasNode, clock) = (new List<CutNotice?>(), false, new TestClock());
+        var notices = new CutNotices(() => hasNode ? Refuse : null, clock, NullLogger.Instance);
+        notices.Add(new("db", CutCause.AgentLost, 5));
+        notices.Add(new("old", CutCause.AgentLost, 1));
+        clock.Advance(TimeSpan.FromMinutes(10));
         for (var i = 0; i < 12; i++)
             notices.Add(new("db", CutCause.AgentLost, 1));
         await notices.SendAsync();

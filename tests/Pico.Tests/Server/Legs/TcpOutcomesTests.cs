@@ -23,7 +23,7 @@ public sealed partial class TcpOutcomesTests
     public async Task Account_ThatIsRemoved_IsNamed_AndItsCustomerStaysHealthy()
     {
         await using var scene = await LegScene.StartAsync(clientsNode: 1);
-        Assert.Equal(7, Series().Count(await MetricsAsync(scene, 1))); // before any connection, so that the first failure is a rise
+        Assert.Equal(8, Series().Count(await MetricsAsync(scene, 1))); // before any connection, so that the first failure is a rise
         var port = scene.Forward(scene.Account());
         await using var before = await LegScene.OpenAsync(port);
 
@@ -63,6 +63,7 @@ public sealed partial class TcpOutcomesTests
             await AssertRefusedAsync(scanner, new CutNotice($"made-up-{i}", CutCause.AgentLost, 1).ToOpen());
         }
 
+        await AssertRefusedAsync(scanner, new CutNotice(LegScene.Endpoint, CutCause.NodeStopped, 1).ToOpen());
         await using var unlisted = await ForwarderAsync(scene, scene.Account("stranger"));
         await AssertRefusedAsync(unlisted, new CutNotice(LegScene.Endpoint, CutCause.AgentLost, 1).ToOpen());
         await AssertTurnedAwayAtTheDoorAsync(scene, "no-token");
@@ -71,6 +72,19 @@ public sealed partial class TcpOutcomesTests
         await AssertCountsAsync(scene, Failures, "");
         await AssertCountsAsync(scene, Cuts, "");
         Assert.DoesNotContain("made-up", await MetricsAsync(scene, 1), StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Stranger_WhoseAddressIsRefused_HasACauseOfItsOwn_AndIsNoProblem()
+    {
+        await using var scene = await StartWithPortsAsync("?access=192.0.2.0/24");
+        var port = (await scene.Nodes[0].PortAsync(LegScene.Endpoint)).Port;
+
+        await AssertTurnedAwayAsync(port);
+
+        await AssertCountsAsync(scene, Failures, "acme address 1");
+        var customer = await CustomerAsync(scene, customer => customer.ErrorsPerSecond > 0, meanwhile: () => AssertTurnedAwayAsync(port));
+        Assert.Equal(("connected", 0), (customer.State, customer.Warnings!.Count));
     }
 
     [Fact(Timeout = 180_000)]
