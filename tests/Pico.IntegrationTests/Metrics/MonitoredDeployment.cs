@@ -118,6 +118,12 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         foreach (var server in new[] { nodes[0].Upstream, Keep(new OtherAddress(nodes[0].Upstream)).Url })
             Keep(Agent(Ports.Free(), server, $"twin-web/http://127.0.0.1:{web.Port}", "--connections", "2", "--token", secret));
 
+        // The second node takes its series with it when its drain is over, which may be before a dashboard is tested.
+        var port = Ports.Free();
+        var guest = Keep(Agent(port, nodes[0].Upstream, $"obs-web/http://127.0.0.1:{web.Port}", "--connections", "1", "--token", token));
+        await guest.WaitUntilAsync("it is ready", cancel => Readiness.IsOkAsync(new($"http://127.0.0.1:{port}/ready"), cancel), Patience);
+        guest.Signal(Sigterm);
+
         await WaitForAsync("the fourth node has read its list", $"pico_node_info{{instance=\"{hosts[3]}:{admin}\"}}");
         File.Delete(_folder.File("revoked"));
     }

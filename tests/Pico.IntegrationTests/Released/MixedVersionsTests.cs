@@ -56,7 +56,7 @@ public sealed class MixedVersionsTests
 
         foreach (var view in new[] { "nodes", "endpoints", "tunnels", "endpoint web", $"check web --proxy {deployment.Server.Proxy.GetLeftPart(UriPartial.Authority)}" })
         {
-            var status = await PicoProgram.RunAsync(old, "status", [.. view.Split(' '), "--server", admin]);
+            var status = await PicoProgram.RunAsync(old, "status", [.. view.Split(' '), "--server", admin, "--timeout", "60s"]);
             Assert.True(status.ExitCode == 0, $"pico status {view}: {status.Error}{status.Text}");
             Assert.Contains(view == "nodes" ? "ready" : "web", status.Text, StringComparison.Ordinal);
         }
