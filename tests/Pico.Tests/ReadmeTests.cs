@@ -11,7 +11,7 @@ public sealed partial class ReadmeTests
         var claims = Code().Replace(Read("README.md"), "").Split('\n').Where(line => Figures(line).Length > 0).ToArray();
         var sections = Read("docs/benchmarks.md").Split("\n## ").ToDictionary(section => section.Split('\n')[0].ToLowerInvariant().Replace(' ', '-'));
 
-        Assert.NotEmpty(claims);
+        Assert.InRange(claims.Length, 1, 3); // more belong in the benchmarks
         Assert.All(claims, claim =>
         {
             var section = Assert.Contains(BenchmarkLink().Match(claim).Groups["anchor"].Value, sections);

@@ -49,7 +49,8 @@ internal sealed class DatabaseReport(DatabaseLoad[] loads, string[] ways, ILooku
         return MarkdownTable.Of(["load", "way", "rate", "CPU (against SSH)", "middle half of the rounds", "CPU by process"], rows);
     }
 
-    private static string Format(double ratio) => ratio.ToString("0.00", CultureInfo.InvariantCulture);
+    // Runs differ by more than a tenth, so a second decimal would claim more than is known.
+    private static string Format(double ratio) => ratio.ToString("0.0", CultureInfo.InvariantCulture);
 
     private ScaleFigure[] Judge(DatabaseLoad load)
     {
@@ -58,7 +59,8 @@ internal sealed class DatabaseReport(DatabaseLoad[] loads, string[] ways, ILooku
         return
         [
             ScaleFigure.AtMost($"CPU: {load.Title}", cpu, load.MaxCpu, null, "0.00", " ×"),
-            new($"rate: {load.Title}", $"{Format(rate)} ×", $"at least {Format(MinRate)} ×: {(rate < MinRate ? "missed" : "met")}"),
+            new($"rate: {load.Title}", string.Create(CultureInfo.InvariantCulture, $"{rate:0.00} ×"),
+                $"at least {Format(MinRate)} ×: {(rate < MinRate ? "missed" : "met")}"),
         ];
     }
 

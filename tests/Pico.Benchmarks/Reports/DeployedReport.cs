@@ -34,7 +34,7 @@ internal static class DeployedReport
                 return null;
             var ratio = pico.TotalCpuPer1000 / nginx.TotalCpuPer1000;
             cells.Add(pico.IsBulk ? Text(pico.TotalCpuPerGigabyte, "0.0") + " s/GB" : Text(pico.TotalCpuPer1000 * 1000, "0") + " µs");
-            cells.Add(Text(ratio, "0.00"));
+            cells.Add(Text(ratio, "0.0"));
         }
 
         return [.. cells];

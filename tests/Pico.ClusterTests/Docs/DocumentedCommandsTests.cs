@@ -31,6 +31,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
         ["docs/install.md"] = "needs the files of a release: PackagedChartTests",
         ["docs/upgrade.md"] = "needs the files of two releases: UpgradeTests",
         ["docs/sign-up.md"] = "needs the sample and a browser: SignUpTests",
+        ["docs/public-url.md"] = "begins with a new installation: PublicUrlTests",
         ["docs/door.md"] = "creates the same Secret as sign-up.md",
     };
 

@@ -51,7 +51,8 @@ public sealed class RemoteScene(PicoRelease pico) : IAsyncDisposable
             .RunAsync()).Succeeded().Text;
 
     /// <summary>A token that permits these IDs or prefixes.</summary>
-    internal Task<string> MintAsync(params IEnumerable<string> endpoints) => ShellAsync($"pico token mint --key keys/pico.key --endpoints '{string.Join(',', endpoints)}'");
+    internal Task<string> MintAsync(params IEnumerable<string> endpoints) =>
+        ShellAsync($"pico token mint --key keys/agents.key --endpoints '{string.Join(',', endpoints)}'");
 
     /// <summary>Starts an agent in the customer's network.</summary>
     internal BackgroundProcess StartAgent(string token, params IEnumerable<string> endpoints) =>

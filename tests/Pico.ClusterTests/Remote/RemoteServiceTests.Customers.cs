@@ -168,7 +168,7 @@ public sealed partial class RemoteServiceTests
     private async Task<string> ConnectByTokenAsync(string customer)
     {
         await scene.Kubectl.ApplyAsync(Home, Manifests.RemoteEndpoint($"{customer}-db", "TCP", 5432));
-        return await scene.ShellAsync($"pico token mint --key keys/pico.key --subject {customer} --endpoints {customer}-db");
+        return await scene.ShellAsync($"pico token mint --key keys/agents.key --subject {customer} --endpoints {customer}-db");
     }
 
     // Sets the value that the page shows. No server may restart for it.

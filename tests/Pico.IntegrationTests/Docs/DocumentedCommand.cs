@@ -54,7 +54,7 @@ internal sealed partial record DocumentedCommand(string Page, int Line, string T
         return commands;
     }
 
-    /// <summary>The files that a page shows: YAML blocks whose first line is a comment with the file's name.</summary>
+    /// <summary>The files that a page shows: YAML and Python blocks whose first line is a comment with the file's name.</summary>
     public static IEnumerable<(string Name, string Text)> FilesOf(string page) =>
         ShownFile().Matches(File.ReadAllText(Path.Combine(Repository.Root, page))).Select(m => (m.Groups["name"].Value, m.Groups["text"].Value));
 
@@ -87,7 +87,7 @@ internal sealed partial record DocumentedCommand(string Page, int Line, string T
 
     private static bool IsIndented(string line) => line.StartsWith("    ", StringComparison.Ordinal) && line.Length > 4;
 
-    [GeneratedRegex(@"^```yaml\n# (?<name>[a-z]+\.yaml)\n(?<text>.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
+    [GeneratedRegex(@"^```(yaml|python)\n# (?<name>[a-z]+\.(yaml|py))\n(?<text>.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex ShownFile();
 
     [GeneratedRegex("^ *```(?<language>[a-z]*)")]

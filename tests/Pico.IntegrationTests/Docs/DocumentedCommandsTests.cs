@@ -20,6 +20,7 @@ public sealed class DocumentedCommandsTests
         ["docs/getting-started.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/remote-services.md"] = "needs a cluster: RemoteServiceTests of Pico.ClusterTests",
         ["docs/sign-up.md"] = "needs a cluster: SignUpTests of Pico.ClusterTests",
+        ["docs/public-url.md"] = "needs a cluster: PublicUrlTests of Pico.ClusterTests",
         ["docs/door.md"] = "needs a customer's network: DoorGuideTests",
         ["docs/workers.md"] = "needs a database with TLS: WorkersGuideTests",
         ["docs/rolls.md"] = "needs an old server behind a balancer",
@@ -38,6 +39,7 @@ public sealed class DocumentedCommandsTests
         ("^(kubectl|helm) ", "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests"),
         ("^pico-agent agent --server wss://agents.example.com ", "needs a published port: RemoteServiceTests of Pico.ClusterTests"),
         ("^make ", "builds; .ci/run does all of them, and DemoTests what `make run` shows"),
+        ("^(cd artifacts/kit|export VERSION=|kind )", "needs what `make kit` builds: CloneTests"),
         ("^psql ", "needs a database: PostgresTests go through `pico forward` to one"),
         ("^open ", "needs a desktop: StatusPageTests open it in Chromium"),
     ];

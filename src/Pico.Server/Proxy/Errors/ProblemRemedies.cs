@@ -26,7 +26,8 @@ internal static class ProblemRemedies
             "The port or the endpoint's [`access`](endpoints.md#access) requires a token. "
             + "The client's token is missing or revoked, is signed with an unknown key, or has the wrong issuer or audience. "
             + "A ServiceAccount's token counts only at the door and at `forward`, and needs the audience in `proxy.client-audience`.",
-            "Read `detail` in the body, or run [`pico token inspect`](security.md#tokens)."),
+            "Read `detail` in the body, or run [`pico token inspect`](security.md#tokens). "
+            + "If the endpoint should need no token, as a webhook, list it in [`proxy.open-endpoints`](public-url.md#3-publish-the-ports)."),
         ProxyError.TokenExpired => (
             "The time in the token's claim `exp` has passed, or a clock is wrong.",
             "[Replace the token](security.md#a-token). "

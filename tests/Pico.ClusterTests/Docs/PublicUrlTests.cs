@@ -1,0 +1,102 @@
+using Pico.ClusterTests.Fixtures;
+using Pico.IntegrationTests.Docs;
+using Pico.IntegrationTests.Fixtures;
+using Pico.Tests;
+
+namespace Pico.ClusterTests.Docs;
+
+/// <summary>The commands of docs/public-url.md work as they are written, on a new installation. This machine is the laptop.</summary>
+[Collection(nameof(Alone))]
+[RunsLast(3)]
+public sealed class PublicUrlTests(PicoRelease pico)
+{
+    private const string Guide = "docs/public-url.md";
+
+    private static readonly TimeSpan Longest = TimeSpan.FromMinutes(6);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    [Fact]
+    public async Task EveryCommand_FromTheChartToAWebhook_WorksAsItIsWritten()
+    {
+        var kubectl = await pico.ClusterWithoutItAsync();
+        await DeleteLeftoversAsync(kubectl);
+        await pico.InstallAsync();
+        using var folder = new TempFolder();
+        foreach (var (name, text) in DocumentedCommand.FilesOf(Guide))
+            folder.Write(name, text);
+        var environment = new Dictionary<string, string>(kubectl.Environment) { ["PATH"] = ProgramFolder.Fill(folder.File("programs")) };
+        var standIns = FindStandIns();
+        var exports = "";
+        var answers = new List<string>();
+        var staying = new List<BackgroundProcess>();
+        try
+        {
+            foreach (var command in DocumentedCommand.Of(Guide))
+            {
+                var text = standIns.Aggregate(command.Text, (result, standIn) => result.Replace(standIn.Shown, standIn.Here, StringComparison.Ordinal));
+                if (text.StartsWith("export ", StringComparison.Ordinal))
+                    exports = await RunAsync($"{text}; declare -p no_proxy NODE") + "\n"; // each command has a shell of its own
+                else if (text.EndsWith('&'))
+                    staying.Add(BackgroundProcess.Start(Tool.Bash.Require(), ["-c", $"{exports}cd {folder.Path} && exec {text.TrimEnd('&')}"], environment));
+                else if (command.Shown is [var status])
+                    answers.Add(await AskAsync(text, status));
+                else
+                    await RunAsync(text);
+            }
+
+            Assert.Equal(["200", "401", "200"], answers);
+        }
+        finally
+        {
+            foreach (var process in staying)
+            {
+                TestContext.Current.SendDiagnosticMessage(process.Log);
+                await process.DisposeAsync();
+            }
+
+            await kubectl.TryAsync("delete", "picocustomer/laptop", "--namespace", PicoRelease.Namespace, "--ignore-not-found");
+            await pico.ClusterWithoutItAsync();
+            await DeleteLeftoversAsync(kubectl);
+        }
+
+        Task<CommandResult> TryAsync(string text) => new Command(Tool.Bash, "-o", "pipefail", "-c", exports + text)
+        {
+            Environment = environment,
+            WorkingDirectory = folder.Path,
+            Timeout = Longest,
+        }.RunAsync();
+
+        async Task<string> RunAsync(string text) => (await TryAsync(text)).Succeeded().Text;
+
+        // Servers and agents take a moment to tell each other, less than a reader.
+        async Task<string> AskAsync(string text, string status)
+        {
+            var start = TimeProvider.System.GetTimestamp();
+            var result = await TryAsync(text);
+            while (result.Text.Trim() != status && TimeProvider.System.GetElapsedTime(start) < Patience)
+                result = await TryAsync(text);
+            var answer = result.Succeeded().Text.Trim();
+            Assert.True(answer == status, $"{text} prints {answer}, but the page shows {status}.");
+            return answer;
+        }
+    }
+
+    /// <summary>What this machine has in the place of the packaged chart and two fixed ports.</summary>
+    private static (string Shown, string Here)[] FindStandIns()
+    {
+        var (hooks, app) = (Ports.Free(), Ports.Free());
+        var images = string.Join(' ', Images.ChartValues.Select(value => $"--set {value}"));
+        return
+        [
+            ("pico-$VERSION.tgz", $"{Path.Combine(Repository.Root, "charts", "pico")} {images}"),
+            ("localhost:4000", $"localhost:{hooks}"),
+            ("hello.py 4000", $"hello.py {hooks}"),
+            ("localhost:3000", $"localhost:{app}"),
+            ("hello.py 3000", $"hello.py {app}"),
+        ];
+    }
+
+    private static Task<CommandResult> DeleteLeftoversAsync(Kubectl kubectl) => kubectl.TryAsync(
+        "delete", "secret/wildcard", "secret/pico-clients", "secret/pico-test", "configmap/pico-ca",
+        "--namespace", PicoRelease.Namespace, "--ignore-not-found");
+}
