@@ -103,7 +103,7 @@ public sealed partial class TunnelConnection
         Volatile.Write(ref _dataReceived, _dataReceived + part.Length);
         if (_dataStream is { } stream)
         {
-            if (stream.Received.Append(part, _dataRemaining))
+            if (stream.Received.Append(part, _dataRemaining, _receiver.Block))
                 Touch(stream);
             else
                 stream.OnTaken(part.Length, unread: 0);

@@ -6,6 +6,8 @@ namespace Pico.Tunnel.Buffers;
 public sealed class Block : IMemoryOwner<byte>
 {
     private readonly BlockPool _pool;
+    private int _users; // 0 unless it is shared; else its owner and each borrower
+    private bool _isAbandoned;
 
     internal Block(BlockPool pool, int size)
     {
@@ -22,8 +24,38 @@ public sealed class Block : IMemoryOwner<byte>
     /// <summary>Its place in a <see cref="Resuming.ReplayLog"/>, which so needs no objects of its own.</summary>
     internal Resuming.LogEntry Entry;
 
-    /// <summary>Gives it back to its pool.</summary>
-    public void Dispose() => _pool.Return(this);
+    /// <summary>True once its owner has shared it. The owner must not receive into it again.</summary>
+    internal bool IsShared => _users != 0;
+
+    /// <summary>Gives it back to its pool, unless another user still has it.</summary>
+    public void Dispose()
+    {
+        if (IsShared)
+        {
+            if (Interlocked.Decrement(ref _users) > 0)
+                return;
+            _pool.EndSharing();
+        }
+
+        if (!_isAbandoned)
+            _pool.Return(this);
+    }
+
+    /// <summary>For its owner: adds a borrower, who has to dispose of it too. False if too many blocks are shared.</summary>
+    internal bool TryShare()
+    {
+        if (!IsShared && !_pool.TryBeginSharing())
+            return false;
+        Interlocked.Add(ref _users, IsShared ? 1 : 2);
+        return true;
+    }
+
+    /// <summary>As <see cref="Dispose"/>, if another thread may still use its bytes. It is left to the collector.</summary>
+    internal void Abandon()
+    {
+        _isAbandoned = true;
+        Dispose();
+    }
 
     /// <summary>Gives the memory of its bytes back to the system, until they are used again; they are lost.</summary>
     internal void Cool() => SystemMemory.GiveBack(Bytes);

@@ -15,12 +15,16 @@ namespace Pico.Tunnel.Buffers;
 /// <remarks>Kestrel's blocks are so small that they would need many more receive calls.</remarks>
 public sealed class BlockPool : MemoryPool<byte>
 {
+    /// <summary>A borrower holds a whole block for a part of it. So this bounds what slow readers hold beyond their windows: 2 MiB of large blocks.</summary>
+    internal const int MaxShared = 16;
+
     private readonly Lock _lock = new();
     private readonly Stack<Block> _warm = new();
     private readonly Stack<Block> _cold = new();
     private readonly int _blockSize;
     private readonly int _maxKept;
     private long _made;
+    private int _shared;
     private int _unneeded; // the fewest that were in _warm since the last trim
 
     /// <summary>A pool of its own.</summary>
@@ -94,6 +98,16 @@ public sealed class BlockPool : MemoryPool<byte>
             _cold.Clear();
         }
     }
+
+    internal bool TryBeginSharing()
+    {
+        if (Interlocked.Increment(ref _shared) <= MaxShared)
+            return true;
+        EndSharing();
+        return false;
+    }
+
+    internal void EndSharing() => Interlocked.Decrement(ref _shared);
 
     internal void Return(Block block)
     {

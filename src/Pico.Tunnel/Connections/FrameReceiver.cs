@@ -24,6 +24,12 @@ internal sealed class FrameReceiver(TunnelTransport transport, bool keepsBlock)
     /// <summary>What was received and not yet consumed.</summary>
     public ReadOnlySpan<byte> Unread => _block is null ? [] : _block.Bytes.AsSpan(_start, _end - _start);
 
+    /// <summary>The same, for a consumer that has to wait.</summary>
+    public ReadOnlyMemory<byte> UnreadMemory => _block is null ? default : _block.Memory[_start.._end];
+
+    /// <summary>Where <see cref="Unread"/> lies. If a consumer shares it, the next read takes another.</summary>
+    public Block? Block => _block;
+
     /// <summary>Marks <paramref name="count"/> bytes of <see cref="Unread"/> as done with.</summary>
     public void Consume(int count) => _start += count;
 
@@ -49,6 +55,8 @@ internal sealed class FrameReceiver(TunnelTransport transport, bool keepsBlock)
             return transport.ReceiveAsync(Memory<byte>.Empty);
         }
 
+        if (_block is { IsShared: true } && _start == _end && _raw == _rawEnd)
+            Release(); // first, so that the same warm block comes again if its borrowers are done
         _block ??= BlockPool.Large.Rent();
         Compact();
         return transport.ReceiveAsync(_block.Memory.Slice(_rawEnd, Math.Min(most, _block.Bytes.Length - _rawEnd)));
@@ -132,10 +140,14 @@ internal sealed class FrameReceiver(TunnelTransport transport, bool keepsBlock)
         JoinUnread();
         if (_start == _rawEnd)
             _start = _end = _raw = _rawEnd = 0;
-        var bytes = _block!.Bytes;
-        if (_start == 0 || bytes.Length - _rawEnd >= bytes.Length / 2)
+        var (old, bytes) = (_block!, _block!.Bytes);
+        if (old.IsShared)
+            _block = BlockPool.Large.Rent();
+        else if (_start == 0 || bytes.Length - _rawEnd >= bytes.Length / 2)
             return;
-        bytes.AsSpan(_start, _rawEnd - _start).CopyTo(bytes);
+        bytes.AsSpan(_start, _rawEnd - _start).CopyTo(_block.Bytes);
+        if (old != _block)
+            old.Dispose();
         (_start, _end, _raw, _rawEnd) = (0, _end - _start, _raw - _start, _rawEnd - _start);
     }
 }

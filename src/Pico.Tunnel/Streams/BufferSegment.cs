@@ -3,7 +3,7 @@ using Pico.Tunnel.Buffers;
 
 namespace Pico.Tunnel.Streams;
 
-/// <summary>One block of a stream's received data, linked to the next.</summary>
+/// <summary>One block of a stream's received data, or its part of a tunnel's block, linked to the next.</summary>
 internal sealed class BufferSegment : ReadOnlySequenceSegment<byte>
 {
     private Block? _block;
@@ -12,7 +12,7 @@ internal sealed class BufferSegment : ReadOnlySequenceSegment<byte>
     public int End { get; private set; }
 
     /// <summary>Room for more at the end.</summary>
-    public int Free => _block!.Bytes.Length - End;
+    public int Free => _block!.IsShared ? 0 : _block.Bytes.Length - End;
 
     /// <summary>The position after the last byte, counted from the beginning of the stream's buffer.</summary>
     public long EndIndex => RunningIndex + End;
@@ -20,15 +20,8 @@ internal sealed class BufferSegment : ReadOnlySequenceSegment<byte>
     /// <summary>The segment that follows.</summary>
     public BufferSegment? Following => (BufferSegment?)Next;
 
-    /// <summary>Gets a block for <paramref name="size"/> bytes or as many as the largest holds, at <paramref name="index"/> of the stream's buffer.</summary>
-    public void Rent(int size, long index)
-    {
-        _block = (size <= BlockPool.Small.MaxBufferSize ? BlockPool.Small : BlockPool.Medium).Rent();
-        RunningIndex = index;
-        End = 0;
-        Memory = default;
-        Next = null;
-    }
+    /// <summary>Takes over <paramref name="block"/>, at <paramref name="index"/> of the stream's buffer. <paramref name="data"/> lies in it already.</summary>
+    public void Begin(Block block, ReadOnlyMemory<byte> data, long index) => (_block, Memory, End, RunningIndex, Next) = (block, data, data.Length, index, null);
 
     /// <summary>Gives the block back.</summary>
     public void Return()
@@ -38,6 +31,9 @@ internal sealed class BufferSegment : ReadOnlySequenceSegment<byte>
         Memory = default;
         Next = null;
     }
+
+    /// <inheritdoc cref="Block.Abandon"/>
+    public void Abandon() => _block!.Abandon();
 
     /// <summary>Adds as much of <paramref name="data"/> as there is room for; gives what is left of it.</summary>
     public ReadOnlySpan<byte> Append(ReadOnlySpan<byte> data)

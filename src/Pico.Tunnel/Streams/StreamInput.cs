@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Threading.Tasks.Sources;
+using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tunnel.Streams;
@@ -13,6 +14,12 @@ namespace Pico.Tunnel.Streams;
 /// </summary>
 internal sealed class StreamInput(TunnelStream stream) : PipeReader, IValueTaskSource<ReadResult>
 {
+    /// <summary>Fewer bytes are copied. They are not worth a segment of their own, and a block that the tunnel cannot use again.</summary>
+    private const int LeastBorrowed = 8 * 1024;
+
+    /// <summary>About one turn of the tunnel's reader. A consumer that is further behind gets copies, and leaves the shared blocks to others.</summary>
+    private const int MostBorrowed = 640 * 1024;
+
     private readonly Lock _lock = new();
     private ManualResetValueTaskSourceCore<ReadResult> _read; // completed by whoever set _waiting back
     private CancellationTokenRegistration _cancellation;
@@ -33,21 +40,30 @@ internal sealed class StreamInput(TunnelStream stream) : PipeReader, IValueTaskS
 
     private long EndIndex => _tail?.EndIndex ?? _examined;
 
+    private long Unread => _head is null ? 0 : EndIndex - _head.RunningIndex - _headIndex;
+
     /// <summary>
     /// Adds data; it is seen by the consumer at the next <see cref="Flush"/>. False when the consumer has completed the input:
     /// the data is thrown away, and counts as taken. <paramref name="following"/> is how many bytes of the same frame are still to come: room is
-    /// made for them too.
+    /// made for them too. Large data stays in its <paramref name="source"/>, if that can be shared.
     /// </summary>
-    public bool Append(ReadOnlySpan<byte> data, int following)
+    public bool Append(ReadOnlySpan<byte> data, int following, Block? source = null)
     {
         lock (_lock)
         {
             if (_completed || _error != StreamError.None)
                 return false;
+            if (data.Length >= LeastBorrowed && Unread < MostBorrowed && !stream.UsesSmallBlocks && source?.TryShare() == true)
+            {
+                source.Bytes.AsSpan().Overlaps(data, out var offset);
+                AddSegment(source, source.Memory.Slice(offset, data.Length));
+                return true;
+            }
+
             if (_tail is { Free: > 0 })
                 data = _tail.Append(data);
             while (!data.IsEmpty)
-                data = AddSegment(stream.UsesSmallBlocks ? 0 : data.Length + following).Append(data);
+                data = AddSegment(PoolFor(data.Length + following).Rent(), default).Append(data);
             return true;
         }
     }
@@ -147,7 +163,7 @@ internal sealed class StreamInput(TunnelStream stream) : PipeReader, IValueTaskS
             _lent = false;
             _examined = IndexOf(examined);
             taken = Consume(segment, consumed.GetInteger());
-            unread = _head is null ? 0 : EndIndex - _head.RunningIndex - _headIndex;
+            unread = Unread;
         }
 
         if (taken > 0)
@@ -263,11 +279,13 @@ internal sealed class StreamInput(TunnelStream stream) : PipeReader, IValueTaskS
         return true;
     }
 
-    private BufferSegment AddSegment(int size)
+    private BlockPool PoolFor(int size) => stream.UsesSmallBlocks || size <= BlockPool.Small.MaxBufferSize ? BlockPool.Small : BlockPool.Medium;
+
+    private BufferSegment AddSegment(Block block, ReadOnlyMemory<byte> data)
     {
         var segment = _spare ?? new BufferSegment();
         _spare = null;
-        segment.Rent(size, EndIndex);
+        segment.Begin(block, data, EndIndex);
         if (_tail is null)
         {
             _head = segment;
@@ -317,7 +335,9 @@ internal sealed class StreamInput(TunnelStream stream) : PipeReader, IValueTaskS
         if (!_lent)
             return Consume(_tail!, _tail!.End);
         // The reader may still use these arrays on another thread, so they must not return to the pool.
-        var taken = (int)(EndIndex - _head!.RunningIndex - _headIndex);
+        var taken = (int)Unread;
+        for (var segment = _head; segment is not null; segment = segment.Following)
+            segment.Abandon();
         _examined = EndIndex;
         _head = _tail = null;
         _headIndex = 0;
