@@ -69,7 +69,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
         _table = new EndpointTable(time, _logger) { GracePeriod = options.GracePeriod };
         UpdateEndpoints();
 
-        var pump = new BytePump(new ReceiveBuffers(options.Memory.Reads), time, _traffic, maxBandwidth: options.MaxBandwidth);
+        var splicer = new SocketSplicer(new ReceiveBuffers(options.Memory.Reads), time, _traffic, maxBandwidth: options.MaxBandwidth);
         var connector = new ServerConnector(options.ServerTls, options.HttpProxy, options.ServerConnectTimeout, time)
         {
             Congestion = options.CongestionControl,
@@ -80,7 +80,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
         _destinations = new DestinationConnector(() => LocalAddress?.Port, time);
         _connections = options.ConnectionLog.Length > 0 ? new ConnectionLog(options.ConnectionLog, time, _logger) : null;
         var (agentId, tunnelOptions) = (Guid.NewGuid().ToString("N"), DialedTunnels.CreateOptions(options) with { Timers = TimerThread.For(time) });
-        _forwarder = new StreamForwarder(pump, _traffic, _destinations, _connections, options, time, _logger)
+        _forwarder = new StreamForwarder(splicer, _traffic, _destinations, _connections, options, time, _logger)
         {
             Sessions = new SessionTable(agentId, new SessionKeeper(tunnelOptions, time) { Unprotected = new UnprotectedReport(time, _logger).Record }),
         };

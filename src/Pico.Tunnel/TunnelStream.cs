@@ -5,6 +5,7 @@ using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;
+using Pico.Tunnel.Splicing;
 using Pico.Tunnel.Streams;
 
 namespace Pico.Tunnel;
@@ -264,11 +265,11 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
         _input.Complete();
     }
 
-    ValueTask<ReadResult> IByteStream.ReadAsync(CancellationToken cancellationToken) => _input.ReadAsync(cancellationToken);
+    ValueTask<ReadResult> ISpliceEnd.ReadAsync(CancellationToken cancellationToken) => _input.ReadAsync(cancellationToken);
 
-    void IByteStream.Advance(in ReadOnlySequence<byte> taken) => _input.AdvanceTo(taken.End);
+    void ISpliceEnd.Advance(in ReadOnlySequence<byte> taken) => _input.AdvanceTo(taken.End);
 
-    ValueTask IByteStream.WriteAsync(ReadOnlyMemory<byte> data) => WriteAsync(data);
+    ValueTask ISpliceEnd.WriteAsync(ReadOnlySequence<byte> data) => WriteAsync(data);
 
     void IValueTaskSource.GetResult(short token) => _write.GetResult(token);
 

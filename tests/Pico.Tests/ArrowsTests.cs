@@ -25,7 +25,8 @@ public sealed partial class ArrowsTests
     };
 
     // Each uses only what is to its right.
-    private static readonly string[] ServerRooms = ["Hosting", "Admin", "Tcp", "Proxy", "Cluster", "Observing", "Upstreams", "Auth", "Tls", "Limits", "Node", "Errors"];
+    private static readonly string[] ServerRooms =
+        ["Hosting", "Admin", "Tcp", "Relays", "Proxy", "Cluster", "Observing", "Tunnels", "Upstreams", "Auth", "Tls", "Limits", "Node", "Errors"];
 
     [Fact]
     public void Projects_ReferenceOnlyWhatTheirRoomMayKnow()

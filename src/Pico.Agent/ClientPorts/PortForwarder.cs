@@ -39,7 +39,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
     private readonly ForwardTunnel _tunnel;
     private readonly ForwardSessions _sessions;
     private readonly CutReport _cuts;
-    private readonly BytePump _pump;
+    private readonly SocketSplicer _splicer;
     private readonly RunningStreams _running = new();
     private readonly StreamRoom _memory = new(MemoryPlan.OfProcess);
     private readonly SocketBudget? _sockets;
@@ -67,7 +67,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
         _tunnel = new ForwardTunnel(dialer, time, _logger) { Patience = probeAddress is null ? TimeSpan.Zero : SidecarPatience };
         _sessions = new ForwardSessions(_tunnel, time, _logger);
         _cuts = new CutReport(time, _logger);
-        _pump = new BytePump(new ReceiveBuffers(MemoryPlan.OfProcess.Reads), time, _traffic, servesClients: true);
+        _splicer = new SocketSplicer(new ReceiveBuffers(MemoryPlan.OfProcess.Reads), time, _traffic, servesClients: true);
         _sockets = SocketMemory.CreateBudget(MemoryPlan.OfProcess, time, _logger);
         Socket[] probeSockets = [];
         try
@@ -222,7 +222,8 @@ public sealed partial class PortForwarder : IAsyncDisposable
             port.Outcome?.RecordOpen(opened = stream);
             if (port.Failure.Clear())
                 LogRecovered(port.Target);
-            if (await _pump.RunAsync(stream, client) is { } broken && Cause.Of(broken) is var cause)
+            var spliced = await _splicer.RunAsync(stream, client);
+            if (spliced.Failure is { } broken && Cause.Of(broken) is var cause)
             {
                 LogBroken(cause);
                 // The forwarder's own reset of a stalled transfer. A client's reset is a SocketException, or holds one.
@@ -231,7 +232,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
             }
 
             // A service such as PostgreSQL resets after its client's farewell.
-            var wasOver = (client.Farewell.IsSaid && stream.Error == StreamError.ServiceReset) || stream is Session { HasEndedInOrder: true };
+            var wasOver = spliced.IsFarewell || stream is Session { HasEndedInOrder: true };
             if (!wasOver && !_sessions.Over.IsCancellationRequested && stream.PeerReason is { } reason)
             {
                 var logged = stream is Session ? reason : CutReport.Explain(stream.Error, reason);

@@ -1,30 +1,59 @@
 using System.Buffers;
 using System.Net;
+using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
 
-/// <summary>A connection to a service (or, in <c>forward</c>, to a client): one reader and one writer at a time.</summary>
+/// <summary>
+/// A plain or encrypted TCP connection to a service (or, in <c>forward</c>, to a client): one reader and one writer at a time. It tells a break from an end.
+/// The kernel tells of a reset, or of a machine that does not answer any more, once only: if that was a send, the next receive gives the end of the stream,
+/// as if the service had ended it. After an end in order a send fails with another error (EPIPE).
+/// </summary>
 internal abstract class ServiceConnection : IDisposable
 {
-    /// <summary>Where it leads; null if that is not known.</summary>
-    public virtual EndPoint? RemoteAddress => null;
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>Null before <see cref="StartWatch"/>, and for a connection without a socket.</summary>
-    public virtual SocketWatch? Watch => null;
+    private volatile bool _isSending;
+    private volatile Exception? _reset;
+
+    /// <summary>Takes over <paramref name="socket"/>. The other parameters are those of <see cref="RelayedSocket.Begin"/>.</summary>
+    protected ServiceConnection(Socket socket, SocketBudget? budget = null, int ownBytes = 0)
+    {
+        (Socket, Relayed) = (socket, new RelayedSocket(socket));
+        Relayed.Begin(budget, ownBytes);
+    }
+
+    /// <summary>Where it leads; null if that is not known.</summary>
+    public EndPoint? RemoteAddress
+    {
+        get
+        {
+            try
+            {
+                return Socket.RemoteEndPoint;
+            }
+            catch (SocketException)
+            {
+                return null; // the service has reset the connection already
+            }
+        }
+    }
+
+    /// <summary>Null before <see cref="StartWatch"/>.</summary>
+    public SocketWatch? Watch => Relayed.Watch;
 
     /// <summary>Its part of the memory for sockets; null without a memory limit.</summary>
-    public virtual SocketShare? Share => null;
+    public SocketShare? Share => Relayed.Share;
 
-    /// <summary>Whether the client has ended the session.</summary>
-    public Farewell Farewell { get; } = new();
+    protected Socket Socket { get; }
 
-    /// <summary>True once the connection's own end has been received in order.</summary>
-    public bool HasEnded { get; set; }
+    protected RelayedSocket Relayed { get; }
 
     /// <summary>Sets <see cref="Watch"/>, which the caller disposes of.</summary>
-    public virtual SocketWatch? StartWatch(SocketWatcher watcher, Action<Exception> onBroken) => null;
+    public SocketWatch StartWatch(SocketWatcher watcher, Action<Exception> onBroken) => Relayed.Watch = new SocketWatch(watcher, Socket, onBroken);
 
     /// <summary>0 is the end. With an empty buffer it waits until something can be read, so that idle connections hold no buffer.</summary>
     public abstract ValueTask<int> ReceiveAsync(Memory<byte> buffer);
@@ -35,7 +64,30 @@ internal abstract class ServiceConnection : IDisposable
     public abstract ValueTask<int> TryReceiveAsync(Memory<byte> buffer);
 
     /// <summary>Sends all of <paramref name="data"/>.</summary>
-    public abstract ValueTask SendAsync(ReadOnlySequence<byte> data);
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    public async ValueTask SendAsync(ReadOnlySequence<byte> data)
+    {
+        _isSending = true;
+        Watch?.RecordUse();
+        Share?.BeginSend((int)data.Length);
+        try
+        {
+            await SendAllAsync(data);
+        }
+        catch (Exception e) when ((e as SocketException ?? e.InnerException) is SocketException { SocketErrorCode: var error })
+        {
+            if (IsBreak(error))
+                _reset = e;
+            else
+                Watch?.RecordHalfClose();
+            throw;
+        }
+        finally
+        {
+            _isSending = false;
+            Share?.EndSend();
+        }
+    }
 
     /// <summary>Half-close: the peer comes to its end after all that was sent.</summary>
     public abstract ValueTask CompleteSendAsync();
@@ -43,26 +95,38 @@ internal abstract class ServiceConnection : IDisposable
     /// <summary>
     /// How many of the bytes that were sent the service's machine has taken, and whether it will take no more. False for a connection that cannot tell.
     /// </summary>
-    public virtual bool TryGetTaken(out long bytes, out bool isFinal)
-    {
-        (bytes, isFinal) = (0, false);
-        return false;
-    }
+    public abstract bool TryGetTaken(out long bytes, out bool isFinal);
 
     /// <summary>To be asked when the end was received: the break that it was instead, if it was one; else null.</summary>
-    public virtual ValueTask<Exception?> FindResetAsync(TimeProvider time) => default;
+    public async ValueTask<Exception?> FindResetAsync(TimeProvider time)
+    {
+        // On a connection that is over no send lasts.
+        while (_isSending && TcpState.IsOver(Socket))
+            await Task.Delay(Pause, time);
+        return _reset;
+    }
 
     /// <summary>
     /// Waits until <paramref name="sending"/> has ended and the peer's machine has all that was sent, but not for a peer that takes nothing: <see cref="Abort"/> throws the rest away.
     /// </summary>
-    public virtual Task WhenTakenAsync(Task sending, TimeProvider time) => sending;
+    public Task WhenTakenAsync(Task sending, TimeProvider time) => TcpState.WhenTakenAsync(Socket, sending, time);
 
     /// <summary>Ends the connection at once with a TCP reset; pending calls fail. Idempotent, from any thread.</summary>
-    public abstract void Abort();
+    public virtual void Abort() => Relayed.Reset();
 
     /// <summary>As <see cref="Abort"/>, but if all was sent and the half-close too, the peer still gets that.</summary>
-    public virtual void Close() => Abort();
+    public void Close() => Relayed.Close();
 
     /// <summary>Closes in order.</summary>
-    public abstract void Dispose();
+    public virtual void Dispose()
+    {
+        Relayed.Finish();
+        Relayed.Close();
+    }
+
+    private static bool IsBreak(SocketError error) =>
+        error is SocketError.ConnectionReset or SocketError.TimedOut or SocketError.HostUnreachable or SocketError.NetworkUnreachable;
+
+    /// <inheritdoc cref="SendAsync"/>
+    protected abstract ValueTask SendAllAsync(ReadOnlySequence<byte> data);
 }

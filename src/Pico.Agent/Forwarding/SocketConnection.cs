@@ -6,7 +6,7 @@ using Pico.Tunnel.Transports;
 namespace Pico.Agent.Forwarding;
 
 /// <summary>A plain TCP connection. The socket's own value tasks allocate nothing per call.</summary>
-internal sealed class SocketConnection : TcpServiceConnection
+internal sealed class SocketConnection : ServiceConnection
 {
     private readonly long _takenBefore;
 

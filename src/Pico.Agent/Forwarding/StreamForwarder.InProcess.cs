@@ -14,7 +14,7 @@ internal sealed partial class StreamForwarder
         {
             stream.Accept();
             await service.ServeAsync(stream, statistics);
-            await pump.LingerAsync(stream);
+            await splicer.LingerAsync(stream);
         }
         catch (Exception e)
         {

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Endpoints;
-using Pico.Agent.Proxying;
 using Pico.Options.Addresses;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -15,22 +14,12 @@ internal sealed partial class StreamForwarder
     /// <summary>How long the client of a proxy endpoint may take for its request, and again for the answer. A tunnel may have to resume meanwhile.</summary>
     private static readonly TimeSpan ProxyTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>
-    /// Serves a stream whose destination the node has read: judges it, connects, and then accepts or refuses, as for a service.
-    /// A refusal has no text, since that would tell of the names and addresses of this network.
-    /// </summary>
-    private async Task<Outcome> ServeDestinationAsync(
-        TunnelStream stream, StreamOpen open, Endpoint endpoint, StreamLease lease, Func<IByteStream> accept, ConnectionEntry? entry)
+    /// <summary>The refusal has no text, since that would tell of the names and addresses of this network.</summary>
+    private static Outcome RefuseDestination(TunnelStream stream, Outcome failure)
     {
-        var (service, failure) = await ConnectToTargetAsync(stream, endpoint, open.Destination!, lease);
-        if (service is null)
-        {
-            stream.Refuse(CodesOf(failure).ForNode, "");
-            // A node tries each agent once for a destination, but each tunnel of an agent that is full.
-            return failure with { MayBeRepeated = failure.Result == ConnectionResult.Overloaded };
-        }
-
-        return await PumpAsync(accept(), endpoint, service, open.CarriesRequests ? new DeliveredBytes(time) : null, entry);
+        stream.Refuse(CodesOf(failure).ForNode, "");
+        // A node tries each agent once for a destination, but each tunnel of an agent that is full.
+        return failure with { MayBeRepeated = failure.Result == ConnectionResult.Overloaded };
     }
 
     /// <summary>
@@ -41,7 +30,7 @@ internal sealed partial class StreamForwarder
     private async Task<Outcome?> ServeProxyAsync(IByteStream stream, Endpoint endpoint, StreamLease lease, ConnectionEntry? entry)
     {
         await using var owned = stream;
-        var client = new ProxyClient(new ProxyTalk(stream));
+        var client = new ProxyClient(stream);
         if (await ReadRequestAsync(client) is not { } request) // (1)
         {
             Outcome? unfinished = client.HasSpoken ? new(ConnectionResult.Invalid, "the client did not finish its request") : null;
@@ -56,7 +45,7 @@ internal sealed partial class StreamForwarder
         if (service is null)
             return await RejectAsync(stream, client.Answer(CodesOf(failure).ForClient), entry, failure);
         await AnswerAsync(stream, client.Answer(ProxyReply.Connected)); // (3)
-        return await PumpAsync(stream, endpoint, service, delivered: null, entry); // (4)
+        return await SpliceAsync(stream, endpoint, service, delivered: null, entry); // (4)
     }
 
     private async Task<(ServiceConnection? Service, Outcome Failure)> ConnectToTargetAsync(
@@ -109,7 +98,7 @@ internal sealed partial class StreamForwarder
         using var timeout = new CancellationTokenSource(ProxyTimeout, time);
         try
         {
-            await stream.WriteAsync(answer).AsTask().WaitAsync(timeout.Token);
+            await stream.WriteAsync(new(answer)).AsTask().WaitAsync(timeout.Token);
         }
         catch (Exception e) when (e is StreamException or OperationCanceledException)
         {
@@ -124,7 +113,7 @@ internal sealed partial class StreamForwarder
             log!.End(entry, outcome);
         await AnswerAsync(stream, answer);
         stream.CompleteOutput();
-        await pump.LingerAsync(stream);
+        await splicer.LingerAsync(stream);
         return outcome;
     }
 

@@ -15,7 +15,7 @@ namespace Pico.Agent.Forwarding;
 
 /// <summary>Takes what servers open: connects to the service, accepts or refuses the stream, and moves its bytes.</summary>
 internal sealed partial class StreamForwarder(
-    BytePump pump, ForwardingStatistics statistics, DestinationConnector destinations, ConnectionLog? log,
+    SocketSplicer splicer, ForwardingStatistics statistics, DestinationConnector destinations, ConnectionLog? log,
     AgentOptions options, TimeProvider time, ILogger logger) : IDisposable
 {
     private readonly StreamRoom _room = new(options.Memory);
@@ -39,7 +39,7 @@ internal sealed partial class StreamForwarder(
 
     private async Task ForwardAsync(TunnelStream stream, StreamOpen open, Endpoint endpoint, RunningStream running)
     {
-        Session? session = null;
+        IByteStream? accepted = null;
         ConnectionEntry? entry = null;
         Outcome? outcome = null;
         using var lease = new StreamLease(stream, endpoint.Lease);
@@ -54,50 +54,57 @@ internal sealed partial class StreamForwarder(
                 outcome = Refuse(stream, endpoint, new(ConnectionResult.Expired, "access has ended"));
             else if (place is null)
                 outcome = Refuse(stream, endpoint, NearLimit(_room.Limit));
-            else if (endpoint.Spec.Allow is not null && open.Destination is not null)
-                outcome = await ServeDestinationAsync(stream, open, endpoint, lease, Accept, entry);
-            else if (endpoint.Spec.Allow is not null)
-                outcome = await ServeProxyAsync(Accept(), endpoint, lease, entry);
+            else if (endpoint.Spec.Allow is not null && open.Destination is null)
+                outcome = await ServeProxyAsync(accepted = Accept(stream, open, lease, running), endpoint, lease, entry);
             else
-                outcome = await ServeAsync(stream, open, endpoint, running.Kind, Accept, entry);
+            {
+                (var service, outcome) = await ConnectOrRefuseAsync(stream, open, endpoint, lease, running.Kind);
+                if (service is not null)
+                    outcome = await SpliceAsync(accepted = Accept(stream, open, lease, running), endpoint, service, DeliveredOf(open), entry, running.Kind);
+            }
         }
         finally
         {
-            if (session is not null)
+            if (accepted is Session session)
                 await Sessions.EndAsync(session);
             if (entry is not null)
                 log!.End(entry, lease.HasEnded && outcome is { Result: ConnectionResult.Reset } ? new(ConnectionResult.Expired) : outcome);
             running.Dispose();
         }
-
-        IByteStream Accept()
-        {
-            if (open is not { Session: { } asked, Protocol: EndpointProtocol.Tcp, CarriesRequests: false })
-            {
-                stream.Accept();
-                return stream;
-            }
-
-            lease.Hold(session = Sessions.Begin(stream, asked, running));
-            return session;
-        }
     }
 
-    private async Task<Outcome> ServeAsync(
-        TunnelStream stream, StreamOpen open, Endpoint endpoint, StreamKind kind, Func<IByteStream> accept, ConnectionEntry? entry)
+    /// <summary>Accepts the stream, as the first leg of a session if its forwarder asks for one.</summary>
+    private IByteStream Accept(TunnelStream stream, StreamOpen open, StreamLease lease, RunningStream running)
     {
-        var (service, failure) = await ConnectAsync(stream, endpoint, null, kind.IsLong ? SocketPriority.Low : SocketPriority.Normal);
-        if (service is null)
-            return Refuse(stream, endpoint, failure);
-        // A stream dedicated to one client can carry any protocol. A stream without a client address carries HTTP requests.
-        var carriesRequests = open is { Protocol: EndpointProtocol.Http, ClientAddress: null } or { CarriesRequests: true };
-        var outcome = await PumpAsync(accept(), endpoint, service, carriesRequests ? new DeliveredBytes(time) : null, entry);
-        // That is how a node lets go of a stream that its clients have shared, or of an upgraded connection that the service has ended.
-        var mayLetGo = !kind.IsLong || (!kind.IsTcp && service.HasEnded);
-        return mayLetGo && stream.Error == StreamError.Cancelled ? new(ConnectionResult.Closed) : outcome;
+        if (open is not { Session: { } asked, Protocol: EndpointProtocol.Tcp, CarriesRequests: false })
+        {
+            stream.Accept();
+            return stream;
+        }
+
+        var session = Sessions.Begin(stream, asked, running);
+        lease.Hold(session);
+        return session;
     }
 
-    private async Task<Outcome> PumpAsync(IByteStream stream, Endpoint endpoint, ServiceConnection service, DeliveredBytes? delivered, ConnectionEntry? entry)
+    // A stream dedicated to one client can carry any protocol. A stream without a client address carries HTTP requests.
+    private DeliveredBytes? DeliveredOf(StreamOpen open) =>
+        open is { Protocol: EndpointProtocol.Http, ClientAddress: null } or { CarriesRequests: true } ? new(time) : null;
+
+    /// <summary>Connects to the endpoint's service, or to the destination that the node has read. If that fails, it refuses the stream.</summary>
+    private async Task<(ServiceConnection? Service, Outcome Failure)> ConnectOrRefuseAsync(
+        TunnelStream stream, StreamOpen open, Endpoint endpoint, StreamLease lease, StreamKind kind)
+    {
+        var (service, failure) = endpoint.Spec.Allow is null
+            ? await ConnectAsync(stream, endpoint, null, kind.IsLong ? SocketPriority.Low : SocketPriority.Normal)
+            : await ConnectToTargetAsync(stream, endpoint, open.Destination!, lease);
+        if (service is not null)
+            return (service, default);
+        return (null, endpoint.Spec.Allow is null ? Refuse(stream, endpoint, failure) : RefuseDestination(stream, failure));
+    }
+
+    private async Task<Outcome> SpliceAsync(
+        IByteStream stream, Endpoint endpoint, ServiceConnection service, DeliveredBytes? delivered, ConnectionEntry? entry, StreamKind? kind = null)
     {
         statistics.CountAccepted();
         try
@@ -108,7 +115,7 @@ internal sealed partial class StreamForwarder(
                 log!.RecordConnected(entry);
             }
 
-            var failure = await pump.RunAsync(stream, service, delivered);
+            var (failure, isFarewell, hasServiceEnded) = await splicer.RunAsync(stream, service, delivered);
             if (failure is not null && Cause.Of(failure) is var cause)
                 LogBroken(endpoint.Spec, cause);
             return stream.Error switch
@@ -117,8 +124,10 @@ internal sealed partial class StreamForwarder(
                 _ when stream is Session { HasEndedInOrder: true } => new(ConnectionResult.Closed),
                 StreamError.TunnelLost when stream is Session { PeerReason: { } reason } => new(ConnectionResult.Reset, reason),
                 StreamError.TunnelLost => new(ConnectionResult.Reset, "the tunnel has ended"),
-                StreamError.ServiceReset when failure is not (null or StreamException) && service.Farewell.IsSaid => new(ConnectionResult.Closed),
-                StreamError.ServiceReset when failure is not (null or StreamException) => new(ConnectionResult.Reset, Cause.Of(failure)),
+                // That is how a node lets go of a stream that its clients have shared, or of an upgraded connection that the service has ended.
+                StreamError.Cancelled when kind is { IsLong: false } || (kind is { IsTcp: false } && hasServiceEnded) => new(ConnectionResult.Closed),
+                StreamError.ServiceReset when isFarewell => new(ConnectionResult.Closed),
+                StreamError.ServiceReset when failure is not null => new(ConnectionResult.Reset, Cause.Of(failure)),
                 _ => new(ConnectionResult.Reset, "the caller or the server broke it off"),
             };
         }

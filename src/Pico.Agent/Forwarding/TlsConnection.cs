@@ -14,7 +14,7 @@ namespace Pico.Agent.Forwarding;
 /// count has not grown since before them.
 /// </summary>
 internal sealed class TlsConnection(Socket socket, SslStream tls, Http2Scheme? scheme = null, SocketBudget? budget = null)
-    : TcpServiceConnection(socket, budget, MemoryPlan.TlsStreamBytes - MemoryPlan.StreamBytes)
+    : ServiceConnection(socket, budget, MemoryPlan.TlsStreamBytes - MemoryPlan.StreamBytes)
 {
     private readonly Lock _access = new();
     private long _sent;              // under _access, as all below

@@ -3,8 +3,8 @@ using Pico.Gossip;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Members;
+using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
-using Pico.Server.Upstreams.Tunnels;
 
 namespace Pico.Server.Cluster;
 
@@ -12,7 +12,7 @@ namespace Pico.Server.Cluster;
 /// This node as a member of a cluster:
 /// <code>
 ///   gossip ─▶ MemberObserver ─▶ PeerDirectory, RemoteRoutes ─▶ RouteTable ─▶ RemoteUpstream ─▶ PeerLink ══▶ other node
-///          ◀─ NodeAnnouncer, RoutePublisher ◀─ tunnels of agents                   StreamRelay ◀─ LinkAcceptor ◀══ other node
+///          ◀─ NodeAnnouncer, RoutePublisher ◀─ tunnels of agents                   LinkHandler ◀─ LinkAcceptor ◀══ other node
 /// </code>
 /// </summary>
 internal sealed class ClusterNode(

@@ -7,7 +7,7 @@ using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Relaying;
 using Pico.Server.Cluster.Routes;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
 
 namespace Pico.Server.Cluster;
 
@@ -55,8 +55,6 @@ internal static class ClusterServices
             .AddSingleton<LinkHandler>()
             .AddSingleton<ClusterPort>()
             .AddSingleton<PeerLinks>()
-            .AddSingleton<StreamRelay>()
-            .AddSingleton<LegRelay>()
             .AddSingleton<RuleNotices>()
 
             // A first node needs the rest when another joins it

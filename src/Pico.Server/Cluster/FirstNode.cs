@@ -6,7 +6,7 @@ using Pico.Server.Cluster.Asking;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Errors;
 using Pico.Server.Node;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
 
 namespace Pico.Server.Cluster;
 

@@ -3,7 +3,7 @@ using Pico.Gossip;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
 
 namespace Pico.Server.Cluster;
 

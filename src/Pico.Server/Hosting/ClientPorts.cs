@@ -1,7 +1,7 @@
 using Pico.Server.Hosting.Ports;
 using Pico.Server.Proxy;
+using Pico.Server.Relays;
 using Pico.Server.Tcp.Forward;
-using Pico.Server.Upstreams;
 
 namespace Pico.Server.Hosting;
 

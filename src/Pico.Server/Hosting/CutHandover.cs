@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
 using Pico.Server.Cluster;
 using Pico.Server.Cluster.Members;
-using Pico.Server.Observing.Outcomes;
-using Pico.Server.Tcp;
+using Pico.Server.Relays;
+using Pico.Server.Relays.Outcomes;
 using Pico.Tunnel.Relaying;
 
 namespace Pico.Server.Hosting;

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Server.Cluster;
 using Pico.Server.Node;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
 using Pico.Tunnel;
 
 namespace Pico.Server.Hosting;

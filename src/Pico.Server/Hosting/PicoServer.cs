@@ -11,7 +11,7 @@ using Pico.Server.Cluster;
 using Pico.Server.Errors;
 using Pico.Server.Hosting.Ports;
 using Pico.Server.Node;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
 
 namespace Pico.Server.Hosting;
 

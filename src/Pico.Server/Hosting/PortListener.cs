@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Pico.Options;
 using Pico.Server.Hosting.Ports;
 using Pico.Server.Node;
-using Pico.Server.Upstreams.Tunnels.Http;
+using Pico.Server.Tunnels.Http;
 
 namespace Pico.Server.Hosting;
 

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Server.Cluster.Relaying;
+using Pico.Server.Cluster.Links;
 using Pico.Server.Limits;
 using Pico.Server.Proxy.Http1;
 using Pico.Server.Tcp.Forward;
@@ -16,7 +16,7 @@ namespace Pico.Server.Hosting;
 /// </summary>
 internal sealed class QuietLoggerFactory(ILoggerFactory inner, TimeProvider time) : ILoggerFactory
 {
-    private static readonly Type[] ServeClients = [typeof(Http1Path), typeof(ForwardAcceptor), typeof(ForwardTunnelHandler), typeof(StreamRelay)];
+    private static readonly Type[] ServeClients = [typeof(Http1Path), typeof(ForwardAcceptor), typeof(ForwardTunnelHandler), typeof(LinkHandler)];
 
     private readonly ConcurrentDictionary<(string Category, int Event), StrongBox<LogThrottle>> _throttles = new();
 

@@ -16,15 +16,16 @@ using Pico.Server.Hosting.Ports;
 using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Observing;
-using Pico.Server.Observing.Outcomes;
 using Pico.Server.Observing.Tracing;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Connections;
+using Pico.Server.Relays;
+using Pico.Server.Relays.Outcomes;
 using Pico.Server.Tcp;
 using Pico.Server.Tls;
+using Pico.Server.Tunnels;
+using Pico.Server.Tunnels.Http;
 using Pico.Server.Upstreams;
-using Pico.Server.Upstreams.Metrics;
-using Pico.Server.Upstreams.Tunnels.Http;
 
 namespace Pico.Server.Hosting;
 
@@ -45,7 +46,9 @@ internal static class ServerComposition
             .AddLimits(options.Proxy.Limits, options.Upstream.Limits)
             .AddObserving(options.Tracing, options.Proxy.AccessLog)
             .AddUpstreams(options.Upstream, options.Proxy.Defaults)
+            .AddTunnels(options.Upstream)
             .AddCluster(options.Cluster, options.JoinScope)
+            .AddRelays()
             .AddTcp()
             .AddProxy()
             .AddEndpointPorts()

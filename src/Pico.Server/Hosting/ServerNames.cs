@@ -3,7 +3,7 @@ using Pico.Server.Admin.Api;
 using Pico.Server.Errors;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Routing;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
 
 namespace Pico.Server.Hosting;
 

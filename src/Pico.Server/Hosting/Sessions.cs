@@ -1,6 +1,6 @@
 using Pico.Server.Proxy;
-using Pico.Server.Upstreams;
-using Pico.Server.Upstreams.Legs;
+using Pico.Server.Relays;
+using Pico.Server.Relays.Legs;
 using Pico.Server.Upstreams.Metrics;
 
 namespace Pico.Server.Hosting;

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using Pico.Server.Observing.AccessLogs;
-using Pico.Server.Observing.Outcomes;
 using Pico.Server.Observing.Tracing;
 
 namespace Pico.Server.Observing;
@@ -14,7 +13,5 @@ internal static class ObservingServices
         .AddSingleton<Tracer>()
         .AddSingleton<TraceExport>()
         .AddSingleton<AccessLog>()
-        .AddSingleton<TcpSeries>()
-        .AddSingleton<TcpOutcomes>()
         .AddSingleton<RequestObserver>();
 }

@@ -1,12 +1,11 @@
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
-using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Connections;
+using Pico.Server.Relays;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Proxying;
-using Pico.Tunnel.Splicing;
 
 namespace Pico.Server.Tcp;
 
@@ -23,7 +22,6 @@ internal sealed class PortClient
     private readonly ProxyOptions _options;
     private readonly TimeProvider _time;
     private readonly SocketClient _socket;
-    private readonly SpliceEnd _end;
     private ProxyClient? _proxy; // set once a request is read
 
     /// <summary>Takes over <paramref name="connection"/>, of which nothing has been consumed.</summary>
@@ -31,7 +29,6 @@ internal sealed class PortClient
     {
         (_connection, _options, _time) = (connection, options, time);
         _socket = new SocketClient(connection, connection.Features.GetRequiredFeature<IConnectionSocketFeature>().Socket, time);
-        _end = connection.Features.Get<ISslStreamFeature>() is { SslStream: var tls } ? new TlsClient(_socket, tls) : _socket;
     }
 
     /// <summary>True if the client has begun a request of SOCKS.</summary>
@@ -46,7 +43,7 @@ internal sealed class PortClient
     /// <param name="cancellationToken">Ends the wait for the request.</param>
     public async Task<ProxyRequest?> ReadRequestAsync(Func<ProxyLogin, ValueTask<bool>>? admit, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        _proxy = new ProxyClient(_end);
+        _proxy = new ProxyClient(_socket);
         using var timer = new CancellationTokenSource(timeout > TimeSpan.Zero ? timeout : Timeout.InfiniteTimeSpan, _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, cancellationToken);
         try
@@ -86,12 +83,12 @@ internal sealed class PortClient
     }
 
     /// <summary>Answers the request, if there was one, and joins the client with <paramref name="relayed"/> until both directions have ended.</summary>
-    public async Task RunAsync(TcpRelay relay, RelayedStream relayed, CancellationToken cut)
+    public async Task RunAsync(Relay relay, RelayedStream relayed, CancellationToken cut)
     {
         // Behind TLS, the end and the bytes before it still have to pass the transport when the splice has passed them on.
-        using var last = relayed.Caller.Work?.LastBytes.Add(() => _end is TlsClient { Closing.IsCompleted: false });
+        using var last = relayed.Caller.Work?.LastBytes.Add(() => !_socket.Closing.IsCompleted);
         await AcceptAsync();
-        await relay.RunAsync(_end, relayed, cut);
+        await relay.RunAsync(_socket, relayed, cut);
         await FinishAsync();
     }
 
@@ -103,13 +100,13 @@ internal sealed class PortClient
         try
         {
             await _proxy!.SendAsync(answer, timer.Token);
-            _end.CompleteOutput();
+            _socket.CompleteOutput();
 
             // A close with unread bytes is a reset, which can overtake the answer.
             for (var isOver = false; !isOver;)
             {
-                var read = await _end.Input.ReadAsync(timer.Token);
-                _end.Input.AdvanceTo(read.Buffer.End);
+                var read = await _socket.ReadAsync(timer.Token);
+                _socket.Advance(read.Buffer);
                 isOver = read.IsCompleted || read.IsCanceled;
             }
         }
@@ -123,10 +120,10 @@ internal sealed class PortClient
 
     private async Task FinishAsync()
     {
-        if (_end is TlsClient secure)
+        if (_socket.HasTls)
         {
             _ = new ClientTail(_connection, _options.IdleTimeout, _time).WatchCloseAsync();
-            await secure.Closing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _socket.Closing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         await _socket.WhenResetAsync();

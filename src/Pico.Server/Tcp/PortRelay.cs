@@ -3,6 +3,8 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Errors;
 using Pico.Server.Proxy;
+using Pico.Server.Relays;
+using Pico.Server.Upstreams;
 
 namespace Pico.Server.Tcp;
 
@@ -10,7 +12,7 @@ namespace Pico.Server.Tcp;
 /// Serves the connections of a port that leads to a TCP endpoint. It waits for no byte of the client, so the service may speak first.
 /// Only while all upstreams of the endpoint take destinations does it read the client's request of SOCKS5 or HTTP CONNECT itself.
 /// </summary>
-internal sealed partial class PortRelay(TcpRelay relay, ProxyOptions options, TimeProvider time, ILogger<PortRelay> logger)
+internal sealed partial class PortRelay(TcpAdmission admission, Relay relay, ProxyOptions options, TimeProvider time, ILogger<PortRelay> logger)
 {
     /// <summary>How long a client may take for its request. An agent that reads the request itself allows the same.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
@@ -20,7 +22,7 @@ internal sealed partial class PortRelay(TcpRelay relay, ProxyOptions options, Ti
     {
         var client = new PortClient(connection, options, time);
         var caller = new TcpCaller(TcpEntrance.OwnPort, connection);
-        if (relay.ReadsDestination(endpointId, caller))
+        if (admission.ReadsDestination(endpointId, caller))
         {
             var request = await client.ReadRequestAsync(admit: null, RequestTimeout, cut);
             if (request?.Target is not { } target)
@@ -32,7 +34,7 @@ internal sealed partial class PortRelay(TcpRelay relay, ProxyOptions options, Ti
             caller = caller with { Destination = target };
         }
 
-        var relayed = await relay.ConnectAsync(endpointId, caller, waitOver, cut);
+        var relayed = await admission.ConnectAsync(endpointId, caller, waitOver, cut);
         if (relayed.Error != ProxyError.None)
         {
             LogRefused(caller.Peer, endpointId, relayed.Detail);

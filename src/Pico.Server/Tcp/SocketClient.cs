@@ -1,12 +1,15 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Net.Security;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Pico.Server.Proxy.Connections;
-using Pico.Server.Upstreams.Tunnels.Http;
+using Pico.Server.Tunnels.Http;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Splicing;
+using Pico.Tunnel.Tls;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Tcp;
@@ -14,13 +17,16 @@ namespace Pico.Server.Tcp;
 /// <summary>
 /// A client's TCP connection as an end of a splice. It is read through the transport's pipe, which has the bytes that were peeked at, and
 /// written straight to the socket: the transport's own output knows no half-close. A <see cref="DirectConnection"/> is also read straight from it.
+/// Where TLS ends at this node, bytes are written to that, and a half-close is its close_notify.
 /// </summary>
-internal sealed class SocketClient : SpliceEnd
+internal sealed class SocketClient : ISpliceEnd
 {
     private readonly ConnectionContext _connection;
     private readonly Socket _socket;
     private readonly TimeProvider _time;
     private readonly ConnectionWork? _work; // a client that is over a limit has none
+    private readonly SslStream? _tls;
+    private readonly PipeReader _input;
     private readonly Lock _lock = new();
     private Task? _reset;
     private volatile StreamError _error;
@@ -29,17 +35,20 @@ internal sealed class SocketClient : SpliceEnd
     public SocketClient(ConnectionContext connection, Socket socket, TimeProvider time)
     {
         (_connection, _socket, _time, _work) = (connection, socket, time, connection.Features.Get<ConnectionWork>());
-        Input = connection is DirectConnection ? new SocketReader(socket) : connection.Transport.Input;
+        _tls = connection.Features.Get<ISslStreamFeature>()?.SslStream;
+        _input = connection is DirectConnection ? new SocketReader(socket) : connection.Transport.Input;
         Relayed = _work?.Relayed ?? new RelayedSocket(socket);
         _work?.Relayed?.Begin();
-        _work?.Peek = WaitingClient.PeekAt(Input);
+        _work?.Peek = WaitingClient.PeekAt(_input);
     }
 
-    /// <summary>How the socket is closed.</summary>
-    public RelayedSocket Relayed { get; }
+    /// <summary>True if its TLS ends at this node.</summary>
+    public bool HasTls => _tls is not null;
 
-    /// <summary>True once the transport has closed the socket.</summary>
-    public bool IsClosed => _socket.SafeHandle.IsClosed;
+    /// <summary>Completes when close_notify has been written, if it is to be.</summary>
+    public Task Closing { get; private set; } = Task.CompletedTask;
+
+    private RelayedSocket Relayed { get; }
 
     /// <summary>Waits for the reset, if there is to be one and the client has not taken yet what came before.</summary>
     public Task WhenResetAsync()
@@ -49,26 +58,39 @@ internal sealed class SocketClient : SpliceEnd
     }
 
     /// <inheritdoc/>
-    public override PipeReader Input { get; }
+    public ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) => _input.ReadAsync(cancellationToken);
 
     /// <inheritdoc/>
-    public override ValueTask WriteAsync(ReadOnlySequence<byte> data) => _socket.SendAllAsync(data);
+    public void Advance(in ReadOnlySequence<byte> taken) => _input.AdvanceTo(taken.End);
 
     /// <inheritdoc/>
-    public override void CompleteOutput() => Relayed.CompleteOutput();
+    public ValueTask WriteAsync(ReadOnlySequence<byte> data)
+    {
+        Relayed.Watch?.RecordUse();
+        return _tls is null ? _socket.SendAllAsync(data) : WriteRecordsAsync(_tls, data);
+    }
 
     /// <inheritdoc/>
-    public override SocketWatch? Watch => Relayed.Watch;
+    public void CompleteOutput()
+    {
+        if (_tls is null)
+            Relayed.CompleteOutput();
+        else
+            Closing = CloseAsync(_tls);
+    }
 
     /// <inheritdoc/>
-    public override Task WhenTakenAsync(Task writing) => TcpState.WhenTakenAsync(_socket, writing, _time);
+    public SocketWatch.ReaderWait BeginWait() => Relayed.Watch?.BeginWait() ?? default;
 
     /// <inheritdoc/>
-    public override StreamError Error => _error;
+    public Task WhenTakenAsync(Task writing) => TcpState.WhenTakenAsync(_socket, writing, _time);
 
     /// <inheritdoc/>
-    /// <remarks>Only a cut by this node is reported. <see cref="Watch"/> cuts a connection that it finds broken.</remarks>
-    public override void OnBroken(Action<object?> callback, object? state) => _work?.OnCut(() =>
+    public StreamError Error => _error;
+
+    /// <inheritdoc/>
+    /// <remarks>Only a cut by this node is reported. <see cref="RelayedSocket.Watch"/> cuts a connection that it finds broken.</remarks>
+    public void OnBroken(Action<object?> callback, object? state) => _work?.OnCut(() =>
     {
         _error = StreamError.Cancelled;
         callback(state);
@@ -76,7 +98,7 @@ internal sealed class SocketClient : SpliceEnd
 
     /// <inheritdoc/>
     /// <remarks>If the service reset the connection, the client receives the earlier data before the reset. Only an idle time-out ends that wait early.</remarks>
-    public override void Abort(StreamError error)
+    public void Abort(StreamError error)
     {
         lock (_lock)
         {
@@ -87,6 +109,22 @@ internal sealed class SocketClient : SpliceEnd
         }
 
         Reset(error);
+    }
+
+    private async ValueTask WriteRecordsAsync(SslStream tls, ReadOnlySequence<byte> data)
+    {
+        // The transport below TLS discards what is written to a connection that has ended.
+        if (_socket.SafeHandle.IsClosed)
+            throw new IOException("The client has closed the connection.");
+        foreach (var segment in data)
+            await tls.WriteAsync(segment);
+        await tls.FlushAsync(); // full records wait for it
+    }
+
+    private async Task CloseAsync(SslStream tls)
+    {
+        await tls.HalfCloseAsync();
+        await Relayed.FinishAfterSendsAsync();
     }
 
     private async Task ResetWhenTakenAsync()

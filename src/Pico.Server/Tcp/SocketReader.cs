@@ -19,13 +19,12 @@ internal sealed class SocketReader(Socket socket) : PipeReader
     private bool _isBulk;
     private ReadOnlySequence<byte> _given;
     private byte[]? _kept;
-    private bool _isKeptExamined;
 
     /// <inheritdoc/>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
-        if (_kept is not null && !_isKeptExamined)
+        if (_kept is not null)
             return new(_given = new(_kept), isCanceled: false, isCompleted: false);
         if (_isBulk)
         {
@@ -36,7 +35,7 @@ internal sealed class SocketReader(Socket socket) : PipeReader
         var buffer = _large ?? _small;
         var count = await socket.ReceiveAsync(buffer.AsMemory(), SocketFlags.None, cancellationToken);
         _isBulk = count >= Small;
-        _given = _kept is null ? new(buffer, 0, count) : new((byte[])[.. _kept, .. buffer.AsSpan(0, count)]);
+        _given = new(buffer, 0, count);
         return new(_given, isCanceled: false, isCompleted: count == 0);
     }
 
@@ -62,7 +61,6 @@ internal sealed class SocketReader(Socket socket) : PipeReader
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
     {
         _kept = consumed.Equals(_given.End) || _given.Slice(consumed) is not { IsEmpty: false } rest ? null : rest.ToArray();
-        _isKeptExamined = examined.Equals(_given.End);
         _given = default;
         Complete();
     }

@@ -11,10 +11,12 @@ using Pico.Server.Proxy;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.General;
+using Pico.Server.Relays;
+using Pico.Server.Relays.Legs;
 using Pico.Server.Tcp.Door;
 using Pico.Server.Tcp.Forward;
 using Pico.Server.Tcp.Sni;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
 
 namespace Pico.Server.Tcp;
 
@@ -22,13 +24,10 @@ namespace Pico.Server.Tcp;
 internal static class TcpServices
 {
     public static IServiceCollection AddTcp(this IServiceCollection services) => services
-        .AddSingleton<TcpRelay>()
         .AddSingleton<PortRelay>()
         .AddSingleton<ForwardAcceptor>()
-        .AddSingleton<ForwardLegs>()
         .AddSingleton<AgentReturn>()
         .AddSingleton(MakeHandlers)
-        .AddSingleton(static provider => provider.GetRequiredService<TcpRelay>().Connections)
         .AddSingleton<HttpEntrance>()
         .AddSingleton<IConnectionListenerFactory>(static provider => provider.GetRequiredService<HttpEntrance>().Listener)
         .AddSingleton<IDoor, DoorAcceptor>()
@@ -75,9 +74,10 @@ internal static class TcpServices
 
     private static Func<TcpCaller, CancellationToken, ForwardTunnelHandler> MakeHandlers(IServiceProvider services)
     {
-        var (relay, http) = (services.GetRequiredService<TcpRelay>(), services.GetRequiredService<HttpEntrance>());
-        var (legs, time) = (services.GetRequiredService<ForwardLegs>(), services.GetRequiredService<TimeProvider>());
+        var (relay, http) = (services.GetRequiredService<Relay>(), services.GetRequiredService<HttpEntrance>());
+        var (admission, resumes) = (services.GetRequiredService<TcpAdmission>(), services.GetRequiredService<ResumeAdmission>());
         var (agents, logger) = (services.GetRequiredService<AgentReturn>(), services.GetRequiredService<ILogger<ForwardTunnelHandler>>());
-        return (caller, over) => new(relay, http, legs, agents, time, logger, caller, over);
+        var time = services.GetRequiredService<TimeProvider>();
+        return (caller, over) => new(relay, admission, resumes, http, agents, time, logger) { Caller = caller, Over = over };
     }
 }

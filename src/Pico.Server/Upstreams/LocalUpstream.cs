@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Pico.Model;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
-using Pico.Server.Upstreams.Tunnels;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

@@ -9,7 +9,7 @@ namespace Pico.Tunnel.Proxying;
 /// Its methods throw what the connection throws when it breaks, and <see cref="OperationCanceledException"/>.
 /// </summary>
 /// <param name="client">The client's connection.</param>
-public sealed class ProxyClient(SpliceEnd client)
+public sealed class ProxyClient(ISpliceEnd client)
 {
     private const string NotAdmitted = "the client's login is missing or was refused";
 
@@ -76,22 +76,20 @@ public sealed class ProxyClient(SpliceEnd client)
         return SpeaksSocks ? Socks5.ParseGreeting(bytes, needsLogin) : HttpConnect.Parse(bytes);
     }
 
+    // The beginning of a message is taken out of the connection, because a session's sender may wait for that.
     private async Task<ProxyRequest?> ReadAsync(Parser parse, CancellationToken cancellationToken)
     {
+        var begun = new ArrayBufferWriter<byte>();
         while (true)
         {
-            var result = await client.Input.ReadAsync(cancellationToken);
-            var buffer = result.Buffer;
-            var head = buffer.Slice(0, Math.Min(buffer.Length, HttpConnect.MaxLength));
-            if (parse(head.IsSingleSegment ? head.FirstSpan : head.ToArray()) is { } message)
-            {
-                client.Input.AdvanceTo(message.Refusal is null ? buffer.GetPosition(message.Length) : buffer.End);
+            var result = await client.ReadAsync(cancellationToken);
+            var before = begun.WrittenCount;
+            foreach (var segment in result.Buffer.Slice(0, Math.Min(result.Buffer.Length, HttpConnect.MaxLength - before)))
+                begun.Write(segment.Span);
+            var message = parse(begun.WrittenSpan);
+            client.Advance(message is { Refusal: null } ? result.Buffer.Slice(0, message.Length - before) : result.Buffer);
+            if (message is not null || result.IsCompleted)
                 return message;
-            }
-
-            client.Input.AdvanceTo(buffer.Start, buffer.End);
-            if (result.IsCompleted)
-                return null;
         }
     }
 }

@@ -1,6 +1,10 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Splicing;
 
 namespace Pico.Tunnel.Resuming;
 
@@ -38,39 +42,53 @@ public static class ResumeRelay
         }
 
         stream.OnBroken(Abort, near); // a write to an agent that is gone would wait for minutes
-        var passing = new[] { PassAsync(near, far, agent.Options.CloseTimeout), PassAsync(far, near, agent.Options.CloseTimeout) };
-        await Task.WhenAny(passing);
-        near.Abort();
-        far.Abort();
-        await Task.WhenAll(passing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        using var closed = new CancellationTokenSource();
+        TransportEnd client = new(near, agent.Options.CloseTimeout, closed), service = new(far, agent.Options.CloseTimeout, closed);
+        await StreamSplice.RunAsync(new EndPair(client, service, agent.Time), closed.Token);
+        await Task.WhenAll(client.ReleaseAsync(), service.ReleaseAsync());
         await near.DisposeAsync();
         return null;
 
         static void Abort(object? transport) => ((TunnelTransport)transport!).Abort();
     }
 
-    private static async Task PassAsync(TunnelTransport from, TunnelTransport to, TimeSpan closeTimeout)
+    /// <summary>A tunnel's connection as an end of a splice. It has no half-close, so its close fires <paramref name="closed"/>, which ends both.</summary>
+    private sealed class TransportEnd(TunnelTransport transport, TimeSpan closeTimeout, CancellationTokenSource closed) : ISpliceEnd
     {
-        var receiver = new FrameReceiver(from, keepsBlock: false);
-        try
+        private readonly FrameReceiver _receiver = new(transport, keepsBlock: false);
+        private Task _closing = Task.CompletedTask;
+
+        [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+        public async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
         {
-            while (await receiver.ReceiveAsync())
-            {
-                while (!receiver.Unread.IsEmpty)
-                {
-                    var block = BlockPool.Large.Rent();
-                    var count = Math.Min(receiver.Unread.Length, block.Bytes.Length - TunnelTransport.BatchStart);
-                    receiver.Unread[..count].CopyTo(block.Bytes.AsSpan(TunnelTransport.BatchStart));
-                    receiver.Consume(count);
-                    await to.SendBatchAsync(block, TunnelTransport.BatchStart + count);
-                }
-            }
-        }
-        finally
-        {
-            receiver.Release();
+            var isOpen = !_receiver.Unread.IsEmpty || await _receiver.ReceiveAsync();
+            return new(new(_receiver.UnreadMemory), isCanceled: false, isCompleted: !isOpen);
         }
 
-        await to.CloseAsync(closeTimeout);
+        public void Advance(in ReadOnlySequence<byte> taken) => _receiver.Consume((int)taken.Length);
+
+        public ValueTask WriteAsync(ReadOnlySequence<byte> data)
+        {
+            var block = BlockPool.Large.Rent();
+            data.CopyTo(block.Bytes.AsSpan(TunnelTransport.BatchStart));
+            return transport.SendBatchAsync(block, TunnelTransport.BatchStart + (int)data.Length);
+        }
+
+        public void CompleteOutput() => _closing = CloseAsync();
+
+        public void Abort(StreamError error) => transport.Abort();
+
+        public async Task ReleaseAsync()
+        {
+            await _closing;
+            transport.Abort();
+            _receiver.Release();
+        }
+
+        private async Task CloseAsync()
+        {
+            await transport.CloseAsync(closeTimeout).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await closed.CancelAsync();
+        }
     }
 }

@@ -155,6 +155,9 @@ public sealed class Session : IByteStream
     }
 
     /// <inheritdoc/>
+    public ValueTask WriteAsync(ReadOnlySequence<byte> data) => WriteAsync(data.IsSingleSegment ? data.First : data.ToArray()); // a socket's are in one piece
+
+    /// <summary>Sends all of <paramref name="data"/>, and keeps it until the peer has taken it.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     public async ValueTask WriteAsync(ReadOnlyMemory<byte> data)
     {

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Pico.Tunnel.Relaying;
 
 namespace Pico.Tunnel.Splicing;
 
@@ -26,18 +25,6 @@ public sealed class SpliceBytes
 
     /// <summary>The first eight bytes from the second side, big-endian; 0 unless they came in one piece.</summary>
     public ulong FirstBack { get; private set; }
-
-    /// <summary>True if the splice ended because the first side broke.</summary>
-    public bool HasFirstSideBroken { get; internal set; }
-
-    /// <summary>True once all bytes of the first side, and its end, are passed on.</summary>
-    public bool HasFirstSideEnded { get; internal set; }
-
-    /// <summary>True once all bytes of the second side, and its end, are passed on.</summary>
-    public bool HasSecondSideEnded { get; internal set; }
-
-    /// <summary>Whether the first side has ended the session, as a client.</summary>
-    public Farewell Farewell { get; } = new();
 
     // Called before the write, since the answer can overtake the end of that call.
     internal void Begin(bool isThere, ReadOnlySpan<byte> start)

@@ -187,7 +187,8 @@ public sealed class BytePumpTests
         using var near = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { SendBufferSize = 4096 };
         using var client = await ConnectAsync(near, receiveBuffer: 4096);
         var (service, stream) = await pair.OpenAsync(Soon);
-        var pump = new BytePump(new ReceiveBuffers(1024 * 1024), time, _statistics, servesClients: true).RunAsync(stream, new SocketConnection(near));
+        var pump = new SocketSplicer(new ReceiveBuffers(1024 * 1024), time, _statistics, servesClients: true)
+            .RunAsync(stream, new SocketConnection(near));
 
         await service.WriteAsync(new byte[200_000], Soon);
         service.Abort(StreamError.ServiceReset);
@@ -349,8 +350,10 @@ public sealed class BytePumpTests
         var agentSide = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         var service = await ConnectAsync(agentSide);
         var (client, stream) = await pair.OpenAsync(Soon);
-        var pump = new BytePump(new ReceiveBuffers(1024 * 1024), TimeProvider.System, _statistics);
-        return (client, service, pump.RunAsync(stream, new SocketConnection(agentSide), delivered));
+        var pump = new SocketSplicer(new ReceiveBuffers(1024 * 1024), TimeProvider.System, _statistics);
+        return (client, service, FailureAsync());
+
+        async Task<Exception?> FailureAsync() => (await pump.RunAsync(stream, new SocketConnection(agentSide), delivered)).Failure;
     }
 
     private static async Task<Socket> ConnectAsync(Socket agentSide, int receiveBuffer = 64 * 1024)
@@ -365,13 +368,15 @@ public sealed class BytePumpTests
     }
 
     /// <summary>A connection whose sends fail, as the kernel says it once.</summary>
-    private sealed class FailingConnection(SocketError error) : TcpServiceConnection(new Socket(SocketType.Stream, ProtocolType.Tcp))
+    private sealed class FailingConnection(SocketError error) : ServiceConnection(new Socket(SocketType.Stream, ProtocolType.Tcp))
     {
         public override ValueTask<int> ReceiveAsync(Memory<byte> buffer) => ValueTask.FromResult(0);
 
         public override ValueTask<int> TryReceiveAsync(Memory<byte> buffer) => ValueTask.FromResult(0);
 
         public override ValueTask CompleteSendAsync() => ValueTask.CompletedTask;
+
+        public override bool TryGetTaken(out long bytes, out bool isFinal) => throw new NotSupportedException();
 
         public override void Dispose() => Socket.Dispose();
 

@@ -22,7 +22,7 @@ public sealed class PumpAllocationTests(ITestOutputHelper output)
         var (agentSide, service) = await ConnectAsync(token);
         _ = TestService.EchoAsync(service);
         var (client, stream) = await pair.OpenAsync(token);
-        var pump = new BytePump(new ReceiveBuffers(1024 * 1024), TimeProvider.System, new ForwardingStatistics())
+        var pump = new SocketSplicer(new ReceiveBuffers(1024 * 1024), TimeProvider.System, new ForwardingStatistics())
             .RunAsync(stream, new SocketConnection(agentSide));
 
         await Allocations.AssertNoneAsync(n => ExchangeAsync(client, n), output);

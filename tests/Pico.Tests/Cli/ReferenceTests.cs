@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Pico.Cli.Metrics;
-using Pico.Server.Upstreams.Metrics;
+using Pico.Server.Admin.Metrics;
 
 namespace Pico.Tests.Cli;
 

@@ -15,7 +15,7 @@ public sealed class RelayedStandstillTests
         await using var pair = await TunnelPair.CreateAsync();
         var (client, a) = await pair.OpenAsync(cancellationToken);
         var (b, service) = await pair.OpenAsync(cancellationToken);
-        var splice = StreamSplice.RunAsync(new TunnelStreamEnd(a), new TunnelStreamEnd(b), TimeSpan.Zero, bytes: null, time, cancellationToken);
+        var splice = StreamSplice.RunAsync(new(a, b, time), cancellationToken);
         await service.WriteAsync(new byte[TunnelOptions.Default.InitialWindow + 1000], cancellationToken);
         service.Abort(StreamError.ServiceReset);
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Net.WebSockets;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Transports;

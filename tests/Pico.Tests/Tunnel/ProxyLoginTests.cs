@@ -3,7 +3,6 @@ using System.IO.Pipelines;
 using System.Text;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Proxying;
-using Pico.Tunnel.Splicing;
 
 namespace Pico.Tests.Tunnel;
 
@@ -165,7 +164,7 @@ public sealed class ProxyLoginTests
     private static byte[] Ascii(string text) => Encoding.ASCII.GetBytes(text);
 
     /// <summary>A client whose bytes arrive in pieces of random lengths.</summary>
-    private sealed class Client(byte[] sent, Random random) : SpliceEnd
+    private sealed class Client(byte[] sent, Random random) : PipeEnd
     {
         public List<byte> Received { get; } = [];
 

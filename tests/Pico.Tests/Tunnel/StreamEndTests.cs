@@ -97,7 +97,7 @@ public sealed class StreamEndTests
         await using var pair = await TunnelPair.CreateAsync();
         var (server, client) = await pair.OpenAsync(Deadline);
         using var service = new SilentService();
-        var pumping = new BytePump(new ReceiveBuffers(1024 * 1024), TimeProvider.System, new ForwardingStatistics()).RunAsync(client, service);
+        var pumping = new SocketSplicer(new ReceiveBuffers(1024 * 1024), TimeProvider.System, new ForwardingStatistics()).RunAsync(client, service);
         if (afterHalfClose)
             server.CompleteOutput();
         else
@@ -113,7 +113,7 @@ public sealed class StreamEndTests
         await using var pair = await TunnelPair.CreateAsync();
         var (near, a) = await pair.OpenAsync(Deadline);
         var (far, b) = await pair.OpenAsync(Deadline);
-        var splice = StreamSplice.RunAsync(new TunnelStreamEnd(a), new TunnelStreamEnd(b), TimeSpan.Zero, bytes: null, TimeProvider.System, Deadline);
+        var splice = StreamSplice.RunAsync(new(a, b, TimeProvider.System), Deadline);
         near.CompleteOutput();
         Assert.True((await far.Input.ReadAsync(Deadline)).IsCompleted);
         near.Abort(StreamError.IdleTimeout);
@@ -127,7 +127,7 @@ public sealed class StreamEndTests
         await using var pair = await TunnelPair.CreateAsync();
         var (near, a) = await pair.OpenAsync(Deadline);
         var service = new StandingReader();
-        var splice = StreamSplice.RunAsync(new TunnelStreamEnd(a), service, TimeSpan.Zero, bytes: null, TimeProvider.System, Deadline);
+        var splice = StreamSplice.RunAsync(new(a, service, TimeProvider.System), Deadline);
         await near.WriteAsync("more than it takes"u8.ToArray(), Deadline);
         await service.StandsStill.Task.WaitAsync(Deadline);
 
@@ -142,7 +142,7 @@ public sealed class StreamEndTests
         await using var pair = await TunnelPair.CreateAsync();
         var (service, b) = await pair.OpenAsync(Deadline);
         var client = new StandingReader();
-        var splice = StreamSplice.RunAsync(client, new TunnelStreamEnd(b), TimeSpan.Zero, bytes: null, TimeProvider.System, Deadline);
+        var splice = StreamSplice.RunAsync(new(client, b, TimeProvider.System), Deadline);
         await service.WriteAsync("more than it takes"u8.ToArray(), Deadline);
         await client.StandsStill.Task.WaitAsync(Deadline);
 
@@ -162,7 +162,7 @@ public sealed class StreamEndTests
             taken += piece;
         });
         client.CompleteInput();
-        var splice = StreamSplice.RunAsync(client, service, TimeSpan.Zero, bytes: null, TimeProvider.System, Deadline);
+        var splice = StreamSplice.RunAsync(new(client, service, TimeProvider.System), Deadline);
 
         await service.EndWithAsync("the last words"u8.ToArray());
 
@@ -185,7 +185,7 @@ public sealed class StreamEndTests
             time.Advance(TimeSpan.FromSeconds(45.0 * piece / 65_536));
             taken += piece;
         });
-        var splice = StreamSplice.RunAsync(new TunnelStreamEnd(a), reader, TimeSpan.FromMinutes(1), bytes: null, time, Deadline);
+        var splice = StreamSplice.RunAsync(new(a, reader, time) { IdleTimeout = TimeSpan.FromMinutes(1) }, Deadline);
         reader.CompleteInput();
         Assert.Equal(StreamError.None, await splice.WaitAsync(Deadline));
         Assert.Equal(Length, taken);
@@ -329,7 +329,7 @@ public sealed class StreamEndTests
     }
 
     /// <summary>An end of a splice that sends nothing and takes each piece in its own time.</summary>
-    private sealed class SlowReader(Action<long> taking) : SpliceEnd
+    private sealed class SlowReader(Action<long> taking) : PipeEnd
     {
         private readonly Pipe _nothing = new();
 
@@ -353,7 +353,7 @@ public sealed class StreamEndTests
     }
 
     /// <summary>An end of a splice that has ended its output, and breaks when it is told to.</summary>
-    private sealed class BreakingService : SpliceEnd
+    private sealed class BreakingService : PipeEnd
     {
         private readonly Pipe _output = new();
         private StreamError _error;
@@ -389,7 +389,7 @@ public sealed class StreamEndTests
     }
 
     /// <summary>An end of a splice that sends nothing and takes nothing.</summary>
-    private sealed class StandingReader : SpliceEnd
+    private sealed class StandingReader : PipeEnd
     {
         private readonly Pipe _nothing = new();
         private readonly TaskCompletionSource _aborted = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -453,7 +453,7 @@ public sealed class StreamEndTests
     }
 
     /// <summary>A connection to a service that is stopped: no send and no receive ends before the connection does.</summary>
-    private sealed class SilentService : ServiceConnection
+    private sealed class SilentService() : ServiceConnection(new Socket(SocketType.Stream, ProtocolType.Tcp))
     {
         private readonly TaskCompletionSource<int> _aborted = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -463,11 +463,7 @@ public sealed class StreamEndTests
 
         public override ValueTask<int> ReceiveAsync(Memory<byte> buffer) => new(_aborted.Task);
 
-        public override ValueTask SendAsync(ReadOnlySequence<byte> data)
-        {
-            StandsStill.TrySetResult();
-            return new ValueTask(_aborted.Task);
-        }
+        public override bool TryGetTaken(out long bytes, out bool isFinal) => throw new NotSupportedException();
 
         public override ValueTask CompleteSendAsync()
         {
@@ -477,6 +473,16 @@ public sealed class StreamEndTests
 
         public override void Abort() => _aborted.TrySetException(new SocketException((int)SocketError.OperationAborted));
 
-        public override void Dispose() => Abort();
+        public override void Dispose()
+        {
+            Abort();
+            base.Dispose();
+        }
+
+        protected override ValueTask SendAllAsync(ReadOnlySequence<byte> data)
+        {
+            StandsStill.TrySetResult();
+            return new ValueTask(_aborted.Task);
+        }
     }
 }

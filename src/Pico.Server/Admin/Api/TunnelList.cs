@@ -1,6 +1,7 @@
 using System.Globalization;
 using Pico.Server.Admin.Status;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
+using Pico.Server.Upstreams;
 
 namespace Pico.Server.Admin.Api;
 

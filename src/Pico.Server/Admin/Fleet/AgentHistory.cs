@@ -4,9 +4,9 @@ using Pico.Model;
 using Pico.Model.Customers;
 using Pico.Server.Admin.Events;
 using Pico.Server.Auth.Customers;
+using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
-using Pico.Server.Upstreams.Tunnels;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Admin.Fleet;

@@ -1,7 +1,7 @@
 using Pico.Model;
 using Pico.Server.Admin.Api;
 using Pico.Server.Admin.Status;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
 
 namespace Pico.Server.Admin.Fleet;
 

@@ -4,7 +4,7 @@ using Pico.Server.Admin.Status;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Node;
-using Pico.Server.Tcp;
+using Pico.Server.Relays;
 
 namespace Pico.Server.Admin.Fleet;
 

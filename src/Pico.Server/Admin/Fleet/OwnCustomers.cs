@@ -1,8 +1,8 @@
 using Pico.Model;
 using Pico.Model.Customers;
 using Pico.Server.Auth.Customers;
+using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
-using Pico.Server.Upstreams.Tunnels;
 
 namespace Pico.Server.Admin.Fleet;
 

@@ -1,6 +1,6 @@
 using Pico.Model;
 using Pico.Server.Admin.Status;
-using Pico.Server.Observing.Outcomes;
+using Pico.Server.Relays.Outcomes;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
 

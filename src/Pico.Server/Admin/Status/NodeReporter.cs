@@ -2,9 +2,9 @@ using Pico.Server.Cluster;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
 using Pico.Server.Proxy;
+using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
-using Pico.Server.Upstreams.Tunnels;
 
 namespace Pico.Server.Admin.Status;
 

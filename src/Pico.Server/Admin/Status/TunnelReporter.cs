@@ -1,6 +1,6 @@
 using Pico.Server.Auth.Customers;
 using Pico.Server.Node;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Upstreams;
 
 namespace Pico.Server.Admin.Status;
 

@@ -2,7 +2,8 @@ using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
+using Pico.Server.Upstreams;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Cluster.Balancing;

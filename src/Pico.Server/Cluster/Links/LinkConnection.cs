@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Upstreams;
 using Pico.Tunnel;
 using Pico.Tunnel.Tls;
 

@@ -1,42 +1,92 @@
 using Microsoft.Extensions.Logging;
+using Pico.Server.Cluster.Asking;
 using Pico.Server.Cluster.Relaying;
 using Pico.Tunnel;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Resuming;
 
 namespace Pico.Server.Cluster.Links;
 
 /// <summary>
-/// What other nodes ask on their links. A stream to <see cref="ResumeEndpointId"/> is the connection of an agent that resumes a tunnel of this node.
-/// The other node has verified its credential. A stream to <see cref="RuleNotices.EndpointId"/> brings changed access rules. All else is for
-/// <paramref name="relay"/>.
+/// What other nodes ask on their links. The endpoint ID of a stream says what it is for:
+/// <code>
+///   .resume      the connection of an agent that resumes a tunnel of this node. The other node has verified its credential
+///   .rules       changed access rules
+///   .cuts        connections that the other node has cut
+///   a question   to this node itself
+///   any other    a stream to that endpoint, for the relay
+/// </code>
 /// </summary>
-internal sealed partial class LinkHandler(StreamRelay relay, RuleNotices notices, ResumeTable table, TimeProvider time, ILogger<LinkHandler> logger)
-    : ITunnelHandler
+internal sealed partial class LinkHandler(
+    ILinkRelay relay, RuleNotices notices, ResumeTable table, Lazy<IPeerAnswers> answers, TimeProvider time, ILogger<LinkHandler> logger) : ITunnelHandler
 {
     /// <summary>No endpoint can have this ID.</summary>
     public const string ResumeEndpointId = ".resume";
 
+    /// <summary>How many questions of other nodes are answered at once.</summary>
+    public const int MaxQuestions = 16;
+
+    private int _questions;
+
     /// <inheritdoc/>
-    public void OnOpen(TunnelStream stream, StreamOpen open)
+    public void OnOpen(TunnelStream stream, StreamOpen open) => _ = open.EndpointId switch
     {
-        if (open.EndpointId == ResumeEndpointId)
-            _ = ResumeAsync(stream, open.ClientAddress?.ToString() ?? stream.Tunnel.RemoteAddress);
-        else if (open.EndpointId == RuleNotices.EndpointId)
-            _ = notices.ReceiveAsync(stream);
-        else
-            relay.OnOpen(stream, open);
+        ResumeEndpointId => ResumeAsync(stream, open.ClientAddress?.ToString() ?? stream.Tunnel.RemoteAddress),
+        RuleNotices.EndpointId => notices.ReceiveAsync(stream),
+        _ => ServeAsync(stream, open),
+    };
+
+    /// <inheritdoc/>
+    public void OnRegister(TunnelConnection tunnel, Registration registration) =>
+        tunnel.AnswerRegistration(registration.Id, "Nothing can be registered on a peer link: agents connect to the upstream port.");
+
+    /// <inheritdoc/>
+    public void OnDeregister(TunnelConnection tunnel, uint registrationId)
+    {
+        // Nothing was ever registered.
     }
 
     /// <inheritdoc/>
-    public void OnRegister(TunnelConnection tunnel, Registration registration) => relay.OnRegister(tunnel, registration);
+    public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message)
+    {
+        // The other node is replacing its link. Open streams continue.
+    }
 
-    /// <inheritdoc/>
-    public void OnDeregister(TunnelConnection tunnel, uint registrationId) => relay.OnDeregister(tunnel, registrationId);
+    private async Task ServeAsync(TunnelStream asked, StreamOpen open)
+    {
+        await using (asked)
+        {
+            try
+            {
+                if (open.EndpointId == CutNotice.Address && CutNotice.Read(open) is { } cuts)
+                    relay.RecordCuts(cuts); // the stream's end refuses it
+                else
+                    await (open.EndpointId == PeerQuestion.EndpointId ? AnswerAsync(asked) : relay.RelayAsync(asked, open));
+            }
+            catch (Exception exception)
+            {
+                LogFault(exception, open.EndpointId);
+                asked.Abort(StreamError.Internal);
+            }
+        }
+    }
 
-    /// <inheritdoc/>
-    public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message) => relay.OnGoAway(tunnel, reason, message);
+    private async Task AnswerAsync(TunnelStream asked)
+    {
+        try
+        {
+            if (Interlocked.Increment(ref _questions) > MaxQuestions)
+                asked.Refuse(StreamError.TooManyStreams, "The node answers as many questions as it can just now.");
+            else
+                await PeerQuestion.AnswerAsync(asked, answers.Value, time);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _questions);
+        }
+    }
 
     private async Task ResumeAsync(TunnelStream stream, string address)
     {
@@ -54,6 +104,9 @@ internal sealed partial class LinkHandler(StreamRelay relay, RuleNotices notices
             LogNotResumed(address, stream.Tunnel.Remote.Id, exception.Message);
         }
     }
+
+    [LoggerMessage(2632, LogLevel.Error, "Internal error while relaying a stream to {Endpoint}.")]
+    private partial void LogFault(Exception exception, string endpoint);
 
     [LoggerMessage(2384, LogLevel.Debug, "An agent at {Address} did not resume its tunnel through the node {Node}: {Reason}")]
     private partial void LogNotResumed(string address, string node, string reason);

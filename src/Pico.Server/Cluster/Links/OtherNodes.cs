@@ -1,8 +1,8 @@
 using System.Net;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Relaying;
+using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
-using Pico.Server.Upstreams.Tunnels;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

@@ -2,7 +2,7 @@ using Pico.Gossip;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Routes;
 using Pico.Server.Node;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
 
 namespace Pico.Server.Cluster.Members;
 

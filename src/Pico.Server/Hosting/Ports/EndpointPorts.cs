@@ -10,9 +10,9 @@ using Pico.Server.Node;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Ports;
+using Pico.Server.Tunnels.Http;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
-using Pico.Server.Upstreams.Tunnels.Http;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
 

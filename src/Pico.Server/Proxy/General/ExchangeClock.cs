@@ -45,6 +45,9 @@ internal sealed class ExchangeClock : IDisposable
     /// <summary>Cancelled when the client is gone, when something stood still for too long, or by <see cref="Stop"/>.</summary>
     public CancellationToken Token => _source.Token;
 
+    /// <summary>The clock that it follows.</summary>
+    public TimeProvider Time => _time;
+
     /// <summary>The endpoint's own time-outs, which come before the options.</summary>
     public EndpointPolicy Policy { get; init; } = EndpointPolicy.None;
 

@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
 using Pico.Server.Errors;
 using Pico.Server.Proxy.Connections;
@@ -127,20 +129,20 @@ internal sealed partial class Http1Connection
             return true;
         }
 
-        _timeouts.Wait(Waiting.Exchange, UpgradedIdleTicks);
-        var (error, stream) = (ProxyError.None, _stream!);
-        stream.CarriesRequests = false;
-        using var last = _connection.Features.Get<ConnectionWork>()?.LastBytes.Add(() => stream is { IsInputClosed: true, Error: StreamError.None });
-        try
+        RecordUpgradedProgress();
+        _stream!.CarriesRequests = false;
+        var client = new UpgradedClient(_input, _stream)
         {
-            var relay = new UpgradedRelay(_connection.Transport, _socketWatch, stream, _watch, () => _timeouts.Wait(Waiting.Exchange, UpgradedIdleTicks));
-            var relaying = relay.RunAsync();
-            stream.OnBroken(task => _ = EndStandstillAsync((Task)task!), relaying);
-            await relaying;
-        }
-        catch (Exception exception) when (exception.IsConnectionEnd())
+            Send = SendUpgradedAsync,
+            OnProgress = RecordUpgradedProgress,
+            OnStreamBroken = splicing => _ = EndStandstillAsync(splicing),
+            Watch = _socketWatch,
+        };
+        var error = await client.RunAsync(_connection.Features.Get<ConnectionWork>(), _watch, _path.Heartbeat.Time, CancellationToken.None);
+        if (error != ProxyError.None)
         {
-            OnBroken(exception);
+            if (error == ProxyError.ClientGone)
+                _slot.Interrupt(error);
             error = Judge(new(_intake.Kind, FaultOf(RelayStep.CutShort)) { HasAnswerBegun = true });
             if (error == ProxyError.ClientGone)
                 _connection.Abort(new ConnectionAbortedException("The client is gone."));
@@ -150,6 +152,19 @@ internal sealed partial class Http1Connection
 
         OnEnd(_relay.Status, error);
         return true;
+    }
+
+    private void RecordUpgradedProgress() => _timeouts.Wait(Waiting.Exchange, UpgradedIdleTicks);
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    private async ValueTask SendUpgradedAsync(ReadOnlySequence<byte> data)
+    {
+        foreach (var segment in data)
+            _output.Write(segment.Span);
+        _socketWatch?.RecordUse();
+        if ((await _output.FlushAsync()).IsCompleted)
+            throw new IOException("The client is gone.");
+        RecordUpgradedProgress();
     }
 
     private void OnEnd(int status, ProxyError error)

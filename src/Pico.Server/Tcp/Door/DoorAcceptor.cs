@@ -10,6 +10,8 @@ using Pico.Server.Proxy;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Errors;
+using Pico.Server.Relays;
+using Pico.Server.Upstreams;
 using Pico.Tunnel.Proxying;
 
 namespace Pico.Server.Tcp.Door;
@@ -30,7 +32,7 @@ namespace Pico.Server.Tcp.Door;
 /// or refuses a client for which it has no agent, or which <c>access</c> does not admit.
 /// </remarks>
 internal sealed partial class DoorAcceptor(
-    TcpRelay relay, HttpEntrance http, ClientAccess access, ProxyOptions options, NodeLifecycle lifecycle, TimeProvider time,
+    TcpAdmission admission, Relay relay, HttpEntrance http, ClientAccess access, ProxyOptions options, NodeLifecycle lifecycle, TimeProvider time,
     ILogger<DoorAcceptor> logger) : IDoor
 {
     /// <summary>How many connections that are over a limit may be waited for at once, to learn what they speak.</summary>
@@ -62,7 +64,7 @@ internal sealed partial class DoorAcceptor(
         };
         if (login.Error != ProxyError.None)
         {
-            relay.RecordRefusal(caller, login);
+            admission.RecordRefusal(caller, login);
             ReportRefusal(caller, login.Reason);
             return;
         }
@@ -81,7 +83,7 @@ internal sealed partial class DoorAcceptor(
             return;
         }
 
-        var relayed = await relay.ConnectAsync(login.Endpoint, caller, lifecycle.Stopped, lifecycle.Stopped); // 3
+        var relayed = await admission.ConnectAsync(login.Endpoint, caller, lifecycle.Stopped, lifecycle.Stopped); // 3
         if (relayed.Error != ProxyError.None)
         {
             var subject = caller.Token is { Subject.Length: > 0 } token ? token.Subject : "it";

@@ -10,6 +10,7 @@ using Pico.Server.Observing;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
+using Pico.Server.Relays;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Tunnel;
@@ -47,7 +48,7 @@ internal sealed partial class HttpEntrance(
 
     /// <summary>
     /// Null unless <paramref name="endpointId"/> speaks HTTP, the caller's token names it in full, and its rule admits the caller.
-    /// <see cref="TcpRelay"/> then serves the caller, or says why not.
+    /// <see cref="TcpAdmission"/> then serves the caller, or says why not.
     /// </summary>
     public HttpCaller? TryAdmit(string endpointId, TcpCaller caller) // 1
     {

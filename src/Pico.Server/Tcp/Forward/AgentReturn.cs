@@ -1,5 +1,6 @@
 using Pico.Options;
 using Pico.Server.Node;
+using Pico.Server.Relays;
 using Pico.Server.Upstreams;
 using Pico.Tunnel.Protocol;
 
@@ -15,14 +16,14 @@ internal sealed class AgentReturn
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(10);
 
     private readonly ChangeSignal _appeared = new();
-    private readonly TcpRelay _relay;
+    private readonly TcpAdmission _admission;
     private readonly NodeLifecycle _lifecycle;
     private readonly TimeProvider _time;
 
     /// <summary>Follows <paramref name="routes"/>.</summary>
-    public AgentReturn(TcpRelay relay, RouteTable routes, NodeLifecycle lifecycle, TimeProvider time)
+    public AgentReturn(TcpAdmission admission, RouteTable routes, NodeLifecycle lifecycle, TimeProvider time)
     {
-        (_relay, _lifecycle, _time) = (relay, lifecycle, time);
+        (_admission, _lifecycle, _time) = (admission, lifecycle, time);
         routes.Appeared += _ => _appeared.Raise();
     }
 
@@ -30,13 +31,13 @@ internal sealed class AgentReturn
     public bool IsAwaited(SessionTicket ticket, string endpointId, TcpCaller caller) =>
         ticket.Patience > TimeSpan.Zero
         && (ticket.FollowsOutage || _time.GetUtcNow() - _lifecycle.StartedAt < Longest)
-        && _relay.LacksAgent(endpointId, caller);
+        && _admission.LacksAgent(endpointId, caller);
 
     /// <summary>Completes when the endpoint has an agent, when the ticket's patience is over, or when the client has left.</summary>
     public async Task WaitAsync(SessionTicket ticket, string endpointId, TcpCaller caller, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(ticket.Patience < Longest ? ticket.Patience : Longest, _time);
         using var over = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
-        await _appeared.WaitUntilAsync(() => !_relay.LacksAgent(endpointId, caller), over.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _appeared.WaitUntilAsync(() => !_admission.LacksAgent(endpointId, caller), over.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

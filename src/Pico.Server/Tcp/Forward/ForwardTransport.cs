@@ -6,7 +6,7 @@ using Pico.Server.Node;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Tls;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
 using Pico.Tunnel.Lines;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Streams;

@@ -1,25 +1,32 @@
 using Microsoft.Extensions.Logging;
 using Pico.Server.Errors;
+using Pico.Server.Relays;
+using Pico.Server.Relays.Legs;
 using Pico.Server.Tcp.Door;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
-using Pico.Tunnel.Splicing;
 
 namespace Pico.Server.Tcp.Forward;
 
 /// <summary>
 /// What a forward client asks of this node on its tunnel: each stream that it opens names an endpoint, and is joined with a stream to one
-/// of its services or served by <see cref="HttpEntrance"/>, if the client's token permits that. <paramref name="over"/> fires when the tunnel is.
+/// of its services or served by <see cref="HttpEntrance"/>, if the client's token permits that.
 /// </summary>
 internal sealed partial class ForwardTunnelHandler(
-    TcpRelay relay, HttpEntrance http, ForwardLegs legs, AgentReturn agents, TimeProvider time, ILogger<ForwardTunnelHandler> logger,
-    TcpCaller caller, CancellationToken over) : ITunnelHandler
+    Relay relay, TcpAdmission admission, ResumeAdmission resumes, HttpEntrance http, AgentReturn agents, TimeProvider time,
+    ILogger<ForwardTunnelHandler> logger) : ITunnelHandler
 {
     private FailedResumes? _failures;
     private FailedResumes? _resets; // apart, so that many resets delay no resume
     private volatile TunnelConnection? _withSessions;
+
+    /// <summary>The tunnel's client.</summary>
+    public required TcpCaller Caller { get; init; }
+
+    /// <summary>Fires when the tunnel is over.</summary>
+    public required CancellationToken Over { get; init; }
 
     /// <summary>The tunnel, once its client has asked for a session; else null.</summary>
     public TunnelConnection? WithSessions => _withSessions;
@@ -50,7 +57,7 @@ internal sealed partial class ForwardTunnelHandler(
             try
             {
                 if (open.EndpointId == CutNotice.Address && CutNotice.Read(open) is { } lost)
-                    legs.RecordLost(lost, caller); // it is refused below
+                    resumes.RecordLost(lost, Caller); // it is refused below
                 if (stream.Error != StreamError.None)
                     return; // its reset has come with it
                 if (open.Protocol != EndpointProtocol.Tcp)
@@ -59,44 +66,14 @@ internal sealed partial class ForwardTunnelHandler(
                     return;
                 }
 
-                var asking = caller with { Destination = open.Destination is "" ? null : open.Destination, Session = open.Session };
+                var asking = Caller with { Destination = open.Destination is "" ? null : open.Destination, Session = open.Session };
                 if (open.Session is not null)
                     _withSessions = stream.Tunnel;
-                if (open.Session is { IsResume: true })
-                {
-                    var failures = LazyInitializer.EnsureInitialized(ref open.Session.IsReset ? ref _resets : ref _failures, () => new(time));
-                    await legs.ResumeAsync(stream, open.EndpointId, asking, failures);
-                    return;
-                }
-
-                if (open.Session is { } ticket && agents.IsAwaited(ticket, open.EndpointId, asking))
-                    await agents.WaitAsync(ticket, open.EndpointId, asking, stream.CancelWhenBroken());
-
-                if (asking.Destination is null && http.TryAdmit(open.EndpointId, asking) is { } admitted)
-                {
-                    stream.Accept();
-                    await http.ServeAsync(stream, admitted);
-                    return;
-                }
-
-                // An open that its client has given up must not keep its place, or reach the service later.
-                var wanted = stream.CancelWhenBroken();
-                var relayed = await relay.ConnectAsync(open.EndpointId, asking, wanted, wanted);
-                if (relayed.Error != ProxyError.None)
-                {
-                    var ofDestination = relayed.Connected.DestinationError;
-                    stream.Refuse(ofDestination != StreamError.None ? ofDestination : StreamErrors.Of(relayed.Error), relayed.Detail);
-                    return;
-                }
-
-                if (relayed.Connected.Stream!.Leg is not null)
-                {
-                    await legs.RunFirstAsync(stream, relayed);
-                    return;
-                }
-
-                stream.Accept();
-                await relay.RunAsync(new TunnelStreamEnd(stream), relayed, over);
+                var relayed = open.Session is { IsResume: true } ticket
+                    ? await resumes.ConnectAsync(stream, open.EndpointId, asking, FailuresOf(ticket))
+                    : await ConnectAsync(stream, open.EndpointId, asking);
+                if (relayed is not null)
+                    await relay.RunAsync(stream, relayed.Value, Over);
             }
             catch (Exception exception)
             {
@@ -105,6 +82,31 @@ internal sealed partial class ForwardTunnelHandler(
             }
         }
     }
+
+    /// <summary>Null if there is nothing to relay: the stream was refused, or was served as HTTP.</summary>
+    private async ValueTask<RelayedStream?> ConnectAsync(TunnelStream stream, string endpointId, TcpCaller asking)
+    {
+        if (asking.Session is { } ticket && agents.IsAwaited(ticket, endpointId, asking))
+            await agents.WaitAsync(ticket, endpointId, asking, stream.CancelWhenBroken());
+
+        if (asking.Destination is null && http.TryAdmit(endpointId, asking) is { } admitted)
+        {
+            stream.Accept();
+            await http.ServeAsync(stream, admitted);
+            return null;
+        }
+
+        // An open that its client has given up must not keep its place, or reach the service later.
+        var wanted = stream.CancelWhenBroken();
+        var relayed = await admission.ConnectAsync(endpointId, asking, wanted, wanted);
+        if (relayed.Error == ProxyError.None)
+            return relayed;
+        stream.Refuse(relayed.Refusal, relayed.Detail);
+        return null;
+    }
+
+    private FailedResumes FailuresOf(SessionTicket ticket) =>
+        LazyInitializer.EnsureInitialized(ref ticket.IsReset ? ref _resets : ref _failures, () => new(time));
 
     [LoggerMessage(2411, LogLevel.Error, "Internal error on a connection to {Endpoint}.")]
     private partial void LogFault(Exception exception, string endpoint);

@@ -8,6 +8,7 @@ using Pico.Server.Node;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Routing;
+using Pico.Server.Relays;
 
 namespace Pico.Server.Tcp.Sni;
 
@@ -19,7 +20,8 @@ namespace Pico.Server.Tcp.Sni;
 /// What cannot be routed gets a TLS alert that says so. A client that half-closes early is served nevertheless: the transport's "connection
 /// closed" fires then, so it ends nothing here.
 /// </summary>
-internal sealed partial class TlsPassthrough(TcpRelay relay, NodeLifecycle lifecycle, ProxyOptions options, TimeProvider time, ILogger<TlsPassthrough> logger)
+internal sealed partial class TlsPassthrough(
+    TcpAdmission admission, Relay relay, NodeLifecycle lifecycle, ProxyOptions options, TimeProvider time, ILogger<TlsPassthrough> logger)
 {
     private const int MaxNameLength = 255; // of a DNS name (RFC 1035 2.3.4)
 
@@ -48,7 +50,7 @@ internal sealed partial class TlsPassthrough(TcpRelay relay, NodeLifecycle lifec
         var caller = new TcpCaller(TcpEntrance.Passthrough, connection);
         var client = new SocketClient(connection, socket, time);
         caller.Work?.Peek = cancellationToken => WhenEndedAsync(connection, cancellationToken);
-        var relayed = await relay.ConnectAsync(endpointId, caller, lifecycle.Stopped, lifecycle.Stopped); // 3
+        var relayed = await admission.ConnectAsync(endpointId, caller, lifecycle.Stopped, lifecycle.Stopped); // 3
         if (relayed.Error != ProxyError.None)
         {
             LogRefused(connection.RemoteEndPoint, name, relayed.Detail);

@@ -5,8 +5,6 @@ using Pico.Server.Auth;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
-using Pico.Tunnel.Protocol;
-using Pico.Tunnel.Splicing;
 
 namespace Pico.Server.Upstreams.Access;
 
@@ -60,27 +58,6 @@ internal sealed partial class OpenStreams
 
     /// <summary>Makes a watch that calls <paramref name="end"/> at most once, from any thread. Only needed if <see cref="NeedsWatch"/>.</summary>
     public StreamWatch Watch(Action<EndCause> end) => new(this, end);
-
-    /// <summary>Watches two ends that are about to be joined, and aborts both when the permission is withdrawn. Null unless <see cref="NeedsWatch"/>.</summary>
-    /// <param name="from">The client's end.</param>
-    /// <param name="to">The stream of <paramref name="upstream"/>.</param>
-    /// <param name="upstream">Where it leads.</param>
-    /// <param name="client">The client, if it is this node's.</param>
-    /// <param name="relayedFor">The client's node, if it is another.</param>
-    public StreamWatch? Watch(SpliceEnd from, SpliceEnd to, Upstream upstream, AdmittedClient? client, string? relayedFor = null)
-    {
-        if (!NeedsWatch(client?.Token))
-            return null;
-        var watch = new StreamWatch(this, AbortBoth) { Client = client, RelayedFor = relayedFor };
-        watch.Follow(upstream);
-        return watch;
-
-        void AbortBoth(EndCause cause)
-        {
-            from.Abort(relayedFor is null ? StreamError.Cancelled : EndCauses.ToStreamError(cause)); // the client's node logs the cause
-            to.Abort(StreamError.Cancelled);
-        }
-    }
 
     /// <summary>The records or PicoEndpoints of <paramref name="endpointIds"/> have changed.</summary>
     public void Review(IReadOnlyCollection<string> endpointIds)

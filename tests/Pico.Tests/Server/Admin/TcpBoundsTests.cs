@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Model;
-using Pico.Server.Observing.Outcomes;
+using Pico.Server.Relays.Outcomes;
 using Pico.Tests.Server.Customers;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;

@@ -14,6 +14,8 @@ using Pico.Server.Cluster.Routes;
 using Pico.Server.Hosting;
 using Pico.Server.Node;
 using Pico.Server.Observing;
+using Pico.Server.Relays;
+using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
 using Pico.Tests.Tunnel;
 using Pico.Tunnel;
@@ -50,7 +52,9 @@ internal sealed class LinkedNode : IAsyncDisposable
             .AddSingleton(new AuthGates(options.Auth, time ?? TimeProvider.System, NullLogger<AuthGates>.Instance))
             .AddUpstreams(options.Upstream, options.Proxy.Defaults with { RestartWait = TimeSpan.Zero })
             .AddObserving(options.Tracing, options.Proxy.AccessLog)
+            .AddTunnels(options.Upstream)
             .AddCluster(options.Cluster, options.JoinScope)
+            .AddRelays()
             .AddSingleton(answers ?? new NoAnswers())
             .BuildServiceProvider();
         Life = new NodeLife(id, 1);

@@ -1,7 +1,7 @@
 using System.Text;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Cluster.Members;
-using Pico.Server.Cluster.Relaying;
+using Pico.Server.Cluster.Links;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -31,7 +31,7 @@ public sealed class PeerQuestionTests : IAsyncDisposable, IPeerAnswers
     async ValueTask<PeerAnswer> IPeerAnswers.AnswerAsync(string question, CancellationToken cancellationToken)
     {
         _asked = question;
-        if (Interlocked.Increment(ref _entered) == StreamRelay.MaxQuestions)
+        if (Interlocked.Increment(ref _entered) == LinkHandler.MaxQuestions)
             _allEntered.SetResult();
         await _mayAnswer.Task.WaitAsync(cancellationToken);
         return _answer;
@@ -78,7 +78,7 @@ public sealed class PeerQuestionTests : IAsyncDisposable, IPeerAnswers
     [Fact]
     public async Task Ask_MoreThanIsAnsweredAtOnce_IsRefusedAtOnce()
     {
-        var waiting = Enumerable.Range(0, StreamRelay.MaxQuestions).Select(_ => AskAsync("/status")).ToList();
+        var waiting = Enumerable.Range(0, LinkHandler.MaxQuestions).Select(_ => AskAsync("/status")).ToList();
         await _allEntered.Task.WaitAsync(PeerQuestion.Timeout, Cancel);
 
         var refusal = await Assert.ThrowsAsync<QuestionException>(() => AskAsync("/status"));

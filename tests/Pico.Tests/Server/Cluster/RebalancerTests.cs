@@ -4,7 +4,8 @@ using Pico.Server.Cluster;
 using Pico.Server.Cluster.Balancing;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
+using Pico.Server.Upstreams;
 using Pico.Tests.Tunnel;
 using Pico.Tunnel.Protocol;
 

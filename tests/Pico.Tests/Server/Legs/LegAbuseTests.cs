@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.ClientPorts;
-using Pico.Server.Upstreams.Legs;
+using Pico.Server.Relays.Legs;
 using Pico.Tests.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;

@@ -1,5 +1,5 @@
 using Pico.Model.Customers;
-using Pico.Server.Tcp.Forward;
+using Pico.Server.Relays.Legs;
 using Pico.Tests.Server.Access;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;

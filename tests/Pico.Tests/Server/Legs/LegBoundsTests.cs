@@ -1,10 +1,12 @@
-using Pico.Server.Node;
-using Pico.Server.Tcp.Forward;
+using Pico.Server.Relays;
+using Pico.Server.Relays.Legs;
 using Pico.Server.Upstreams;
-using Pico.Server.Upstreams.Legs;
+using Pico.Server.Upstreams.Access;
+using Pico.Tests.Server.Cluster;
 using Pico.Tests.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Splicing;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
 namespace Pico.Tests.Server.Legs;
@@ -16,8 +18,7 @@ public sealed class LegBoundsTests
     public async Task Leg_WhoseServiceHasReset_WhileItsClientDoesNotRead_Ends()
     {
         var clock = new TestClock(TimeProvider.System.GetUtcNow());
-        using var lifecycle = new NodeLifecycle(clock);
-        var legs = new CarriedLegs(new RawConnections(clock), lifecycle, clock);
+        await using var node = new LinkedNode("node");
         await using TunnelPair forwarder = await TunnelPair.CreateAsync(), agent = await TunnelPair.CreateAsync();
         forwarder.ServerHandler.AutoAccept = agent.ClientHandler.AutoAccept = false;
         var ticket = new SessionTicket { Secret = 1 };
@@ -27,8 +28,10 @@ public sealed class LegBoundsTests
         var (atAgent, _) = await agent.ClientHandler.Opened.Reader.ReadAsync(Stop);
         atAgent.Accept(ticket with { Number = 7 });
         var upstream = new LocalUpstream(agent.Server, new Registration { Id = 1, EndpointId = "db", Protocol = EndpointProtocol.Tcp }, clock);
-        using var leg = new LegJoin(legs, offered, ticket, ConnectResult.Opened(upstream, await connecting), isRelayed: false);
-        var running = legs.RunAsync(leg);
+        var relayed = new RelayedStream(ConnectResult.Opened(upstream, await connecting), Caller: new() { Session = ticket });
+        using var leg = new LegJoin(node.Get<CarriedLegs>(), offered, relayed, clock);
+        leg.Accept(node.Get<OpenStreams>());
+        var running = StreamSplice.RunAsync(leg, Stop);
         await using var atForwarder = await opening;
         var writing = atAgent.WriteAsync(new byte[32 * 1024 * 1024], Stop).AsTask();
         await Eventually.TrueAsync(() => forwarder.Server.WindowWaits > 0 && leg.Bytes.IsWriting);

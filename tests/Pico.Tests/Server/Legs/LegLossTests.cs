@@ -1,4 +1,4 @@
-using Pico.Server.Upstreams.Legs;
+using Pico.Server.Relays.Legs;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Legs;

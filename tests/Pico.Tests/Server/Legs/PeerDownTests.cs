@@ -1,6 +1,6 @@
 using Pico.Gossip;
+using Pico.Server.Relays;
 using Pico.Server.Upstreams;
-using Pico.Server.Upstreams.Legs;
 using Pico.Tests.Server.Cluster;
 using Pico.Tests.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -29,8 +29,7 @@ public sealed class PeerDownTests
         var connecting = near.Get<UpstreamConnector>().ConnectRawAsync(new(endpoint, default), new(null) { Session = ticket }, trace: default, Stop, Stop);
         var (atAgent, _) = await agent.ClientHandler.Opened.Reader.ReadAsync(Stop);
         atAgent.Accept(ticket with { Number = 7 });
-        using var leg = new LegJoin(near.Get<CarriedLegs>(), offered, ticket, await connecting, isRelayed: false);
-        var running = near.Get<CarriedLegs>().RunAsync(leg);
+        var running = near.Get<Relay>().RunAsync(offered, new(await connecting, Endpoint: endpoint, Caller: new() { Session = ticket }), Stop);
         var atForwarder = await opening;
         await atAgent.WriteAsync("hello"u8.ToArray(), Stop);
         await atForwarder.AsStream().ExpectAsync("hello");

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Pico.Server.Upstreams;
+using Pico.Server.Relays;
+using Pico.Tests.Tunnel;
 using Pico.Tunnel.Protocol;
-using Pico.Tunnel.Splicing;
 
 namespace Pico.Tests.Server.Tcp;
 
@@ -65,7 +65,7 @@ public sealed class IdleSessionTests
     public async Task RelayedHttp_ThatIsSilent_IsClosedIfItIsLong(bool isLong)
     {
         var (client, service) = (new End(), new End());
-        _ = _raw.RelayHttpAsync(client, service, isLong);
+        _ = _raw.SpliceAsync(new(client, service, TimeProvider.System), isLong ? RawKind.LongHttp : RawKind.SharedHttp, CancellationToken.None);
         await client.SendAsync();
 
         LookAt(0, 179);
@@ -78,7 +78,7 @@ public sealed class IdleSessionTests
     private (End Client, End Service) OpenTcp()
     {
         var (client, service) = (new End(), new End());
-        _ = _raw.SpliceAsync(client, service, TimeSpan.Zero, new(), CancellationToken.None);
+        _ = _raw.SpliceAsync(new(client, service, TimeProvider.System), RawKind.Tcp, CancellationToken.None);
         return (client, service);
     }
 
@@ -89,7 +89,7 @@ public sealed class IdleSessionTests
     }
 
     // The splice passes a byte on before SendAsync returns.
-    private sealed class End : SpliceEnd
+    private sealed class End : PipeEnd
     {
         private readonly Pipe _sent = new(new(readerScheduler: PipeScheduler.Inline, useSynchronizationContext: false));
 

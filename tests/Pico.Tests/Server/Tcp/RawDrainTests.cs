@@ -1,11 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Pico.Server.Upstreams;
+using Pico.Server.Relays;
 using Pico.Tests.Server.Cluster;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using Pico.Tunnel.Splicing;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
 namespace Pico.Tests.Server.Tcp;
@@ -58,7 +57,7 @@ public sealed class RawDrainTests
         var (raw, finished) = (new RawConnections(time), new TaskCompletionSource());
         var closing = raw.CloseOneByOneAsync(TimeSpan.FromMinutes(1), finished.Task);
 
-        var late = raw.SpliceAsync(new TunnelStreamEnd(one), new TunnelStreamEnd(other), TimeSpan.Zero, new(), cancellation);
+        var late = raw.SpliceAsync(new(one, other, time), RawKind.Tcp, cancellation);
 
         await time.FireTimersUntilAsync(late, left => left <= TimeSpan.FromSeconds(1));
         Assert.NotEqual(StreamError.None, await late);

@@ -1,7 +1,6 @@
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Upstreams;
-using Pico.Server.Upstreams.Tunnels;
 
 namespace Pico.Tests.Server.Upstreams;
 

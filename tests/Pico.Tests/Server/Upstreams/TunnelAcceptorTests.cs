@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using System.Text;
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
 using Pico.Tests.Agent;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;

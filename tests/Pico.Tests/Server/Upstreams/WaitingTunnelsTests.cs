@@ -1,4 +1,4 @@
-using Pico.Server.Upstreams.Tunnels;
+using Pico.Server.Tunnels;
 
 namespace Pico.Tests.Server.Upstreams;
 

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Pico.Server.Auth;
 using Pico.Server.Tls;
-using Pico.Server.Upstreams.Tunnels.Http;
+using Pico.Server.Tunnels.Http;
 
 namespace Pico.Tests.Server.Upstreams.Tunnels;
 

@@ -1,0 +1,238 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
+using Pico.Tunnel.Buffers;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Splicing;
+using Pico.Tunnel.Streams;
+using Pico.Tunnel.Transports;
+
+namespace Pico.Agent.Forwarding;
+
+/// <summary>
+/// A TCP connection of the agent or of <c>forward</c> as an end of a splice.
+/// It waits with a small block, or with none, and borrows a large one only while bytes are there. So an idle connection holds little.
+/// Under a limit of bandwidth, each piece waits for its turn. The peer gets credit only for what was sent, so that paces it too.
+/// </summary>
+/// <param name="connection">It takes ownership of this.</param>
+/// <param name="stream">The other end of the splice.</param>
+/// <param name="buffers">What is received goes there.</param>
+/// <param name="statistics">Where the bytes are counted.</param>
+/// <param name="time">The clock.</param>
+internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream, ReceiveBuffers buffers, ForwardingStatistics statistics, TimeProvider time)
+    : ISpliceEnd
+{
+    /// <summary>More than a tunnel reads at once. The rest of a read would cost a send of its own, and wake the service for little.</summary>
+    private const int MaxSend = 160 * 1024;
+
+    private Task _halfClosing = Task.CompletedTask;
+    private volatile bool _isAborted;
+
+    // The reader's.
+    private Block? _small = buffers.BeginWaiting();
+    private Block? _large;
+    private Memory<byte> _unread;
+    private ReceiveSize _size;
+    private bool _mayHaveMore; // the last receive has filled its block
+
+    /// <summary>True for a client's connection. It gets what was sent to it before the reset of its service, while a service is reset at once.</summary>
+    public bool IsClients { get; init; }
+
+    /// <summary>Counts what is sent, if the connection carries requests.</summary>
+    public DeliveredBytes? Delivered { get; init; }
+
+    /// <summary>Paces what is sent.</summary>
+    public Pacer.Flow? Inbound { get; init; }
+
+    /// <summary>Paces what is received.</summary>
+    public Pacer.Flow? Outbound { get; init; }
+
+    /// <summary>Why the connection itself has broken; null if it has not.</summary>
+    public Exception? Failure { get; private set; }
+
+    /// <inheritdoc/>
+    public int MaxWrite => Inbound?.Piece ?? MaxSend;
+
+    /// <inheritdoc/>
+    public bool HasStoppedTaking { get; private set; }
+
+    /// <inheritdoc/>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            while (_unread.IsEmpty)
+            {
+                // A connection whose reads are large would cut off each one's beginning with the small block.
+                var block = _mayHaveMore || !_size.IsSmallest ? null : _small;
+                var received = _mayHaveMore ? 0 : await connection.ReceiveAsync(block?.Memory ?? Memory<byte>.Empty);
+                if (block is null)
+                {
+                    block = _large = buffers.Rent(_size);
+                    received = await connection.TryReceiveAsync(RoomIn(block));
+                }
+
+                if (received == 0)
+                    return await ReadEndAsync();
+                Keep(RoomIn(block), received);
+            }
+        }
+        catch (Exception failure)
+        {
+            Break(failure);
+            throw;
+        }
+
+        var piece = _unread[..Math.Min(_unread.Length, Outbound?.Piece ?? int.MaxValue)];
+        if (Outbound is not null)
+        {
+            connection.Share?.Pause();
+            await Outbound.WaitAsync(piece.Length);
+        }
+
+        return new(new(piece), isCanceled: false, isCompleted: false);
+    }
+
+    /// <inheritdoc/>
+    public void Advance(in ReadOnlySequence<byte> taken)
+    {
+        var count = (int)taken.Length;
+        statistics.CountFromService(count);
+        _unread = _unread[count..];
+        if (count > 0 && !_unread.IsEmpty)
+            return;
+        ReturnLarge(); // nothing is taken only at the end, or after a failure
+        connection.Share?.Resume();
+    }
+
+    /// <inheritdoc/>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    public async ValueTask WriteAsync(ReadOnlySequence<byte> data)
+    {
+        var length = (int)data.Length;
+        try
+        {
+            if (Inbound is not null)
+                await Inbound.WaitAsync(length);
+            if (Delivered?.TryBegin(length) == false)
+                throw new IOException("The service has ended its connection.");
+            await connection.SendAsync(data);
+            statistics.CountToService(length);
+        }
+        catch
+        {
+            HasStoppedTaking = true;
+            throw;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void CompleteOutput() => _halfClosing = HalfCloseAsync();
+
+    /// <inheritdoc/>
+    public void Abort(StreamError error)
+    {
+        _isAborted = true;
+        if (IsClients && error == StreamError.ServiceReset)
+            _ = ResetWhenTakenAsync();
+        else if (stream.Error == StreamError.TunnelLost)
+            connection.Close();
+        else
+            connection.Abort();
+        Inbound?.Leave();
+        Outbound?.Leave();
+    }
+
+    /// <inheritdoc/>
+    public SocketWatch.ReaderWait BeginWait()
+    {
+        connection.Share?.Pause();
+        return connection.Watch?.BeginWait() ?? default;
+    }
+
+    /// <inheritdoc/>
+    public Task WhenTakenAsync(Task writing) => connection.WhenTakenAsync(writing, time);
+
+    /// <summary>The connection has broken, as its reader or its <see cref="SocketWatch"/> has found. Resets both ends.</summary>
+    public void Break(Exception cause)
+    {
+        Failure ??= connection.Watch?.Cause ?? (_isAborted ? null : cause);
+        _isAborted = true;
+        Delivered?.Break(stream);
+        stream.Abort(StreamError.ServiceReset);
+        connection.Abort();
+    }
+
+    /// <summary>After the splice: waits until the peer has what it is still to get, and closes.</summary>
+    public async Task CloseAsync()
+    {
+        ReturnBlocks();
+        await _halfClosing;
+        if (IsClients && _isAborted)
+            await ResetWhenTakenAsync();
+        if (connection.Share is { HasBacklog: true })
+            await WhenTakenAsync(Task.CompletedTask);
+        connection.Dispose();
+    }
+
+    private static Memory<byte> RoomIn(Block block) => block.Memory[..Math.Min(block.Memory.Length, ReceiveSize.Max)];
+
+    /// <summary>Takes the result of a receive into <paramref name="room"/>. It is negative if nothing was there.</summary>
+    private void Keep(Memory<byte> room, int received)
+    {
+        _mayHaveMore = received == room.Length;
+        if (received < 0)
+        {
+            ReturnLarge();
+            return;
+        }
+
+        _unread = room[..received];
+        _size.Note(received, room.Length);
+        connection.Share?.RecordReceived(received);
+    }
+
+    private async ValueTask<ReadResult> ReadEndAsync()
+    {
+        ReturnBlocks();
+        if (await connection.FindResetAsync(time) is { } reset)
+            throw new IOException($"The connection broke: {reset.Message}", reset);
+        if (Delivered is not null)
+            await Delivered.EndAsync(stream, connection);
+        return new(ReadOnlySequence<byte>.Empty, isCanceled: false, isCompleted: true);
+    }
+
+    private async Task HalfCloseAsync()
+    {
+        try
+        {
+            connection.Watch?.RecordUse(); // the peer has to acknowledge the end too
+            await connection.CompleteSendAsync();
+        }
+        catch (Exception)
+        {
+            // The reader finds out whether the peer has closed or reset the connection.
+        }
+    }
+
+    private async Task ResetWhenTakenAsync()
+    {
+        await WhenTakenAsync(Task.CompletedTask);
+        connection.Close();
+    }
+
+    private void ReturnLarge()
+    {
+        if (_large is not null)
+            buffers.Return(_large);
+        _large = null;
+    }
+
+    private void ReturnBlocks()
+    {
+        ReturnLarge();
+        buffers.EndWaiting(_small);
+        _small = null;
+    }
+}

@@ -1,0 +1,81 @@
+using System.Net.Sockets;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Splicing;
+using Pico.Tunnel.Streams;
+using Pico.Tunnel.Transports;
+
+namespace Pico.Agent.Forwarding;
+
+/// <summary>How the splice of a TCP connection has ended.</summary>
+/// <param name="Failure">The TCP connection's own failure, if that has ended it.</param>
+/// <param name="IsFarewell">Its reset has only followed the client's farewell.</param>
+/// <param name="HasServiceEnded">The service has ended its direction in order.</param>
+internal readonly record struct SpliceOutcome(Exception? Failure, bool IsFarewell, bool HasServiceEnded);
+
+/// <summary>Joins streams and sessions with TCP connections by a <see cref="StreamSplice"/>, and has what all <see cref="SocketEnd"/>s share.</summary>
+/// <param name="buffers">What is received goes there.</param>
+/// <param name="time">The clock.</param>
+/// <param name="statistics">Where the bytes are counted.</param>
+/// <param name="servesClients">The connections are clients', in <c>forward</c>, and not services'.</param>
+/// <param name="maxBandwidth">The bits per second of all streams together, in each direction; 0 for no limit.</param>
+internal sealed class SocketSplicer(
+    ReceiveBuffers buffers, TimeProvider time, ForwardingStatistics statistics, bool servesClients = false, long maxBandwidth = 0)
+{
+    /// <summary>How long a stream lingers whose service no longer takes data but ended its own orderly: the peer may still be reading the answer.</summary>
+    private static readonly TimeSpan LingerTime = TimeSpan.FromSeconds(5);
+
+    private readonly SocketWatcher _watcher = new(time);
+    private readonly Pacer? _inbound = maxBandwidth > 0 ? new(maxBandwidth, time) : null;
+    private readonly Pacer? _outbound = maxBandwidth > 0 ? new(maxBandwidth, time) : null;
+
+    /// <summary>
+    /// Never throws; both ends are closed when it returns. With <paramref name="delivered"/> the service's end ends both directions:
+    /// the connection carries requests, and serves none after that.
+    /// </summary>
+    public async Task<SpliceOutcome> RunAsync(IByteStream stream, ServiceConnection connection, DeliveredBytes? delivered = null)
+    {
+        var socket = new SocketEnd(connection, stream, buffers, statistics, time)
+        {
+            IsClients = servesClients,
+            Delivered = delivered,
+            Inbound = _inbound?.Join(),
+            Outbound = _outbound?.Join(),
+        };
+        using var watch = connection.StartWatch(_watcher, socket.Break);
+        var pair = servesClients ? new EndPair(socket, stream, time) : new EndPair(stream, socket, time);
+        await StreamSplice.RunAsync(pair, CancellationToken.None);
+
+        // An early answer (a 413 before the body was read, say) comes whole although the service stopped reading.
+        if (socket.HasStoppedTaking && stream.Error == StreamError.None)
+            await LingerAsync(stream);
+        await socket.CloseAsync();
+        await stream.DisposeAsync();
+        return new(socket.Failure, pair.HasEndedByFarewell, pair.HasServiceEnded);
+    }
+
+    /// <summary>Throws away what still comes, for a while, then resets; a reset at once could overtake the answer at the peer.</summary>
+    public async Task LingerAsync(IByteStream stream)
+    {
+        using var timeout = new CancellationTokenSource(LingerTime, time);
+        var pace = _inbound?.Join();
+        using var leaving = pace is null ? default : timeout.Token.UnsafeRegister(static flow => ((Pacer.Flow)flow!).Leave(), pace);
+        try
+        {
+            while (true)
+            {
+                var result = await stream.ReadAsync(timeout.Token);
+                var length = result.IsCompleted ? result.Buffer.Length : Math.Min(result.Buffer.Length, pace?.Piece ?? int.MaxValue);
+                if (pace is not null && !result.IsCompleted)
+                    await pace.WaitAsync((int)length); // (7)
+                stream.Advance(result.Buffer.Slice(0, length));
+                if (result.IsCompleted)
+                    return;
+            }
+        }
+        catch (Exception e) when (e is OperationCanceledException or StreamException or SocketException)
+        {
+            stream.Abort(StreamError.ServiceReset);
+        }
+    }
+}

@@ -1,0 +1,92 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using Pico.Server.Errors;
+using Pico.Server.Observing;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Splicing;
+using Pico.Tunnel.Transports;
+
+namespace Pico.Server.Proxy.Connections;
+
+/// <summary>
+/// A client after an upgrade, on the lean or the general path, as an end of a splice. Its half-close is passed on.
+/// The service's ends the connection, since a client's connection cannot be half-closed from here. What the service sent before arrives.
+/// </summary>
+/// <param name="input">What the client sends.</param>
+/// <param name="stream">The stream to the service.</param>
+internal sealed class UpgradedClient(PipeReader input, TunnelStream stream) : ISpliceEnd
+{
+    private readonly TaskCompletionSource _broken = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private int _isOver;
+
+    /// <summary>Sends to the client, and throws if that is gone.</summary>
+    public required Func<ReadOnlySequence<byte>, ValueTask> Send { get; init; }
+
+    /// <summary>Called when bytes of the client have come or have passed. The path has the idle time-out.</summary>
+    public required Action OnProgress { get; init; }
+
+    /// <summary>Called with the running splice when the stream has broken. It has to limit the wait for a client that does not read.</summary>
+    public required Action<Task> OnStreamBroken { get; init; }
+
+    /// <summary>Watches the client's socket, if the path knows one.</summary>
+    public SocketWatch? Watch { get; init; }
+
+    /// <inheritdoc/>
+    public int MaxWrite => ExchangeRules.MaxPiece;
+
+    /// <summary>Passes bytes until the service has ended, or one side has broken. Never throws.</summary>
+    public async Task<ProxyError> RunAsync(ConnectionWork? work, RequestWatch? watch, TimeProvider time, CancellationToken cancellationToken)
+    {
+        using var last = work?.LastBytes.Add(() => stream is { IsInputClosed: true, Error: StreamError.None });
+        var pair = new EndPair(this, stream, time) { SocketBreak = StreamError.Cancelled };
+        var splicing = StreamSplice.RunAsync(pair, cancellationToken);
+        if (await Task.WhenAny(splicing, _broken.Task) != splicing && !pair.HasServiceEnded)
+            OnStreamBroken(splicing);
+        await splicing;
+        watch?.AddIn(pair.Bytes.There);
+        watch?.AddOut(pair.Bytes.Back);
+        return pair.HasServiceEnded ? ProxyError.None : pair.HasClientBroken ? ProxyError.ClientGone : ProxyError.UpstreamUnreachable;
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
+        Volatile.Read(ref _isOver) == 0 ? input.ReadAsync(cancellationToken) : ValueTask.FromCanceled<ReadResult>(new(canceled: true));
+
+    /// <inheritdoc/>
+    public void Advance(in ReadOnlySequence<byte> taken)
+    {
+        if (!taken.IsEmpty)
+            OnProgress();
+        input.AdvanceTo(taken.End);
+    }
+
+    /// <inheritdoc/>
+    public ValueTask WriteAsync(ReadOnlySequence<byte> data) => Send(data);
+
+    /// <inheritdoc/>
+    public void CompleteOutput() => stream.Abort(StreamError.Cancelled);
+
+    /// <inheritdoc/>
+    /// <remarks>This only stops the reads. The path closes the connection, as it does after any response.</remarks>
+    public void Abort(StreamError error)
+    {
+        if (Interlocked.Exchange(ref _isOver, 1) == 0)
+            input.CancelPendingRead();
+        _broken.TrySetResult();
+    }
+
+    /// <inheritdoc/>
+    public SocketWatch.ReaderWait BeginWait()
+    {
+        OnProgress();
+        return Watch?.BeginWait() ?? default;
+    }
+
+    /// <inheritdoc/>
+    public Task WhenTakenAsync(Task writing)
+    {
+        _broken.TrySetResult();
+        return writing;
+    }
+}

@@ -1,0 +1,153 @@
+using Pico.Server.Errors;
+using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Splicing;
+
+namespace Pico.Server.Relays.Legs;
+
+/// <summary>How a leg has broken.</summary>
+/// <param name="Code">What both sides are told.</param>
+/// <param name="Cause">The decision of Pico's behind it, if any.</param>
+/// <param name="IsClients">It has come from the forwarder's side.</param>
+/// <param name="Reason">For the forwarder's log, if the code does not tell it.</param>
+internal sealed record LegBreak(StreamError Code, EndCause Cause = EndCause.None, bool IsClients = false, string? Reason = null);
+
+/// <summary>
+/// The two streams that are one leg of a session at this node. Their bytes pass a <see cref="StreamSplice"/> like any others. This adds what a leg needs:
+/// PROGRESS passes in both directions, and a break gets one code, which tells the session's ends whether to wait for another leg. Any thread.
+/// </summary>
+/// <param name="node">All legs of this node.</param>
+/// <param name="client">The stream from the forwarder's side, not answered yet.</param>
+/// <param name="relayed">Has the stream to the agent's side, whose ACCEPT had a ticket.</param>
+/// <param name="time">The clock.</param>
+internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStream relayed, TimeProvider time) : RelayedConnection(client, relayed, time)
+{
+    private readonly TunnelStream _client = client;
+    private CancellationTokenRegistration _following;
+    private bool _hasPlace;
+    private LegBreak? _break;
+    private volatile bool _hasClientEnded;
+    private long _serviceEnd;
+    private long _takenByClient;
+
+    /// <summary>The ticket of the agent's ACCEPT.</summary>
+    public SessionTicket Answer => Stream.Leg!.Ticket;
+
+    /// <summary>How it has broken; null while it has not.</summary>
+    public LegBreak? Break => Volatile.Read(ref _break);
+
+    /// <summary>True if the service has finished a transfer, whose last bytes have not reached the forwarder yet.</summary>
+    public override bool HasLastBytes => Break is null && Volatile.Read(ref _takenByClient) < Volatile.Read(ref _serviceEnd);
+
+    /// <summary>True if one of its streams has broken. It may still pass on what the service sent before.</summary>
+    public bool IsEnding => _client.Error != StreamError.None || Stream.Error != StreamError.None;
+
+    private LegSide ClientSide => Relayed.Link is null ? LegSide.Forwarder : LegSide.Peer;
+
+    private LegSide ServiceSide => Upstream.Proximity == Proximity.Here ? LegSide.Agent : LegSide.Peer;
+
+    /// <inheritdoc/>
+    /// <remarks>A leg is judged first, so that its forwarder hears a refusal. From its ACCEPT on, PROGRESS passes.</remarks>
+    public override void Accept(OpenStreams streams)
+    {
+        Watch(streams);
+        _hasPlace = node.CountIn(this);
+        _client.Accept(Answer with { FirstToken = Relayed.Note });
+        var (asked, toClient, toService) = (Relayed.Caller.Session!, _client.Leg!, Stream.Leg!);
+        var isAgents = ServiceSide == LegSide.Agent;
+        toClient.LimitWindow(asked.Room, isAgentsTunnel: false);
+        toService.LimitWindow(Answer.Room, isAgents);
+        if (asked.Taken > 0)
+            Farewell.RecordService(1); // it has spoken on an earlier leg
+        toClient.OnProgress(progress =>
+        {
+            _hasClientEnded |= progress.End != 0;
+            RaiseTo(ref _takenByClient, progress.Taken);
+            toService.Send(progress with { AsksToMove = false });
+        });
+        toService.OnProgress(progress =>
+        {
+            RaiseTo(ref _serviceEnd, progress.End);
+            toClient.Send(isAgents ? progress with { AsksToMove = false } : progress); // only a node may ask
+        });
+        _following = node.Add(this);
+    }
+
+    /// <inheritdoc/>
+    public override (ProxyError Error, EndCause Cause) Explain(StreamError end)
+    {
+        Farewell.RecordClient(bytes: 0, _hasClientEnded);
+        return Break switch
+        {
+            null => default,
+            { Code: StreamError.Moved } => (ProxyError.None, EndCause.Moved),
+            { Cause: not EndCause.None and var cause } => (ProxyError.UpstreamUnreachable, cause),
+            { Code: StreamError.ServiceReset } when Farewell.IsSaid => default,
+            { Code: StreamError.PathLost, IsClients: var isClients } when isClients || ServiceSide == LegSide.Agent =>
+                (ProxyError.UpstreamUnreachable, EndCause.NodeStopped),
+            { IsClients: true } => (ProxyError.ClientGone, EndCause.None),
+            { Code: StreamError.PathLost or StreamError.PathSilent } => (ProxyError.UpstreamUnreachable, EndCause.NodeLost),
+            { Code: StreamError.ServiceReset or StreamError.EndLost } => (ProxyError.UpstreamUnreachable, EndCause.UpstreamReset),
+            { Code: var code } => (StreamErrors.OfEnd(code), EndCause.None),
+        };
+    }
+
+    /// <summary>True if one of its streams is on a link with the node <paramref name="nodeId"/>.</summary>
+    public bool Passes(string nodeId) => Relayed.Link?.NodeId == nodeId || (ServiceSide == LegSide.Peer && Stream.Tunnel.Remote.Id == nodeId);
+
+    /// <summary>Asks the forwarder to go on over another leg.</summary>
+    public void AskToMove() => _client.Leg!.Send(new SessionProgress(0, AsksToMove: true));
+
+    /// <summary>Resets both streams with the code of <paramref name="why"/>, or for good if the permission has ended meanwhile.</summary>
+    public void EndUnlessWithdrawn(LegBreak why)
+    {
+        // The same change can close a tunnel before the watch hears of it.
+        var isOpen = Break is null && EndCauses.Of(why.Code) == EndCause.None;
+        End(isOpen && Permission?.FindCause() is { } cause and not EndCause.None ? Withdrawn(cause) : why);
+    }
+
+    /// <inheritdoc/>
+    protected override void Withdraw(EndCause cause) => End(Withdrawn(cause));
+
+    /// <inheritdoc/>
+    protected override void Leave()
+    {
+        _following.Dispose();
+        node.Remove(this, _hasPlace);
+        base.Leave();
+    }
+
+    /// <inheritdoc/>
+    protected override StreamError ErrorOf(ISpliceEnd side) => side == _client ? BreakOf(_client, ClientSide).Code : BreakOf(Stream, ServiceSide).Code;
+
+    /// <inheritdoc/>
+    /// <remarks>If both streams have broken, a move or a withdrawal on the agent's side counts first, and then the forwarder's side.</remarks>
+    protected override void AbortBoth(StreamError reason)
+    {
+        var (ofClient, (ofService, words)) = (ErrorOf(_client), BreakOf(Stream, ServiceSide));
+        var isClients = ofClient != StreamError.None && ofService != StreamError.Moved && EndCauses.Of(ofService) == EndCause.None;
+        var code = isClients ? ofClient : ofService != StreamError.None ? ofService : reason;
+        EndUnlessWithdrawn(new(code, EndCauses.Of(code), isClients, isClients ? null : words));
+    }
+
+    private static LegBreak Withdrawn(EndCause cause) => cause == EndCause.NodeLost ? new(StreamError.PathLost) : new(EndCauses.ToStreamError(cause), cause);
+
+    private static void RaiseTo(ref long field, long value) => Volatile.Write(ref field, Math.Max(field, value));
+
+    private void End(LegBreak why)
+    {
+        var first = Interlocked.CompareExchange(ref _break, why, null) ?? why;
+        _client.AbortWith(first.Code, first.Reason);
+        Stream.Abort(first.Code);
+    }
+
+    /// <summary>What the break of <paramref name="stream"/> means for the leg.</summary>
+    private (StreamError Code, string? Reason) BreakOf(TunnelStream stream, LegSide side) => stream.Error switch
+    {
+        StreamError.TunnelLost => LegLoss.OfTunnel(side, stream.Tunnel.End?.Error ?? TunnelError.TransportLost, stream.Tunnel.Silence, node.IsStopping),
+        var own when stream.PeerReason is null || own == stream.Tunnel.BreaksStreamsWith => (own, null),
+        var said => (LegLoss.OfWord(side, said), side == LegSide.Peer ? stream.PeerWords : null),
+    };
+}

@@ -1,0 +1,38 @@
+using System.Net;
+using System.Text;
+using Pico.Model.Customers;
+using Pico.Server.Auth;
+using Pico.Server.Upstreams.Access;
+
+namespace Pico.Server.Relays.Legs;
+
+/// <summary>
+/// What the client's node tells the tunnel's node of a client that resumes, such as <c>named 10.1.2.3 jobs/acme-sync</c>. For a new connection, the
+/// rule of the tunnel's node comes with its route. A resume needs no route, so that node has to judge the client itself.
+/// </summary>
+internal static class RelayedClient
+{
+    private const string Named = "named", Permitted = "permitted", Nothing = "-";
+
+    /// <summary>Says what the token of <paramref name="client"/> has for the endpoint, its address and its ServiceAccount.</summary>
+    public static byte[] Write(AdmittedClient client, string endpointId)
+    {
+        var endpoints = client.Token?.Endpoints ?? EndpointPatterns.None;
+        var right = endpoints.Name(endpointId) ? Named : endpoints.Permit(endpointId) ? Permitted : Nothing;
+        return Encoding.UTF8.GetBytes($"{right} {client.Address?.ToString() ?? Nothing} {client.Account ?? Nothing}");
+    }
+
+    /// <summary>Reads what <see cref="Write"/> wrote. Further words are for later versions. An account is judged by the records of this node.</summary>
+    public static AdmittedClient Read(ReadOnlySpan<byte> written, string endpointId, OpenStreams streams)
+    {
+        if (Encoding.UTF8.GetString(written).Split(' ') is not [var right, var address, var account, ..])
+            return default;
+        var isAccount = account != Nothing;
+        var endpoints = isAccount ? EndpointPatterns.Following(_ => streams.ClientsOf(endpointId) is not { } items || CustomerClients.Admit(items, account))
+            : right == Named ? EndpointPatterns.Following(static _ => true)
+            : right == Permitted ? EndpointPatterns.All
+            : EndpointPatterns.None;
+        var token = new VerifiedToken { Identity = "", Endpoints = endpoints, IsClientAccount = isAccount, Account = isAccount ? account : "" };
+        return new(IPAddress.TryParse(address, out var parsed) ? parsed : null, token, IsAtOwnPort: false);
+    }
+}

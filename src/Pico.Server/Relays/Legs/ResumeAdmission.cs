@@ -1,0 +1,150 @@
+using Pico.Server.Auth;
+using Pico.Server.Errors;
+using Pico.Server.Observing;
+using Pico.Server.Proxy.Access;
+using Pico.Server.Relays.Outcomes;
+using Pico.Server.Tunnels;
+using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
+using Pico.Server.Upstreams.Metrics;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Relaying;
+using Pico.Tunnel.Sessions;
+
+namespace Pico.Server.Relays.Legs;
+
+/// <summary>
+/// Admits a session's next leg at its client's node (docs/protocol.md, section 8). A first leg is admitted like any connection. A resume takes this way:
+/// <code>
+///   OPEN ─1▶ what the tokens alone rule out ─2▶ the session's agent ─3▶ counted in, and never limited ─▶ the relay judges it as an open stream
+/// </code>
+/// Only the agent can tell the session's client from a stranger. So a rule's refusal is told after the agent's ACCEPT, unless the client may know of the
+/// endpoint anyway. In both cases the agent hears of it too, and closes its connection to the service without waiting. No byte passes.
+/// </summary>
+internal sealed class ResumeAdmission(
+    ClientAccess access, ResumeConnector connector, IOtherNodes others, RouteTable routes, RequestObserver observer, TcpOutcomes outcomes)
+{
+    /// <summary>Gives the stream for the resume that <paramref name="caller"/> asks for. If there is none, it has refused <paramref name="stream"/>.</summary>
+    public async Task<RelayedStream?> ConnectAsync(TunnelStream stream, string endpointId, TcpCaller caller, FailedResumes failures)
+    {
+        var ticket = caller.Session!;
+        var client = new AdmittedClient(caller.SureAddress, caller.Token, IsAtOwnPort: false);
+        if (failures.IsPaused(ticket.Agent))
+        {
+            Refuse(stream, ticket, StreamError.TooManyStreams);
+            return null;
+        }
+
+        if (!EndpointId.TryNormalize(endpointId, out var id) || SessionNote.Read(ticket.FirstToken) is not { } note)
+        {
+            Refuse(stream, ticket, StreamError.UnknownSession);
+            return null;
+        }
+
+        // A token that does not permit the endpoint withdraws nothing: the forwarder may get a better one, and may still have a leg.
+        var withdrawal = FindWithdrawalToTell(id, client, note); // 1
+        if (withdrawal is null && access.AsksClientsOf(id) && caller.Token?.Endpoints.Permit(id) != true)
+        {
+            Refuse(stream, ticket, StreamError.UnknownEndpoint);
+            return null;
+        }
+
+        var onward = ticket with { Secret = SessionNote.Seal(ticket.Secret, id, caller, ticket.FirstToken.Span), FirstToken = RelayedClient.Write(client, id) };
+        var asking = new StreamClient(Address: null, caller.Destination) { Session = onward };
+        if (withdrawal is not null)
+        {
+            failures.Record(ticket.Agent);
+            Refuse(stream, ticket, EndCauses.ToStreamError(withdrawal.Cause), withdrawal.Reason);
+            RecordWithdrawal(id, caller, withdrawal.Cause);
+            await TellAgentAsync(id, asking, client, withdrawal.Cause);
+            return null;
+        }
+
+        var (connected, refusal) = await connector.TryAsync(stream, id, asking, client, others); // 2
+        if (!connected.IsConnected)
+        {
+            failures.Record(ticket.Agent);
+            Refuse(stream, ticket, refusal);
+            if (EndCauses.Of(refusal) is not EndCause.None and var cause)
+                RecordWithdrawal(id, caller, cause);
+            return null;
+        }
+
+        return CountIn(id, caller, connected) with { IdleTimeout = note.IdleTimeout, Client = client, FirstToken = note.Token }; // 3
+    }
+
+    /// <summary>Counts the sessions that <paramref name="caller"/> has lost for good, if it may use their endpoint.</summary>
+    public void RecordLost(CutNotice lost, TcpCaller caller)
+    {
+        if (lost.Cause is not (CutCause.AgentLost or CutCause.NodeLost))
+            return; // the others are a node's to tell
+        var (id, client) = (lost.EndpointId, new AdmittedClient(caller.SureAddress, caller.Token, IsAtOwnPort: false));
+        var hasToken = !access.AsksClientsOf(id) || caller.Token?.Endpoints.Permit(id) == true;
+        if (hasToken && !connector.IsStranger(client, id) && (!routes.TryRoute(id, out var endpoint) || client.MayReach(id, endpoint.Policy)))
+            outcomes.RecordNotice(lost);
+    }
+
+    // Nothing here tells whether an endpoint exists, unless the client's token names it in full.
+    private Withdrawal? FindWithdrawalToTell(string endpointId, AdmittedClient client, SessionNote note)
+    {
+        if ((Find(client.Token) ?? Find(note.Token)) is { } ofToken)
+            return ofToken;
+        if (client.Token?.Endpoints.Name(endpointId) != true)
+            return client.IsAccount ? Withdrawal.Of(AccessRefusal.Unlisted) : null;
+        var terms = access.Streams.TermsOf(endpointId);
+        return terms.Closure ?? Withdrawal.Of(client.FindRefusal(endpointId, terms.Rule, isPrivate: false));
+
+        Withdrawal? Find(VerifiedToken? token) => token is null ? null : access.Streams.FindWithdrawal(token);
+    }
+
+    private async Task TellAgentAsync(string endpointId, StreamClient asking, AdmittedClient client, EndCause cause)
+    {
+        if (await connector.ConnectAsync(endpointId, asking, client, others, CancellationToken.None) is not { Connected: { IsConnected: true } connected })
+            return;
+        connected.Stream!.Abort(EndCauses.ToStreamError(cause));
+        await connected.Stream.DisposeAsync();
+        connected.Upstream!.EndRequest();
+    }
+
+    private void Refuse(TunnelStream stream, SessionTicket ticket, StreamError refusal, string? reason = null)
+    {
+        var (outcome, message) = refusal switch
+        {
+            StreamError.UnknownSession => (ResumeOutcome.Unknown, "its agent cannot go on with it"),
+            StreamError.SessionBehind => (ResumeOutcome.Behind, "more bytes are under way than its ends keep"),
+            StreamError.AccessWithdrawn => (ResumeOutcome.Withdrawn, "its access was withdrawn"),
+            StreamError.CustomerSuspended => (ResumeOutcome.Withdrawn, Withdrawal.Suspended.Reason),
+            StreamError.OtherAgent => (ResumeOutcome.NoAgent, SessionRules.Of(refusal).Reason),
+            StreamError.Draining => (ResumeOutcome.Draining, "the node drains"),
+            StreamError.TooManyStreams => (ResumeOutcome.Limited, "too many resumes have failed just now"),
+            _ => (ResumeOutcome.NoAgent, "no way leads to its agent"),
+        };
+        if (!ticket.IsReset) // each reset of a client is followed by such a question, which is no resume
+            observer.Metrics.Resumed(outcome);
+        stream.Refuse(refusal, reason ?? message);
+    }
+
+    // Other refusals are repeated until the session has a leg, and would flood the access log.
+    private void RecordWithdrawal(string endpointId, TcpCaller caller, EndCause cause)
+    {
+        var watch = caller.Observe(observer);
+        watch?.IdentifySession(caller.Session!.Number);
+        watch?.Explain(cause);
+        watch?.End(endpointId, status: 0, ProxyError.EndpointNotPermitted);
+    }
+
+    private RelayedStream CountIn(string endpointId, TcpCaller caller, ConnectResult connected)
+    {
+        routes.TryRoute(endpointId, out var endpoint);
+        var permit = access.Limits.CountIn(endpoint, caller.Connection, caller.Address, ClientAccess.LimitOf(caller.Token));
+        connected.Stream!.Traffic = observer.Metrics.TrafficOf(endpointId);
+        var watch = caller.Observe(observer);
+        watch?.BeginConnectionSpan(endpointId, "tcp " + endpointId, caller.Address);
+        watch?.Connected(connected.Upstream!, isReused: false);
+        return new(connected, permit, ProxyError.None, "", endpoint, watch, Caller: caller)
+        {
+            CountInAgain = TcpAdmission.PrepareCountIn(access.Limits, endpoint, caller),
+        };
+    }
+}

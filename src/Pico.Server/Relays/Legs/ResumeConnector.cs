@@ -1,0 +1,168 @@
+using Pico.Server.Auth.Ownership;
+using Pico.Server.Errors;
+using Pico.Server.Node;
+using Pico.Server.Tunnels;
+using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
+
+namespace Pico.Server.Relays.Legs;
+
+/// <summary>The stream on which an agent has gone on with a session, or the code to refuse the resume with.</summary>
+/// <param name="Connected">The stream and its upstream. The caller owes what it owes for any <see cref="ConnectResult"/>.</param>
+/// <param name="Refusal"><see cref="StreamError.None"/> if there is a stream.</param>
+internal readonly record struct ResumeResult(ConnectResult Connected, StreamError Refusal)
+{
+    /// <summary>No way leads to the agent just now. That is also all that a stranger learns.</summary>
+    public static ResumeResult NoAgent => Refused(StreamError.UnknownEndpoint);
+
+    /// <summary>The result for <paramref name="refusal"/>.</summary>
+    public static ResumeResult Refused(StreamError refusal) => new(ConnectResult.Failed(ProxyError.NoAvailableUpstreams, ""), refusal);
+}
+
+/// <summary>
+/// Gets a stream to the one agent that has a session. That needs no route or registration, which an open connection outlives.
+/// <code>
+///   the agent's tunnels here, the newest first ─▶ nodes with a route ─▶ other nodes ─▶ draining nodes
+/// </code>
+/// A round begins when the one before has failed or has had its <see cref="HeadStart"/>, and the agent's first answer counts. It takes a try only once, so
+/// asking in several ways is safe. Nobody is ejected and no restart is awaited, since the forwarder tries again.
+/// </summary>
+internal sealed class ResumeConnector(
+    AgentTunnels tunnels, RouteTable routes, EndpointOwnership ownership, OpenStreams streams, CarriedLegs legs, NodeLifecycle lifecycle, TimeProvider time)
+{
+    private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Only for a forwarder that does not give its try up.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    /// <summary>As <see cref="ConnectAsync"/>, for the resume on <paramref name="asked"/>. Its session keeps its place meanwhile.</summary>
+    public Task<ResumeResult> TryAsync(TunnelStream asked, string endpointId, StreamClient client, AdmittedClient admitted, IOtherNodes? others) =>
+        legs.Places.TryAsync(client.Session!, asked, () => ConnectAsync(endpointId, client, admitted, others, asked.CancelWhenBroken()));
+
+    /// <summary>The client of a resume that another node has relayed.</summary>
+    public AdmittedClient ReadRelayedClient(StreamOpen open) => RelayedClient.Read(open.Session!.FirstToken.Span, open.EndpointId, streams);
+
+    /// <summary>Asks the agent of the ticket in <paramref name="client"/>. Never throws. The caller still has to judge the stream.</summary>
+    /// <param name="endpointId">The session's endpoint, in lower case.</param>
+    /// <param name="client">What the OPEN says.</param>
+    /// <param name="admitted">The client, as rules judge it.</param>
+    /// <param name="others">The nodes to ask as well; null for a resume that another node has relayed.</param>
+    /// <param name="cancellationToken">The try is given up.</param>
+    public async Task<ResumeResult> ConnectAsync(
+        string endpointId, StreamClient client, AdmittedClient admitted, IOtherNodes? others, CancellationToken cancellationToken)
+    {
+        var ticket = client.Session!;
+        if (ticket.IsMove && lifecycle.IsDraining)
+            return ResumeResult.Refused(StreamError.Draining);
+
+        var here = FindHere(ticket, endpointId).Select(static upstream => (Upstream[])[upstream]);
+        var elsewhere = others?.FindForResume(endpointId, admitted.IsAccount, ticket.IsMove) ?? [];
+        var result = await AskAsync(lifecycle.IsDraining ? elsewhere.Concat(here) : here.Concat(elsewhere), client, cancellationToken);
+        result.Connected.Upstream?.BeginResumed();
+        if (result.Refusal == StreamError.UnknownEndpoint && HasOtherAgent(ticket.Agent, endpointId, admitted))
+            result = ResumeResult.Refused(StreamError.OtherAgent);
+        return result.Refusal is StreamError.UnknownSession or StreamError.OtherAgent && IsStranger(admitted, endpointId) ? ResumeResult.NoAgent : result;
+    }
+
+    /// <summary>True if the records and PicoEndpoints of this node do not admit <paramref name="client"/>.</summary>
+    public bool IsStranger(AdmittedClient client, string endpointId) =>
+        streams.TermsOf(endpointId) is var terms
+        && (terms.IsClosed || client.FindRefusal(endpointId, terms.Rule, isPrivate: terms.Entry is { IsPublic: false }) != AccessRefusal.None);
+
+    private static async Task<ResumeResult?> OpenAsync(Upstream upstream, StreamClient client, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var stream = await upstream.OpenAsync(client, trace: default, cancellationToken);
+            if (stream.Leg is not null)
+                return new(ConnectResult.Opened(upstream, stream), StreamError.None);
+            stream.Abort(StreamError.ProtocolError); // a plain ACCEPT is another connection, which must get no byte of this one
+            await stream.DisposeAsync();
+            return null;
+        }
+        catch (StreamException refusal)
+        {
+            // This node's own dismissal of the tunnel is no word of the agent's.
+            var isAgents = upstream is LocalUpstream local && refusal.Error != local.Tunnel.BreaksStreamsWith;
+            var code = LegLoss.OfWord(isAgents ? LegSide.Agent : LegSide.Peer, refusal.Error);
+            return SessionRules.Of(code).IsVerdict || code is StreamError.SessionBehind or StreamError.OtherAgent ? ResumeResult.Refused(code) : null;
+        }
+        catch (OperationCanceledException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>The first answer of an agent. Null when all <paramref name="opens"/> have failed, or when <paramref name="enough"/> completes.</summary>
+    /// <param name="opens">Those that have ended are removed.</param>
+    /// <param name="enough">Ends the wait.</param>
+    /// <param name="onOtherAgent">Called if a node has only another agent. The session's own may still be elsewhere.</param>
+    private static async Task<ResumeResult?> NextAnswerAsync(List<Task<ResumeResult?>> opens, Task? enough, Action onOtherAgent)
+    {
+        while (opens.Count > 0)
+        {
+            var next = Task.WhenAny(opens);
+            if (enough is not null && await Task.WhenAny(next, enough) == enough)
+                return null;
+            var ended = await next;
+            opens.Remove(ended);
+            var answer = await ended;
+            if (answer is { Refusal: StreamError.OtherAgent })
+                onOtherAgent();
+            else if (answer is not null)
+                return answer;
+        }
+
+        return null;
+    }
+
+    private static async Task DiscardAsync(Task<ResumeResult?> open)
+    {
+        if (await open is { Connected.Stream: { } stream })
+            await stream.DisposeAsync();
+    }
+
+    private async Task<ResumeResult> AskAsync(IEnumerable<Upstream[]> rounds, StreamClient client, CancellationToken cancellationToken)
+    {
+        using var timeout = new CancellationTokenSource(Patience, time);
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        var opens = new List<Task<ResumeResult?>>();
+        var unanswered = ResumeResult.NoAgent;
+        try
+        {
+            foreach (var round in rounds)
+            {
+                opens.AddRange(round.Select(upstream => OpenAsync(upstream, client, over.Token)));
+                if (await NextAnswerAsync(opens, Task.Delay(HeadStart, time, over.Token), OnOtherAgent) is { } answer)
+                    return answer;
+            }
+
+            return await NextAnswerAsync(opens, enough: null, OnOtherAgent) ?? unanswered;
+        }
+        finally
+        {
+            await over.CancelAsync();
+            foreach (var open in opens)
+                _ = DiscardAsync(open);
+        }
+
+        void OnOtherAgent() => unanswered = ResumeResult.Refused(StreamError.OtherAgent);
+    }
+
+    // Each node speaks only of its own tunnels, since a route may be out of date.
+    private bool HasOtherAgent(string agentId, string endpointId, AdmittedClient client) =>
+        routes.TryGet(endpointId, out var endpoint) && client.MayReach(endpointId, endpoint.Policy) && endpoint.Upstreams.ToArray().Any(upstream =>
+            upstream is LocalUpstream { IsOpen: true, IsSilent: false, Record: { } tunnel } && upstream.AgentId != agentId
+            && (upstream.IsOfCustomer || !client.IsAccount) && time.GetElapsedTime(tunnel.ConnectedSince) >= SessionWait.BesideOtherAgent);
+
+    private IEnumerable<Upstream> FindHere(SessionTicket ticket, string endpointId) =>
+        from tunnel in tunnels.OfAgent(ticket.Agent)
+        where !(ticket.IsMove && tunnel.Moves.IsLeft)
+        where tunnel.Connection is { IsOpen: true, IsSilent: false, Remote.KnowsSessions: true }
+        where ownership.Judge(tunnel.Token, endpointId, EndpointProtocol.Tcp) is null
+        select tunnel.Upstreams.Select(static pair => pair.Value).FirstOrDefault(upstream => upstream.EndpointId == endpointId)
+            ?? LocalUpstream.Unregistered(tunnel, endpointId, time);
+}

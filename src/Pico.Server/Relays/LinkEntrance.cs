@@ -1,0 +1,97 @@
+using System.Diagnostics;
+using Pico.Server.Cluster;
+using Pico.Server.Cluster.Links;
+using Pico.Server.Errors;
+using Pico.Server.Observing.Tracing;
+using Pico.Server.Relays.Legs;
+using Pico.Server.Relays.Outcomes;
+using Pico.Server.Upstreams;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Relaying;
+
+namespace Pico.Server.Relays;
+
+/// <summary>
+/// The way into the <see cref="Relay"/> for other nodes: each stream that they open names an endpoint, and gets one to a service behind this node.
+/// If there is none, it is refused, and the node that asked tries elsewhere. It never gets another node's upstream: a relayed stream has one hop.
+/// </summary>
+internal sealed class LinkEntrance(
+    Relay relay, RouteTable routes, UpstreamConnector connector, ResumeConnector resumes, TcpOutcomes outcomes, ClusterMetrics metrics, Tracer tracer)
+    : ILinkRelay
+{
+    /// <inheritdoc/>
+    public async Task RelayAsync(TunnelStream asked, StreamOpen open)
+    {
+        var isResume = open.Session is { IsResume: true };
+        var span = isResume ? null : tracer.StartRelay(open);
+        if (await (isResume ? ResumeAsync(asked, open) : ConnectAsync(asked, open, span)) is not { Connected.Stream: { } service } relayed)
+            return;
+
+        service.Traffic = metrics.Traffic;
+        var link = new LinkedStream(asked.Tunnel.Remote.Id, open, IsShared: open.ClientAddress is null && service.Leg is null);
+        if (link.IsShared)
+            tracer.End(span); // what comes next on the stream may be of other traces
+        metrics.RelayBegan();
+        try
+        {
+            await relay.RunAsync(asked, relayed with { Link = link, Caller = new() { Session = open.Session } }, CancellationToken.None);
+        }
+        finally
+        {
+            metrics.RelayEnded();
+            if (!link.IsShared)
+                tracer.End(span);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void RecordCuts(CutNotice cuts) => outcomes.RecordNotice(cuts);
+
+    private async ValueTask<RelayedStream?> ConnectAsync(TunnelStream asked, StreamOpen open, Activity? span)
+    {
+        var connected = await FindUpstreamAsync(asked, open);
+        if (connected.IsConnected)
+        {
+            Tracer.TagUpstream(span, connected.Upstream);
+            return new(connected);
+        }
+
+        tracer.End(span, connected.Error, connected.Detail);
+        metrics.RelayRefused(connected.Error);
+        if (connected.DestinationError != StreamError.None)
+            asked.Refuse(connected.DestinationError, "");
+        else
+            asked.Refuse(StreamErrors.Of(connected.Error), connected.Detail);
+        return null;
+    }
+
+    private ValueTask<ConnectResult> FindUpstreamAsync(TunnelStream asked, StreamOpen open)
+    {
+        // An older node would give a private endpoint to any client, and pass on a reason that shows that it exists.
+        var isFound = routes.TryGet(open.EndpointId, out var endpoint) && (!endpoint.Policy.IsPrivate || asked.Tunnel.Remote.KnowsPrivacy);
+        if (!isFound || endpoint!.Policy.IsClosed || endpoint.Protocol != open.Protocol)
+            return NoUpstream($"This node has no upstream of '{open.EndpointId}'.");
+
+        // Only the node that has the client can check it.
+        if (endpoint.Policy.Access.Restricts && !asked.Tunnel.Remote.KnowsPolicies)
+            return NoUpstream($"'{open.EndpointId}' has an access rule that the version of the client's node does not know.");
+
+        var client = new StreamClient(open.ClientAddress, open.Destination, open.Subject, open.CarriesRequests) { Session = open.Session };
+        return connector.ConnectHereAsync(endpoint, client, asked.CancelWhenBroken(), open.AgentKey, open.OnlyOfCustomer);
+
+        static ValueTask<ConnectResult> NoUpstream(string detail) => new(ConnectResult.Failed(ProxyError.NoAvailableUpstreams, detail));
+    }
+
+    // A resume needs no route, which would have brought this node's rule to the other. So this node judges the client itself.
+    private async ValueTask<RelayedStream?> ResumeAsync(TunnelStream asked, StreamOpen open)
+    {
+        var client = resumes.ReadRelayedClient(open);
+        var asking = new StreamClient(Address: null, open.Destination) { Session = open.Session };
+        var (connected, refusal) = await resumes.TryAsync(asked, open.EndpointId, asking, client, others: null);
+        if (connected.IsConnected)
+            return new(connected, Client: client);
+        asked.Refuse(refusal, "");
+        return null;
+    }
+}

@@ -1,0 +1,33 @@
+using Pico.Model;
+using Pico.Server.Upstreams.Restarts;
+
+namespace Pico.Server.Relays.Outcomes;
+
+/// <summary>The last troubles of one kind, for the status. One that pauses for <see cref="TcpWarnings.Memory"/> is over. Any thread.</summary>
+/// <param name="time">The clock.</param>
+internal sealed class RecentTroubles(TimeProvider time)
+{
+    /// <summary>How many are kept. Those that have paused for longest make room.</summary>
+    public const int Capacity = 1000;
+
+    private readonly RecentMap<Entry> _entries = new(Capacity);
+    private readonly Lock _adding = new();
+
+    /// <summary>Those that are not over, in no order.</summary>
+    public IEnumerable<TcpTrouble> All => _entries.Values.Where(IsRecent).Select(static entry => entry.Trouble);
+
+    /// <summary>Counts <paramref name="count"/> connections. The other parameters are those of <see cref="TcpTrouble"/>.</summary>
+    public void Add(string endpointId, string cause, string client, int count)
+    {
+        var (key, now) = ($"{endpointId} {cause} {client}", time.GetUtcNow());
+        lock (_adding)
+        {
+            var before = _entries.Find(key) is { } known && IsRecent(known) ? known.Trouble : new TcpTrouble(endpointId, cause, client, Count: 0, now);
+            _entries.Set(key, new Entry(before with { Count = before.Count + count }, now));
+        }
+    }
+
+    private bool IsRecent(Entry entry) => time.GetUtcNow() - entry.LastAt < TcpWarnings.Memory;
+
+    private sealed record Entry(TcpTrouble Trouble, DateTimeOffset LastAt);
+}

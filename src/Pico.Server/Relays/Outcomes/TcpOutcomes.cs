@@ -1,0 +1,152 @@
+using Pico.Model;
+using Pico.Model.Customers;
+using Pico.Options;
+using Pico.Server.Auth;
+using Pico.Server.Auth.Customers;
+using Pico.Server.Errors;
+using Pico.Server.Node;
+using Pico.Server.Relays.Legs;
+using Pico.Server.Upstreams;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Relaying;
+
+namespace Pico.Server.Relays.Outcomes;
+
+/// <summary>
+/// Decides which TCP connections count as failed or cut, and counts them for the metrics and the status. Any thread.
+/// <code>
+///   a connection fails                    at its client's node
+///   its access is withdrawn               at its client's node
+///   its agent or a node is lost           at the node that sees the tunnel or the link end. The other node sees only a reset, as a service's
+///   a node stops                          at that node, which hands the count to another
+///   a session finds no further leg        at the node that its forwarder tells
+/// </code>
+/// </summary>
+internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerBook customers, TimeProvider time)
+{
+    private const int MaxClientName = 320; // a namespace and an account
+
+    // Apart, so that a client which tries many endpoints hides no cut.
+    private readonly RecentTroubles _refusals = new(time);
+    private readonly RecentTroubles _cuts = new(time);
+
+    /// <summary>Takes the cuts that this node's stop makes, since nobody may scrape it again. It gives false if no other node can count them.</summary>
+    public Func<CutNotice, bool>? Heir { get; set; }
+
+    /// <summary>What the status is to show. An account that is listed again is no trouble any more.</summary>
+    public IReadOnlyList<TcpTrouble> Troubles => [.. _refusals.All.Where(refusal => !IsListedAgain(refusal)), .. _cuts.All];
+
+    /// <summary>Counts a client that has asked for <paramref name="endpointId"/>. An ID that nobody serves, misses or expects counts nowhere.</summary>
+    /// <param name="endpointId">What it has asked for, which can be any text.</param>
+    /// <param name="error">What it was answered.</param>
+    /// <param name="token">Its verified token; null if it has none.</param>
+    /// <param name="isHidden">It was told that there is no such endpoint. If there is one, the client must not know of it.</param>
+    public void RecordOpen(string endpointId, ProxyError error, VerifiedToken? token, bool isHidden = false)
+    {
+        var isUnadmitted = isHidden || error is ProxyError.EndpointNotPermitted or ProxyError.Unauthorized or ProxyError.TokenExpired;
+        // A stranger who guesses an ID must not raise an alert.
+        if ((isUnadmitted && token is null) || error == ProxyError.ProtocolMismatch || Find(endpointId) is not var (id, traffic))
+            return;
+        if ((error != ProxyError.None && customers.List.IsClosed(id)) || (token is null && SpeaksHttp(id)))
+            return;
+
+        isUnadmitted |= error == ProxyError.AddressNotPermitted;
+        if (isUnadmitted || error == ProxyError.RateLimited)
+            traffic?.CountRefused(time.GetTimestamp(), time.TimestampFrequency);
+        else
+            traffic?.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, error == ProxyError.Overloaded ? ProxyErrors.Status(error) : 0, error);
+
+        if (isUnadmitted && token is not null)
+            RecordUnadmitted(id, error, token);
+        else if (isUnadmitted)
+            series.CountFailure(id, FailureCause.Address);
+        else if (error is ProxyError.Overloaded or ProxyError.RateLimited)
+            series.CountFailure(id, FailureCause.Limit);
+        else if (EndpointTraffic.IsError(status: 0, error))
+            series.CountFailure(id, FailureCause.Unreachable);
+    }
+
+    /// <summary>A connection has broken. <paramref name="cause"/> is this node's or another's decision behind that, if any.</summary>
+    public void RecordBreak(RelayedConnection connection, EndCause cause)
+    {
+        var cut = (connection, connection.Relayed.Link) switch
+        {
+            (LegJoin leg, null) => CutOfLeg(leg.Break!),
+            (not LegJoin, null) => CutOf(cause) ?? CutOfTunnel(connection),
+            (not LegJoin, { Open: { Protocol: EndpointProtocol.Tcp, CarriesRequests: false } }) => CutOfRelayed(connection, cause),
+            _ => null,
+        };
+        if (cut is { } known)
+            RecordCuts(new(connection.Upstream.EndpointId, known, 1));
+    }
+
+    /// <summary>Counts cuts that another node or a forwarder has told. The caller has judged that it may speak of their endpoint.</summary>
+    public void RecordNotice(CutNotice cuts)
+    {
+        if (Find(cuts.EndpointId) is not null && !SpeaksHttp(cuts.EndpointId))
+            Count(cuts);
+    }
+
+    /// <summary>Counts cuts that this node has seen or made.</summary>
+    public void RecordCuts(CutNotice cuts)
+    {
+        if (cuts.Cause != CutCause.NodeStopped || Heir?.Invoke(cuts) != true)
+            Count(cuts);
+    }
+
+    private static CutCause? CutOf(EndCause cause) => cause switch
+    {
+        EndCause.NodeStopped => CutCause.NodeStopped,
+        EndCause.TokenRevoked or EndCause.TokenCutOff or EndCause.CustomerSuspended or EndCause.AccessWithdrawn => CutCause.Withdrawn,
+        _ => null,
+    };
+
+    private static CutCause? CutOfTunnel(RelayedConnection connection) =>
+        connection.Service.Error != StreamError.TunnelLost ? null : connection.Upstream.Proximity == Proximity.Here ? CutCause.AgentLost : CutCause.NodeLost;
+
+    private static CutCause? CutOfRelayed(RelayedConnection connection, EndCause cause) =>
+        cause == EndCause.NodeStopped ? CutCause.NodeStopped
+        : CutOfTunnel(connection) ?? (connection.Client.Error == StreamError.TunnelLost ? CutCause.NodeLost : null);
+
+    // A leg's break is a cut only if a node has ended the session with it. Only a node gives a reason, for its agent's end.
+    private static CutCause? CutOfLeg(LegBreak how) =>
+        EndCauses.Of(how.Code) != EndCause.None ? CutCause.Withdrawn
+        : how is { Code: StreamError.ServiceReset, IsClients: false, Reason: not null } ? CutCause.AgentLost
+        : null;
+
+    private static string NameOf(VerifiedToken token)
+    {
+        var name = token.IsClientAccount ? token.Account : token.Subject.Length > 0 ? token.Subject : token.Fingerprint;
+        return PrintableText.Of(name.Length <= MaxClientName ? name : name[..MaxClientName]);
+    }
+
+    private void RecordUnadmitted(string endpointId, ProxyError error, VerifiedToken token)
+    {
+        series.CountFailure(endpointId, FailureCause.NotAdmitted);
+        var isUnlisted = token.IsClientAccount && error == ProxyError.EndpointNotPermitted && customers.List.FindEndpoint(endpointId) is not null;
+        _refusals.Add(endpointId, isUnlisted ? TcpWarnings.Unlisted : TcpWarnings.NotAdmitted, NameOf(token), count: 1);
+    }
+
+    // A withdrawal is somebody's will, and no trouble.
+    private void Count(CutNotice cuts)
+    {
+        series.CountCuts(cuts);
+        if (cuts.Cause != CutCause.Withdrawn)
+            _cuts.Add(cuts.EndpointId, MetricLabel.Of(cuts.Cause), client: "", cuts.Count);
+    }
+
+    private bool SpeaksHttp(string endpointId) => routes.TryGet(endpointId, out var endpoint) && endpoint.Protocol != EndpointProtocol.Tcp;
+
+    private bool IsListedAgain(TcpTrouble refusal) =>
+        refusal.Cause == TcpWarnings.Unlisted && CustomerClients.Admit(customers.List.ClientsOf(refusal.EndpointId), refusal.Client);
+
+    /// <summary>The endpoint's ID as the node spells it, and its figures if it has any; null if no such endpoint is known.</summary>
+    private (string Id, EndpointTraffic? Traffic)? Find(string endpointId)
+    {
+        if (routes.TryGet(endpointId, out var endpoint))
+            return (endpoint.EndpointId, endpoint.Traffic);
+        if (routes.Offline.Find(endpointId) is { } offline)
+            return (offline.Id, offline.Traffic);
+        return customers.List.FindEndpoint(endpointId) is { } entry ? (entry.Endpoint.Id, null) : null;
+    }
+}

@@ -1,0 +1,115 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+using Pico.Server.Auth.Customers;
+using Pico.Server.Node;
+using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Metrics;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Relaying;
+
+namespace Pico.Server.Relays.Outcomes;
+
+/// <summary>Why a client's TCP connection got no stream.</summary>
+internal enum FailureCause
+{
+    /// <summary>The endpoint has no agent, or no agent has reached the service.</summary>
+    Unreachable,
+
+    /// <summary>A limit of a node or an agent has refused it.</summary>
+    Limit,
+
+    /// <summary>The endpoint does not admit the client, which has a valid token.</summary>
+    NotAdmitted,
+
+    /// <summary>The endpoint does not admit the address of a client without a token. That may be any scanner.</summary>
+    Address,
+}
+
+/// <summary>
+/// The metrics of failed and cut TCP connections. Prometheus sees no rise in the first value of a series, so each TCP endpoint has its series before
+/// anything fails. That is why they are no part of <see cref="EndpointSeries"/>, where they would take the places of endpoints with traffic. Any thread.
+/// </summary>
+internal sealed class TcpSeries
+{
+    /// <summary>How many endpoints are told apart. The rest count as <c>other</c>.</summary>
+    public const int MaxEndpoints = 2000;
+
+    private readonly ConcurrentDictionary<string, Counts> _endpoints = new(StringComparer.Ordinal);
+    private readonly Counts _other = new();
+    private readonly RouteTable _routes;
+    private readonly CustomerBook _customers;
+    private readonly TimeProvider _time;
+    private int _named;
+
+    /// <summary>Makes the instruments.</summary>
+    public TcpSeries(IMeterFactory meters, RouteTable routes, CustomerBook customers, TimeProvider time)
+    {
+        (_routes, _customers, _time) = (routes, customers, time);
+        var meter = ServerMeter.Of(meters);
+        meter.CreateObservableCounter(
+            "pico.tcp.failures", () => Measure<FailureCause>(static counts => counts.Failures), "{connection}",
+            "TCP connections to a known endpoint that were refused or could not be opened.");
+        meter.CreateObservableCounter(
+            "pico.tcp.cuts", () => Measure<CutCause>(static counts => counts.Cuts), "{connection}",
+            "Open TCP connections that Pico could not keep. A move is no cut, nor is a reset by the client or the service.");
+    }
+
+    /// <summary>Counts a connection that has failed. The endpoint must be one that exists.</summary>
+    public void CountFailure(string endpointId, FailureCause cause) => Interlocked.Increment(ref Of(endpointId).Failures[(int)cause]);
+
+    /// <summary>Counts connections that were cut. The endpoint must be one that exists.</summary>
+    public void CountCuts(CutNotice cuts) => Interlocked.Add(ref Of(cuts.EndpointId).Cuts[(int)cuts.Cause], cuts.Count);
+
+    private Counts Of(string endpointId)
+    {
+        if (_endpoints.TryGetValue(endpointId, out var counts))
+            return counts;
+        if (Interlocked.Increment(ref _named) > MaxEndpoints || !_endpoints.TryAdd(endpointId, new Counts()))
+            Interlocked.Decrement(ref _named);
+        return _endpoints.GetValueOrDefault(endpointId, _other);
+    }
+
+    private IEnumerable<Measurement<long>> Measure<TCause>(Func<Counts, long[]> countsOf)
+        where TCause : struct, Enum
+    {
+        Refresh();
+        var all = _endpoints.Select(static entry => (Id: entry.Key, Counts: entry.Value));
+        var causes = Enum.GetValues<TCause>();
+        foreach (var (id, counts) in _other.IsInUse || Volatile.Read(ref _named) >= MaxEndpoints ? all.Append(("other", _other)) : all)
+        {
+            var customer = counts == _other ? "" : _customers.List.FindEndpoint(id)?.Customer.Name ?? "";
+            for (var i = 0; i < causes.Length; i++)
+                yield return new(Volatile.Read(ref countsOf(counts)[i]), new("endpoint", id), new("customer", customer), MetricLabel.Of("cause", causes[i]));
+        }
+    }
+
+    /// <summary>Forgets the endpoints that are gone, and adds the new ones.</summary>
+    private void Refresh()
+    {
+        var (now, list) = (_time.GetUtcNow(), _customers.List);
+        foreach (var (id, counts) in _endpoints)
+        {
+            if (_routes.TryGet(id, out _) || list.FindEndpoint(id) is not null || _routes.Offline.Find(id) is not null)
+                counts.GoneSince = null;
+            else if (now - (counts.GoneSince ??= now) >= EndpointSeries.Memory && _endpoints.TryRemove(id, out _))
+                Interlocked.Decrement(ref _named);
+        }
+
+        var served = _routes.Endpoints.Where(static endpoint => endpoint.Protocol == EndpointProtocol.Tcp).Select(static endpoint => endpoint.EndpointId);
+        var expected = list.All.SelectMany(static record => record.Endpoints).Where(static entry => entry.IsTcp).Select(static entry => entry.Id);
+        foreach (var id in served.Concat(expected))
+            Of(id);
+    }
+
+    private sealed class Counts
+    {
+        public long[] Failures { get; } = new long[(int)FailureCause.Address + 1];
+
+        public long[] Cuts { get; } = new long[(int)CutCause.Withdrawn + 1];
+
+        public bool IsInUse => Failures.Sum() + Cuts.Sum() > 0;
+
+        /// <summary>Since when the endpoint is unknown. Only a collection uses it, and those do not overlap.</summary>
+        public DateTimeOffset? GoneSince { get; set; }
+    }
+}

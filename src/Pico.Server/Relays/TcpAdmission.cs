@@ -1,0 +1,196 @@
+using System.Diagnostics;
+using Microsoft.Extensions.Logging;
+using Pico.Options;
+using Pico.Options.Endpoints;
+using Pico.Server.Auth;
+using Pico.Server.Errors;
+using Pico.Server.Limits;
+using Pico.Server.Observing;
+using Pico.Server.Proxy;
+using Pico.Server.Proxy.Access;
+using Pico.Server.Proxy.Forwarded;
+using Pico.Server.Relays.Legs;
+using Pico.Server.Relays.Outcomes;
+using Pico.Server.Upstreams;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Server.Relays;
+
+/// <summary>
+/// Judges a new connection of this node's client to a TCP endpoint, counts it in, and gets a stream to one of the services (<see cref="UpstreamConnector"/>).
+/// </summary>
+internal sealed partial class TcpAdmission(
+    RouteTable routes, ClientAccess access, UpstreamConnector connector, RequestObserver observer, TcpOutcomes outcomes,
+    ProxyOptions options, TimeProvider time, ILogger<TcpAdmission> logger)
+{
+    /// <summary>
+    /// Gives a stream to a service of <paramref name="endpointId"/>, or what to refuse the client with. The caller then owes the relay its run.
+    /// <paramref name="waitOver"/> ends the wait for a restart, and must also fire with <paramref name="cancellationToken"/>.
+    /// </summary>
+    public async ValueTask<RelayedStream> ConnectAsync(string endpointId, TcpCaller caller, CancellationToken waitOver, CancellationToken cancellationToken)
+    {
+        var watch = caller.Observe(observer);
+        var relayed = Admit(endpointId, caller, watch, out var verdict);
+        if (relayed.Error == ProxyError.None)
+            relayed = await OpenAsync(relayed with { Watch = watch, Caller = caller }, verdict.Policy, caller, waitOver, cancellationToken);
+        var isHidden = verdict is { Error: ProxyError.NoAvailableUpstreams, Offline: null } && caller.Token?.Endpoints.Name(endpointId) != true;
+        outcomes.RecordOpen(endpointId, relayed.Error, caller.Token, isHidden);
+        var knownId = verdict.Endpoint?.EndpointId ?? verdict.Offline?.Id ?? "";
+        observer.Metrics.TcpConnected(knownId, relayed.Error);
+        if (relayed.Error != ProxyError.None)
+            watch?.End(knownId, status: 0, relayed.Error);
+        return relayed;
+    }
+
+    /// <summary>Counts and logs a client whose login was refused. It counts for an endpoint only if its token is valid.</summary>
+    public void RecordRefusal(TcpCaller caller, DoorLogin login)
+    {
+        observer.Metrics.TcpConnected("", login.Error);
+        if (login.Unnamed is { } endpointId)
+            outcomes.RecordOpen(endpointId, login.Error, login.Token);
+        var watch = caller.Observe(observer);
+        watch?.Explain(login.Note);
+        watch?.End("", status: 0, login.Error);
+    }
+
+    /// <summary>
+    /// True if the node is to read the destination of a client at an endpoint's own port: all upstreams take destinations, and the client may use them.
+    /// </summary>
+    public bool ReadsDestination(string endpointId, TcpCaller caller) =>
+        routes.TryGet(endpointId, out var endpoint) && endpoint.TakesDestinations && Judge(endpointId, caller, out _, out _).Error == ProxyError.None;
+
+    /// <summary>True if the client is refused, or would wait, because no agent serves <paramref name="endpointId"/> for it.</summary>
+    public bool LacksAgent(string endpointId, TcpCaller caller) => Judge(endpointId, caller, out var endpoint, out _).Error switch
+    {
+        ProxyError.None => endpoint!.Upstreams.Length == 0,
+        var error => error == ProxyError.NoAvailableUpstreams,
+    };
+
+    /// <summary>For <see cref="RelayedStream.CountInAgain"/>. Null unless the client's token or the endpoint has a limit of its own.</summary>
+    public static Func<Action>? PrepareCountIn(RequestLimits limits, EndpointUpstreams? endpoint, TcpCaller caller)
+    {
+        return endpoint?.MaxRequests is null && caller.Token?.MaxStreams is null ? null : CountInAgain;
+
+        Action CountInAgain()
+        {
+            var permit = limits.CountIn(endpoint, caller.Connection, caller.Address, ClientAccess.LimitOf(caller.Token));
+            return () => permit.Exit();
+        }
+    }
+
+    private static string Explain(ProxyError error, string endpointId, in AdmissionFacts facts) => error switch
+    {
+        ProxyError.EndpointNotPermitted when facts.Admitted.IsAccount =>
+            $"endpoint_not_permitted: {ClientAccounts.ExplainUnlisted(facts.Token.Token!, PrintableText.Of(endpointId))}",
+        ProxyError.NoAvailableUpstreams when facts.Admitted.IsAccount => $"No agent with the customer's secret listens on the endpoint '{endpointId}'.",
+        ProxyError.Unauthorized when facts.PortNeedsToken => $"unauthorized: a token is needed for '{endpointId}'.",
+        ProxyError.EndpointNotPermitted when facts.PortNeedsToken =>
+            $"endpoint_not_permitted: the token does not permit '{endpointId}', but {facts.Token.Token!.Endpoints}.",
+        ProxyError.Unauthorized or ProxyError.EndpointNotPermitted => $"unauthorized: the endpoint '{endpointId}' asks for a token that permits it.",
+        ProxyError.AddressNotPermitted => $"address_not_permitted: the endpoint '{endpointId}' does not let {facts.Client} in.",
+        ProxyError.InvalidEndpoint => $"'{endpointId}' is no endpoint ID: {EndpointId.Rule}.",
+        ProxyError.ProtocolMismatch => $"The endpoint '{endpointId}' is not TCP: it takes HTTP requests. Only a token that names it in full leads there.",
+        _ => $"Nobody listens on the endpoint '{endpointId}'.",
+    };
+
+    private AdmissionVerdict Judge(string endpointId, TcpCaller caller, out EndpointUpstreams? endpoint, out AdmissionFacts facts)
+    {
+        var routingError = Route(endpointId, caller.Entrance, out endpoint);
+        var policy = endpoint?.Policy ?? EndpointPolicy.None;
+        facts = access.FactsOf(port: null, routingError == ProxyError.InvalidEndpoint ? "" : endpointId, endpoint, policy, routingError);
+        // With proxy.auth, the other entrances exist only if the operator has opened them.
+        facts.PortNeedsToken &= caller.Entrance is TcpEntrance.Forward or TcpEntrance.Door;
+        facts.IsAtOwnPort = caller.Entrance == TcpEntrance.OwnPort;
+        facts.IsTcp = true;
+        facts.Client = caller.SureAddress;
+        facts.Token = caller.Token is { } token ? TokenResult.Valid(token) : default;
+        return Admission.Decide(facts, routes.Offline);
+    }
+
+    // On success it has counted the connection in.
+    private RelayedStream Admit(string endpointId, TcpCaller caller, RequestWatch? watch, out AdmissionVerdict verdict)
+    {
+        verdict = Judge(endpointId, caller, out var endpoint, out var facts);
+        // A door's client has to name some destination. A user of forward has chosen one, and must not reach another service in its place.
+        var hasChosen = caller is { Entrance: TcpEntrance.Forward, Destination: not null };
+        if (hasChosen && (verdict.Error == ProxyError.ProtocolMismatch || (verdict.Error == ProxyError.None && endpoint!.IgnoresDestinations)))
+            return new(default, default, ProxyError.ProtocolMismatch, $"'{endpointId}' is no proxy:// endpoint, so it takes no destination.", endpoint);
+        if (verdict.Error != ProxyError.None)
+        {
+            var note = access.Explain(facts, verdict);
+            watch?.Explain(note);
+            // Only the holder of a token for this very endpoint may learn of a suspension.
+            var isSuspended = note.Cause == EndCause.CustomerSuspended && caller.Token?.Endpoints.Name(endpointId) == true;
+            var reason = isSuspended ? $"The customer of the endpoint '{endpointId}' is suspended." : Explain(verdict.Error, endpointId, facts);
+            return new(default, default, verdict.Error, reason, verdict.Endpoint);
+        }
+
+        var error = access.Limits.TryEnter(endpoint!, caller.Connection, caller.Address, out var permit, ClientAccess.LimitOf(caller.Token));
+        var detail = error == ProxyError.None ? "" : $"Too many connections to the endpoint '{endpointId}', of this client, of its token or of all.";
+        return new(default, permit, error, detail, endpoint, Client: facts.Admitted);
+    }
+
+    private ProxyError Route(string endpointId, TcpEntrance entrance, out EndpointUpstreams? endpoint)
+    {
+        endpoint = null;
+        if (!EndpointId.IsValid(endpointId))
+            return ProxyError.InvalidEndpoint;
+        var isFound = entrance == TcpEntrance.OwnPort ? routes.TryGet(endpointId, out endpoint) : routes.TryRoute(endpointId, out endpoint);
+        return isFound ? ProxyError.None : ProxyError.NoAvailableUpstreams;
+    }
+
+    private async ValueTask<RelayedStream> OpenAsync(
+        RelayedStream admitted, EndpointPolicy policy, TcpCaller caller, CancellationToken waitOver, CancellationToken cancellationToken)
+    {
+        var (endpoint, watch, permit) = (admitted.Endpoint!, admitted.Watch, admitted.Permit);
+        watch?.BeginConnectionSpan(endpoint.EndpointId, "tcp " + endpoint.EndpointId, caller.Address);
+        var destination = new Destination(endpoint, admitted.Client!.Value, AgentKeys.OfAddress(policy.Session, endpoint, caller.SureAddress));
+        var client = new StreamClient(ForwardedClient.AsCaller(caller.Peer, caller.Address), caller.Destination, options.SubjectToSend(caller.Token));
+        var idleTimeout = policy.IdleTimeout ?? options.StreamIdleTimeout;
+        if (caller.Session is { } asked && new SessionNote(caller.Token, idleTimeout).Write() is { } note)
+        {
+            client = client with { Session = new() { Secret = SessionNote.Seal(asked.Secret, endpoint.EndpointId, caller, note), Room = asked.Room } };
+            admitted = admitted with { Note = note, CountInAgain = PrepareCountIn(access.Limits, endpoint, caller) };
+        }
+
+        var result = await ConnectWhileWantedAsync(destination, client, caller, watch?.Context ?? default, waitOver, cancellationToken);
+        if (result.IsConnected)
+        {
+            watch?.Connected(result.Upstream, isReused: false);
+            return admitted with { Connected = result, IdleTimeout = idleTimeout };
+        }
+
+        permit.Exit();
+        if (endpoint.MayLogFault(result.Error, time))
+            LogNotConnected(endpoint.EndpointId, result.Error, result.Detail);
+
+        // An agent's or a node's words can name addresses of their networks.
+        var maySeeDetail = caller.Token?.Endpoints.Permit(endpoint.EndpointId) == true;
+        var detail = maySeeDetail ? result.Detail : $"{ProxyErrors.Code(result.Error)}: '{endpoint.EndpointId}' took no connection. The server's log says why.";
+        return new(result, default, result.Error, detail, endpoint);
+    }
+
+    /// <summary>Gives up when the client leaves. A client of <c>forward</c> has no socket here: its stream tells.</summary>
+    private async ValueTask<ConnectResult> ConnectWhileWantedAsync(
+        Destination destination, StreamClient client, TcpCaller caller, ActivityContext trace, CancellationToken waitOver, CancellationToken cancellationToken)
+    {
+        if (caller.Entrance == TcpEntrance.Forward || caller.Work?.WatchWait(time, cancellationToken) is not { } waiting)
+            return await connector.ConnectRawAsync(destination, client, trace, waitOver, cancellationToken);
+
+        ConnectResult result;
+        await using (waiting)
+        {
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(waitOver, waiting.Token);
+            result = await connector.ConnectRawAsync(destination, client, trace, either.Token, waiting.Token);
+        }
+
+        if (!waiting.HasLeft || !result.IsConnected)
+            return result;
+        await result.Stream.DisposeAsync();
+        result.Upstream.EndRequest();
+        return ConnectResult.Failed(ProxyError.ClientGone, "The client went away.");
+    }
+
+    [LoggerMessage(2402, LogLevel.Information, "Endpoint {EndpointId}: no stream to the service, {Error}: {Detail}")]
+    private partial void LogNotConnected(string endpointId, ProxyError error, string detail);
+}

@@ -1,0 +1,60 @@
+using System.Net;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+using Pico.Server.Auth;
+using Pico.Server.Upstreams;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Server.Tunnels;
+
+/// <summary>Checks an agent's credential when its tunnel begins, and ends the tunnel when that credential is withdrawn.</summary>
+internal sealed partial class AgentAuthenticator(AuthGates gates, TunnelAdmission admission, ILogger<AgentAuthenticator> logger)
+{
+    /// <summary>Gives what the request's credential permits. Null if it was refused, and the request is answered.</summary>
+    public async ValueTask<VerifiedToken?> AuthenticateAsync(HttpContext context)
+    {
+        string? authorization = context.Request.Headers.Authorization;
+        if (!gates.Upstream.Judges(authorization))
+            return VerifiedToken.Anonymous;
+        var result = await gates.Upstream.VerifyAsync(authorization, context.RequestAborted);
+        if (result.IsValid)
+            return result.Token;
+
+        var (address, holder) = (context.Connection.RemoteIpAddress, result.Holder);
+        var subject = holder is { Subject.Length: > 0 } ? holder.Subject : null;
+        var reason = holder is { Customer.Length: 0 } ? $"{result.Reason}; it has {Describe(holder)}" : result.Reason;
+        var why = $"An agent's token was refused{(subject is null ? "" : $" at {address}")}: {reason}";
+        if (admission.TellRefused(subject ?? $"{address}", why, holder?.Endpoints.Items, holder, $"{address}") is { } untold)
+            LogUnauthorized(address, result.Failure, reason, untold);
+        await AuthProblems.WriteAsync(context, result);
+        return null;
+    }
+
+    /// <summary>Ends <paramref name="tunnel"/> and its streams as soon as its credential is withdrawn, until the result is disposed of.</summary>
+    public IDisposable? Watch(TunnelRecord tunnel)
+    {
+        var watch = gates.Upstream.Watch(withdrawal =>
+        {
+            var agent = tunnel.Connection.Remote;
+            LogWithdrawn(agent.Name, agent.Id, withdrawal.Reason);
+            var error = withdrawal.Failure == TokenFailure.Expired ? TunnelError.TokenExpired : TunnelError.Unauthorized;
+            tunnel.Connection.BreaksStreamsWith = withdrawal.Failure == TokenFailure.Suspended ? StreamError.CustomerSuspended : StreamError.AccessWithdrawn;
+            tunnel.End(error, $"{char.ToUpperInvariant(withdrawal.Reason[0])}{withdrawal.Reason[1..]}.");
+        });
+        watch?.Follow(tunnel.Token);
+        return watch;
+    }
+
+    private static string Describe(VerifiedToken holder)
+    {
+        var named = holder.Subject.Length == 0 ? "no subject" : $"the subject {holder.Subject}";
+        // A ServiceAccount's token names no endpoints: the resources of its namespace do.
+        return holder.Namespace.Length == 0 ? $"{named} and permits {holder.Endpoints}" : named;
+    }
+
+    [LoggerMessage(2314, LogLevel.Warning, "An agent at {Address} was refused ({Failure}): {Reason} ({Untold} earlier refusals were not logged.)")]
+    private partial void LogUnauthorized(IPAddress? address, TokenFailure failure, string reason, int untold);
+
+    [LoggerMessage(2765, LogLevel.Warning, "Disconnecting agent {Agent} ({AgentId}): {Reason}")]
+    private partial void LogWithdrawn(string agent, string agentId, string reason);
+}

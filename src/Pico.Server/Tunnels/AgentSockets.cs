@@ -1,0 +1,81 @@
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Logging;
+using Pico.Server.Limits;
+using Pico.Server.Tunnels.Http;
+using Pico.Server.Upstreams;
+using Pico.Tunnel;
+using Pico.Tunnel.Buffers;
+using Pico.Tunnel.Connections;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Resuming;
+using Pico.Tunnel.Transports;
+
+namespace Pico.Server.Tunnels;
+
+/// <summary>
+/// Serves the connections that agents have upgraded. HELLO says what each is for: (1) a new tunnel, or (2) one that goes on.
+/// (3) If that cannot go on here, the agent may have asked for a new tunnel in its place.
+/// A tunnel can outlive its connection, so the connection is held only until its tunnel lets go of it.
+/// </summary>
+internal sealed partial class AgentSockets(
+    TunnelAcceptor acceptor, ResumeRouter resumes, IOtherNodes others, ResumeTable table, UpstreamOptions upstream, TimeProvider time,
+    ILogger<TunnelAcceptor> logger)
+{
+    private const long MiB = 1024 * 1024;
+
+    private readonly MessageLimits _limits = new();
+    private readonly TunnelOptions _options = TunnelOptions.Default with
+    {
+        MaxRegistrations = int.MaxValue, // that is the handler's to say
+        SilentAfter = Upstream.SilentAfter,
+        Timers = SharedTicks.For(time),
+        ResumeTable = table,
+        ReplayBudget = new ReplayBudget(Math.Clamp(MemoryReserve.Limit / 8, 16 * MiB, 256 * MiB)),
+    };
+
+    /// <summary>Completes when the connection is not needed any more.</summary>
+    public Task ServeAsync(TunnelOffer offer, ConnectionContext connection)
+    {
+        var (stream, line) = connection.Features.GetRequiredFeature<DirectConnection>().BypassPipes(connection);
+        line.Tune(upstream.CongestionControl, time);
+        var transport = new WebSocketTransport(stream, isClient: false, offer.RemoteAddress, connection.Abort) { Line = line };
+        _ = UseAsync(transport, offer, connection.Features.Get<AgentHandshake>());
+        return transport.WhenDisposed;
+    }
+
+    // Not with ConnectionClosed: a read finds the end anyway, and the abort after a refusal would hide its reason.
+    private async Task UseAsync(WebSocketTransport transport, TunnelOffer offer, AgentHandshake? pending)
+    {
+        try
+        {
+            var handshake = new Handshake(transport, _options, time);
+            var agent = await handshake.ReceiveAsync(CancellationToken.None);
+            _limits.Follow(transport, agent.Id);
+            // The agent would leave that node's cluster without a tunnel.
+            if (agent.Replaces.Length > 0 && agent.Replaces != acceptor.NodeId && !others.Knows(agent.Replaces))
+                await handshake.RefuseAsync(TunnelError.NodeUnreachable, $"The node {agent.Replaces} belongs to another cluster.", CancellationToken.None);
+            if (agent.Resumption is null)
+                await acceptor.AdmitAsync(transport, _options, agent, offer.Token); // 1
+            else if (await resumes.ResumeAsync(handshake, agent, offer.RemoteAddress, pending) is { } notResumed) // 2
+                await (agent.AcceptsNewTunnel
+                    ? acceptor.AdmitAsync(transport, _options, agent with { Resumption = null }, offer.Token, notResumed) // 3
+                    : handshake.RefuseAsync(notResumed.Error, notResumed.Message, CancellationToken.None));
+            pending?.Complete();
+        }
+        catch (Exception exception)
+        {
+            if (exception is TunnelException)
+                LogNotAdmitted(offer.RemoteAddress, exception.Message);
+            else
+                LogFault(exception, offer.RemoteAddress);
+            await transport.DisposeAsync();
+        }
+    }
+
+    [LoggerMessage(2313, LogLevel.Debug, "A tunnel from {Address} was not admitted: {Reason}")]
+    private partial void LogNotAdmitted(string address, string reason);
+
+    [LoggerMessage(2380, LogLevel.Error, "Internal error while admitting a tunnel from {Address}.")]
+    private partial void LogFault(Exception exception, string address);
+}

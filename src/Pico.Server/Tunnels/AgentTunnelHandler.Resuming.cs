@@ -1,0 +1,39 @@
+using Microsoft.Extensions.Logging;
+using Pico.Tunnel;
+
+namespace Pico.Server.Tunnels;
+
+/// <summary>A tunnel without a connection keeps its registrations. They count as silent, so all nodes prefer other upstreams.</summary>
+internal sealed partial class AgentTunnelHandler
+{
+    /// <inheritdoc/>
+    public void OnConnectionLost(TunnelConnection tunnel, string reason, TimeSpan patience)
+    {
+        admission.BeginWait(_tunnel!);
+        _ = _tunnel!.Moves.RecordLossAsync(tunnel, time);
+        PublishSilence();
+        LogConnectionLost(tunnel.Remote.Name, tunnel.Remote.Id, reason, Math.Round(patience.TotalSeconds, 1));
+    }
+
+    /// <inheritdoc/>
+    public void OnResumed(TunnelConnection tunnel)
+    {
+        admission.EndWait(_tunnel!);
+        _tunnel!.ConnectedSince = time.GetTimestamp();
+        PublishSilence();
+        LogResumed(tunnel.Remote.Name, tunnel.Remote.Id, tunnel.RemoteAddress);
+    }
+
+    private void PublishSilence()
+    {
+        foreach (var (_, upstream) in _tunnel!.Upstreams)
+            routes.NoteSilenceChanged(upstream);
+    }
+
+    [LoggerMessage(2382, LogLevel.Information,
+        "The tunnel of agent {Agent} ({AgentId}) lost its connection: {Reason}. Its streams wait for {Seconds} s, or longer if others were cut with it.")]
+    private partial void LogConnectionLost(string agent, string agentId, string reason, double seconds);
+
+    [LoggerMessage(2383, LogLevel.Information, "The tunnel of agent {Agent} ({AgentId}) resumed from {Address}.")]
+    private partial void LogResumed(string agent, string agentId, string address);
+}

@@ -1,0 +1,217 @@
+using Microsoft.Extensions.Logging;
+using Pico.Options.Endpoints;
+using Pico.Server.Auth.Ownership;
+using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Policies;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Server.Tunnels;
+
+/// <summary>
+/// What an agent asks of this node on one tunnel: registrations become upstreams in the route table, and leave it again. Called by the
+/// tunnel's reader, one call at a time; <see cref="Attach"/> comes before the first, <see cref="End"/> after the last.
+/// </summary>
+internal sealed partial class AgentTunnelHandler(
+    RouteTable routes, TunnelAdmission admission, PolicyWarnings warnings, TimeProvider time, ILogger<AgentTunnelHandler> logger) : ITunnelHandler
+{
+    /// <summary>How often a successor is looked for. Before the first look the gossip has told that the agent leaves its other nodes too.</summary>
+    private static readonly TimeSpan SuccessorInterval = TimeSpan.FromSeconds(1.5);
+
+    /// <summary>How long a dry tunnel may last. It is in no list, so nothing else would end it.</summary>
+    private static readonly TimeSpan LongestCheck = TimeSpan.FromMinutes(1);
+
+    private TunnelRecord? _tunnel;
+    private volatile bool _ended;
+
+    /// <summary>Says which tunnel this is, before it starts.</summary>
+    public void Attach(TunnelRecord tunnel)
+    {
+        _tunnel = tunnel;
+        if (tunnel.Connection.Remote.IsDry)
+            _ = EndCheckAsync(tunnel);
+    }
+
+    /// <inheritdoc/>
+    public void OnOpen(TunnelStream stream, StreamOpen open) =>
+        stream.Refuse(StreamError.ProtocolError, "An agent opens no streams on this port; clients use /pico/v1/forward of the proxy port.");
+
+    /// <inheritdoc/>
+    public void OnRegister(TunnelConnection tunnel, Registration registration)
+    {
+        var refusal = EndpointPolicy.TryParse(registration.Policy, out var policy, out var wrong) ? Register(tunnel, registration, policy) : $"{wrong}.";
+        if (registration.IsLeaving)
+        {
+            tunnel.AnswerRegistration(registration.Id, refusal);
+            if (refusal is null)
+                _ = EndWhenReplacedAsync(_tunnel!, registration.Id);
+            return;
+        }
+
+        var warning = refusal is null ? warnings.Of(registration.EndpointId, policy) : null;
+        tunnel.AnswerRegistration(registration.Id, refusal, warning);
+        if (warning is not null)
+            LogWarned(tunnel.Remote.Name, tunnel.Remote.Id, warning);
+        if (refusal is null)
+        {
+            if (!tunnel.Remote.IsDry)
+                LogRegistered(tunnel.Remote.Name, tunnel.Remote.Id, registration.EndpointId, registration.Protocol);
+            return;
+        }
+
+        var why = $"The endpoint '{registration.EndpointId}' was not registered: {refusal}";
+        if (admission.TellRefused(_tunnel!, registration.EndpointId, why) is { } untold)
+            LogRefused(tunnel.Remote.Name, tunnel.Remote.Id, registration.EndpointId, refusal, untold);
+    }
+
+    /// <inheritdoc/>
+    public void OnDeregister(TunnelConnection tunnel, uint registrationId)
+    {
+        if (_tunnel is null || !_tunnel.Upstreams.TryRemove(registrationId, out var upstream))
+            return;
+
+        routes.Withdraw(upstream);
+        LogDeregistered(tunnel.Remote.Name, tunnel.Remote.Id, upstream.EndpointId);
+    }
+
+    /// <inheritdoc/>
+    public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message)
+    {
+        var cause = reason == TunnelError.None ? "no fault" : $"{reason}";
+        LogGoAway(tunnel.Remote.Name, tunnel.Remote.Id, cause, message);
+        WithdrawAll();
+        if (message.StartsWith(GoAwayText.Replaced, StringComparison.Ordinal))
+            _tunnel?.Moves.Leave();
+    }
+
+    /// <inheritdoc/>
+    public void OnSilenceChanged(TunnelConnection tunnel, bool isSilent)
+    {
+        PublishSilence();
+        if (isSilent)
+            LogSilent(tunnel.Remote.Name, tunnel.Remote.Id, Upstream.SilentAfter.TotalSeconds);
+        else
+            LogAnswers(tunnel.Remote.Name, tunnel.Remote.Id);
+    }
+
+    /// <summary>The tunnel is over, or about to close: nothing can be registered any more. Any thread, repeatedly.</summary>
+    public void End()
+    {
+        _ended = true;
+        WithdrawAll();
+    }
+
+    private string? Register(TunnelConnection tunnel, Registration registration, EndpointPolicy policy)
+    {
+        if (_tunnel is null)
+            return "The tunnel is not ready.";
+        if (!EndpointId.IsValid(registration.EndpointId))
+            return $"'{registration.EndpointId}' is no endpoint ID: {EndpointId.Rule}.";
+        if (!Enum.IsDefined(registration.Protocol))
+            return $"This node does not know the protocol {(byte)registration.Protocol}.";
+
+        if (policy.Check(isHttp: registration.Protocol != EndpointProtocol.Tcp) is { } misfit)
+            return $"{misfit}.";
+        if (admission.JudgeRegistration(_tunnel, registration.EndpointId, registration.Protocol) is { } reason)
+            return reason;
+        // A node that has no records yet still learns from the gossip that the ID is a customer's.
+        var isPrivate = routes.TryGet(registration.EndpointId, out var endpoint) && endpoint.Policy.IsPrivate;
+        if (isPrivate && EndpointOwnership.JudgeAtCustomersId(_tunnel.Token, registration.EndpointId) is { } reserved)
+            return reserved;
+
+        var upstream = new LocalUpstream(tunnel, registration, time, admission.Streams, _tunnel.Share)
+        {
+            Record = _tunnel,
+            Policy = policy,
+            Traits = LocalUpstream.TraitsOf(registration, tunnel.Remote) | (_tunnel.Token.Customer.Length > 0 ? UpstreamTraits.OfCustomer : 0),
+        };
+        if (!_tunnel.Upstreams.TryAdd(registration.Id, upstream))
+            return $"The registration {registration.Id} exists already.";
+
+        if (tunnel.Remote.IsDry)
+            return routes.FindConflict(upstream);
+
+        var refusal = _ended ? "The tunnel is closing." : routes.Add(upstream);
+        if (refusal is not null)
+            _tunnel.Upstreams.TryRemove(registration.Id, out _);
+        else if (_ended)
+            WithdrawAll(); // just now
+        else
+            refusal = JudgeAgain(_tunnel, registration.Id, upstream);
+        return refusal;
+    }
+
+    // The owner may have changed just now, when whoever ends the registrations of others could not see this one yet.
+    private string? JudgeAgain(TunnelRecord tunnel, uint id, LocalUpstream upstream)
+    {
+        if (admission.JudgeOwner(tunnel, upstream.EndpointId, upstream.Protocol) is not { } reason || !tunnel.Upstreams.TryRemove(id, out _))
+            return null;
+        routes.Withdraw(upstream);
+        return reason;
+    }
+
+    private async Task EndCheckAsync(TunnelRecord tunnel)
+    {
+        Task ended = tunnel.Connection.Completion;
+        await ended.WaitAsync(LongestCheck, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!ended.IsCompleted)
+            tunnel.End(TunnelError.HandshakeTimeout, $"A check may take {LongestCheck.TotalSeconds} s.");
+    }
+
+    // So an agent that stops learns whether anybody waits for its end.
+    private async Task EndWhenReplacedAsync(TunnelRecord tunnel, uint id)
+    {
+        while (tunnel.Upstreams.TryGetValue(id, out var leaving))
+        {
+            await Task.Delay(SuccessorInterval, time);
+            if (!HasSuccessor(leaving) || !tunnel.Upstreams.TryRemove(id, out _))
+                continue;
+            routes.Withdraw(leaving);
+            tunnel.Connection.EndRegistration(id, "Another agent serves the endpoint.");
+        }
+    }
+
+    private bool HasSuccessor(Upstream leaving)
+    {
+        foreach (var upstream in routes.TryGet(leaving.EndpointId, out var endpoint) ? endpoint.Upstreams : [])
+        {
+            if (upstream is { IsLeaving: false, IsSilent: false, IsOpen: true } && upstream.AgentId != leaving.AgentId)
+                return true;
+        }
+
+        return false;
+    }
+
+    private void WithdrawAll()
+    {
+        if (_tunnel is null)
+            return;
+
+        foreach (var (id, upstream) in _tunnel.Upstreams)
+        {
+            if (_tunnel.Upstreams.TryRemove(id, out _))
+                routes.Withdraw(upstream);
+        }
+    }
+
+    [LoggerMessage(2301, LogLevel.Information, "Agent {Agent} ({AgentId}) registered {Endpoint} ({Protocol}).")]
+    private partial void LogRegistered(string agent, string agentId, string endpoint, EndpointProtocol protocol);
+
+    [LoggerMessage(2302, LogLevel.Warning, "Agent {Agent} ({AgentId}) may not register {Endpoint}: {Reason} ({Untold} earlier refusals were not logged.)")]
+    private partial void LogRefused(string agent, string agentId, string endpoint, string reason, int untold);
+
+    [LoggerMessage(2303, LogLevel.Information, "Agent {Agent} ({AgentId}) withdrew {Endpoint}.")]
+    private partial void LogDeregistered(string agent, string agentId, string endpoint);
+
+    [LoggerMessage(2304, LogLevel.Information, "Agent {Agent} ({AgentId}) is leaving and gets no new requests ({Reason}): {Message}")]
+    private partial void LogGoAway(string agent, string agentId, string reason, string message);
+
+    [LoggerMessage(2305, LogLevel.Warning, "Agent {Agent} ({AgentId}): {Warning}")]
+    private partial void LogWarned(string agent, string agentId, string warning);
+
+    [LoggerMessage(2306, LogLevel.Information, "Agent {Agent} ({AgentId}) has not answered for {Seconds} s. It gets only the requests that no other agent can take.")]
+    private partial void LogSilent(string agent, string agentId, double seconds);
+
+    [LoggerMessage(2307, LogLevel.Information, "Agent {Agent} ({AgentId}) answers again.")]
+    private partial void LogAnswers(string agent, string agentId);
+}

@@ -1,0 +1,29 @@
+using System.Net;
+using Pico.Server.Upstreams;
+using Pico.Tunnel;
+
+namespace Pico.Server.Tunnels;
+
+/// <summary>The way to the tunnels of other nodes.</summary>
+internal interface IOtherNodes
+{
+    /// <summary>True if this node is part of a cluster, or tries to be. Then it can be cut off.</summary>
+    bool IsInCluster { get; }
+
+    /// <summary>True if another node is up.</summary>
+    bool SeesAny { get; }
+
+    /// <summary>True if <paramref name="nodeId"/> is another node of this cluster, or was until it failed.</summary>
+    bool Knows(string nodeId);
+
+    /// <summary>
+    /// Opens a stream for an agent that resumes a tunnel of <paramref name="nodeId"/>. Null if no such node is up. Throws <see cref="StreamException"/>.
+    /// </summary>
+    ValueTask<TunnelStream?> OpenResumeAsync(string nodeId, IPEndPoint? agent, CancellationToken cancellationToken);
+
+    /// <summary>The nodes to ask for the agent of a session, in rounds: those with a route to the endpoint, the others, and those that drain.</summary>
+    /// <param name="endpointId">The session's endpoint, in lower case.</param>
+    /// <param name="isAccount">The client is a ServiceAccount.</param>
+    /// <param name="isMove">The session still has a leg, so no draining node will do.</param>
+    IEnumerable<Upstream[]> FindForResume(string endpointId, bool isAccount, bool isMove);
+}

@@ -1,0 +1,163 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
+using Pico.Server.Auth.Customers;
+using Pico.Server.Auth.Ownership;
+using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
+
+namespace Pico.Server.Tunnels;
+
+/// <summary>
+/// Keeps running registrations true to who has which endpoint ID (<see cref="IEndpointClaims"/>, <see cref="CustomerBook"/>): when that changes,
+/// those that would be refused now are ended, with the reason; the agent asks again from time to time. <see cref="OpenStreams"/> then judges what is open.
+/// </summary>
+internal sealed partial class RegistrationKeeper(
+    UpstreamOptions options, CustomerBook customers, TunnelAdmission admission, RouteTable routes, OpenStreams streams,
+    TimeProvider time, ILogger<RegistrationKeeper> logger) : IDisposable
+{
+    /// <summary>How long the start waits for the claims: agents that come before those are known are refused, and ask again later.</summary>
+    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(5);
+
+    private readonly CancellationTokenSource _stop = new();
+    private readonly Channel<string> _changed = Channel.CreateUnbounded<string>(new UnboundedChannelOptions { SingleReader = true });
+
+    /// <summary>Begins to follow the claims and the customers' records, where there are any, and waits a while for them to be known.</summary>
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        customers.EndpointChanged += Note;
+        customers.UnknownIdsChanged += NoteAllOf;
+        _ = KeepAsync();
+        if (options.Claims is { } claims)
+        {
+            claims.Changed += Note;
+            _ = RunAsync(claims);
+        }
+
+        var (claimsKnown, customersKnown) = (options.Claims?.Known ?? Task.CompletedTask, customers.IsEnabled ? customers.Known : Task.CompletedTask);
+        try
+        {
+            await Task.WhenAll(claimsKnown, customersKnown).WaitAsync(StartPatience, time, cancellationToken);
+        }
+        catch (TimeoutException)
+        {
+            if (!claimsKnown.IsCompleted)
+                LogNotKnown();
+            if (!customersKnown.IsCompleted)
+                LogCustomersNotKnown();
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        if (options.Claims is { } claims)
+            claims.Changed -= Note;
+        customers.EndpointChanged -= Note;
+        customers.UnknownIdsChanged -= NoteAllOf;
+        _changed.Writer.TryComplete();
+        _stop.Cancel();
+        _stop.Dispose();
+    }
+
+    private void Note(string endpointId) => _changed.Writer.TryWrite(endpointId);
+
+    private void NoteAllOf(string customer)
+    {
+        var prefix = $"{customer}-";
+        foreach (var endpoint in routes.Endpoints.Where(endpoint => endpoint.EndpointId.StartsWith(prefix, StringComparison.Ordinal)))
+            Note(endpoint.EndpointId);
+    }
+
+    private async Task RunAsync(IEndpointClaims claims)
+    {
+        try
+        {
+            await claims.RunAsync(_stop.Token);
+        }
+        catch (Exception exception)
+        {
+            LogFailed(exception);
+        }
+    }
+
+    private async Task KeepAsync()
+    {
+        var ids = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        while (await _changed.Reader.WaitToReadAsync())
+        {
+            // Many at once, such as after an outage, are one look at the registrations.
+            ids.Clear();
+            while (_changed.Reader.TryRead(out var id))
+                ids.Add(id);
+            foreach (var id in ids)
+                TryApply(id, () => routes.Reconsider(id));
+            foreach (var tunnel in ids.SelectMany(TunnelsOf).Distinct())
+                TryJudge(tunnel, ids);
+            TryApply(ids.Count == 1 ? ids.First() : $"{ids.Count} endpoints", () => streams.Review(ids));
+        }
+    }
+
+    // A fault in one step must cost neither the other steps nor later changes.
+    private void TryApply(string endpoints, Action step)
+    {
+        try
+        {
+            step();
+        }
+        catch (Exception exception)
+        {
+            LogNotApplied(exception, endpoints);
+        }
+    }
+
+    private IEnumerable<TunnelRecord> TunnelsOf(string endpointId) => routes.TryGet(endpointId, out var endpoint)
+        ? endpoint.Upstreams.ToArray().Select(upstream => (upstream as LocalUpstream)?.Record).OfType<TunnelRecord>()
+        : [];
+
+    // A fault with one must not let all others keep what is no longer theirs.
+    private void TryJudge(TunnelRecord tunnel, HashSet<string> endpointIds)
+    {
+        try
+        {
+            Judge(tunnel, endpointIds);
+        }
+        catch (Exception exception)
+        {
+            LogNotJudged(exception, tunnel.Connection.Remote.Name, tunnel.Connection.Remote.Id);
+        }
+    }
+
+    private void Judge(TunnelRecord tunnel, HashSet<string> endpointIds)
+    {
+        foreach (var (id, upstream) in tunnel.Upstreams)
+        {
+            var reason = endpointIds.Contains(upstream.EndpointId) ? admission.JudgeOwner(tunnel, upstream.EndpointId, upstream.Protocol) : null;
+            if (reason is null || !tunnel.Upstreams.TryRemove(id, out _))
+                continue;
+            admission.TellRefused(tunnel, upstream.EndpointId, $"The registration of '{upstream.EndpointId}' was ended: {reason}");
+            routes.Withdraw(upstream);
+            tunnel.Connection.EndRegistration(id, reason);
+            LogEnded(tunnel.Connection.Remote.Name, tunnel.Connection.Remote.Id, upstream.EndpointId, reason);
+        }
+    }
+
+    [LoggerMessage(2321, LogLevel.Warning, "Revoked the registration of {Endpoint} by agent {Agent} ({AgentId}): {Reason}")]
+    private partial void LogEnded(string agent, string agentId, string endpoint, string reason);
+
+    [LoggerMessage(2322, LogLevel.Warning, "Cannot read PicoEndpoints yet, so agents can register only endpoints that their tokens name in full. The server needs the verbs list and "
+        + "watch on picoendpoints (pico.dev); will keep trying.")]
+    private partial void LogNotKnown();
+
+    [LoggerMessage(2766, LogLevel.Warning, "Cannot read PicoCustomers yet, so customers' agents get 503. The server needs the verbs list and watch on "
+        + "picocustomers (pico.dev); will keep trying.")]
+    private partial void LogCustomersNotKnown();
+
+    [LoggerMessage(2323, LogLevel.Error, "Watching PicoEndpoints failed and has stopped; endpoint ownership is no longer updated.")]
+    private partial void LogFailed(Exception exception);
+
+    [LoggerMessage(2327, LogLevel.Error, "Internal error while applying a change to {Endpoints}; a part of it may be missing until the next change.")]
+    private partial void LogNotApplied(Exception exception, string endpoints);
+
+    [LoggerMessage(2324, LogLevel.Error, "Internal error while rechecking the registrations of agent {Agent} ({AgentId}); they stay until the next change.")]
+    private partial void LogNotJudged(Exception exception, string agent, string agentId);
+}

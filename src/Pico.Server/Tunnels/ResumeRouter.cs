@@ -1,0 +1,115 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Net;
+using Microsoft.Extensions.Logging;
+using Pico.Server.Limits;
+using Pico.Server.Node;
+using Pico.Tunnel;
+using Pico.Tunnel.Connections;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Resuming;
+
+namespace Pico.Server.Tunnels;
+
+/// <summary>
+/// Leads a connection that resumes to its tunnel: (1) at this node, or (2) over the peer link to the node that has it.
+/// The agent has shown a valid credential. The tunnel keeps the rights of its first one, and no limit counts it a second time.
+/// (3) An agent that has nothing to save waits a moment at a node that is still joining. That node knows neither which nodes are gone,
+/// nor whether it is alone, so each answer would cost the agent another handshake.
+/// </summary>
+[SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "It has no timer and is linked to nothing.")]
+internal sealed partial class ResumeRouter
+{
+    /// <summary>The tunnel's node may wait for only 5 s, and the agent shall have time for another try.</summary>
+    private static readonly TimeSpan LinkTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly ResumeTable _table;
+    private readonly IOtherNodes _others;
+    private readonly NodeIdentity _node;
+    private readonly NodeLifecycle _lifecycle;
+    private readonly TimeProvider _time;
+    private readonly CancellationTokenSource _draining = new();
+
+    /// <summary>Follows the node's life from now on.</summary>
+    public ResumeRouter(
+        ResumeTable table, IOtherNodes others, AgentTunnels tunnels, NodeIdentity node, NodeLifecycle lifecycle, TimeProvider time,
+        ILogger<ResumeRouter> logger)
+    {
+        (_table, _others, _node, _lifecycle, _time) = (table, others, node, lifecycle, time);
+        // What passes through this node does not need it: those agents resume elsewhere, once the balancer sends them there.
+        lifecycle.AgentsSentAway += _draining.Cancel;
+        lifecycle.Stopped.Register(_draining.Cancel);
+        table.OutageBegan += () => LogOutage(logger);
+        // Tunnels that can resume would outlive the node's connections.
+        lifecycle.Stopped.Register(() =>
+        {
+            foreach (var tunnel in tunnels.All.Where(static t => t.Connection.CanResume))
+                _ = tunnel.Connection.CloseAsync(TunnelError.None, "The node has stopped.").AsTask();
+        });
+    }
+
+    /// <summary>Null if the connection has found its tunnel. Else why not, and it is still unanswered. Throws <see cref="TunnelException"/>.</summary>
+    /// <param name="handshake">The agent's connection.</param>
+    /// <param name="agent">Its HELLO.</param>
+    /// <param name="address">Where it comes from.</param>
+    /// <param name="pending">Its time-out, which must not cut a connection that is relayed.</param>
+    public async Task<TunnelEnd?> ResumeAsync(Handshake handshake, TunnelHello agent, string address, AgentHandshake? pending)
+    {
+        var asked = agent.Resumption!;
+        if (asked.Node == _node.Id && _table.Has(asked))
+        {
+            await _table.ResumeAsync(handshake, asked, isRelayed: false, CancellationToken.None); // 1
+            return null;
+        }
+
+        var (stream, refusal) = await FindAsync(agent, IPEndPoint.TryParse(address, out var endPoint) ? endPoint : null);
+        if (stream is null)
+            return refusal;
+        pending?.Complete();
+        return await ResumeRelay.RunAsync(handshake, agent, stream, _draining.Token); // 2
+    }
+
+    private async Task<(TunnelStream? Stream, TunnelEnd? Refusal)> FindAsync(TunnelHello agent, IPEndPoint? address)
+    {
+        using var timeout = new CancellationTokenSource(LinkTimeout, _time);
+        var mayWait = agent is { AcceptsNewTunnel: true, CanWait: true } && !_lifecycle.TakesClients.IsCompleted;
+        var found = await OpenAsync(agent, address, timeout.Token);
+        if (found.Stream is not null || !mayWait)
+            return found;
+        await _lifecycle.TakesClients.WaitAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // 3
+        return timeout.IsCancellationRequested ? found : await OpenAsync(agent, address, timeout.Token);
+    }
+
+    private async Task<(TunnelStream? Stream, TunnelEnd? Refusal)> OpenAsync(TunnelHello agent, IPEndPoint? address, CancellationToken timeout)
+    {
+        var nodeId = agent.Resumption!.Node;
+        if (nodeId == _node.Id)
+            return (null, ResumeTable.Unknown);
+        if (_draining.IsCancellationRequested)
+            return Unreachable("it is draining");
+        try
+        {
+            // Read first: a node that becomes ready during the search has not searched all of its cluster.
+            var isReady = _lifecycle.IsReady;
+            if (await _others.OpenResumeAsync(nodeId, address, timeout) is { } stream)
+                return (stream, null);
+            return isReady ? (null, new TunnelEnd(ReportMissing(agent), $"The node {nodeId} is gone.")) : Unreachable("it is not ready");
+        }
+        catch (Exception exception) when (exception is StreamException or OperationCanceledException)
+        {
+            return Unreachable(exception is StreamException ? exception.Message : "there is no answer");
+        }
+
+        (TunnelStream?, TunnelEnd) Unreachable(string why) =>
+            (null, new TunnelEnd(TunnelError.NodeUnreachable, $"The node {_node.Id} does not lead to the node {nodeId}: {why}."));
+    }
+
+    /// <summary>A crash and a partition look the same from here, so the agent weighs the report. An older one would only go on trying for minutes.</summary>
+    private TunnelError ReportMissing(TunnelHello agent) =>
+        !agent.WeighsReports || !_others.IsInCluster ? TunnelError.UnknownTunnel
+        : _others.SeesAny ? TunnelError.NodeMissing
+        : TunnelError.NodeIsolated;
+
+    [LoggerMessage(2385, LogLevel.Warning,
+        "Many agents lost their connections at once, so their tunnels wait for upstream.resume-timeout. Check the load balancer and the network.")]
+    private static partial void LogOutage(ILogger logger);
+}

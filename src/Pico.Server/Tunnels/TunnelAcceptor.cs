@@ -1,0 +1,170 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Logging;
+using Pico.Server.Auth;
+using Pico.Server.Node;
+using Pico.Server.Tunnels.Http;
+using Pico.Server.Upstreams;
+using Pico.Tunnel;
+using Pico.Tunnel.Connections;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Server.Tunnels;
+
+/// <summary>
+/// Accepts agents on the upstream port:
+/// <code>
+///   GET /pico/v1/tunnel ─1▶ token ─2▶ upgrade to WebSocket ─3▶ the request ends ─4▶ HELLO: admitted? ─5▶ registrations, streams ─6▶ end
+/// </code>
+/// The request lasts until the upgrade, and <see cref="AgentSockets"/> then has the connection (<see cref="HttpPhase"/>).
+/// </summary>
+internal sealed partial class TunnelAcceptor(
+    Func<AgentTunnelHandler> newHandler, AgentTunnels tunnels, TunnelAdmission admission, AgentAuthenticator authenticator, NodeLifecycle lifecycle,
+    TimeProvider time, ILoggerFactory loggers)
+{
+    /// <summary>So many tunnels wait with a receive buffer, which saves each message a read. The others hold none while they are idle.</summary>
+    private const int MaxWithBuffer = 16;
+
+    private readonly ILogger _logger = loggers.CreateLogger<TunnelAcceptor>();
+    private int _withBuffer;
+
+    /// <summary>This node's ID.</summary>
+    public string NodeId => admission.Node.Id;
+
+    /// <summary>Answers the request that a tunnel begins with.</summary>
+    public async Task AcceptAsync(HttpContext context)
+    {
+        var token = await authenticator.AuthenticateAsync(context); // 1
+        if (token is null || await TunnelUpgrade.TryAcceptAsync(context) is null) // 2
+            return;
+        context.Features.GetRequiredFeature<HttpPhase>().Become(new TunnelOffer(token, TunnelUpgrade.AddressOf(context))); // 3
+    }
+
+    /// <summary>Answers an agent's HELLO, and starts its tunnel. Throws <see cref="TunnelException"/> if it is not admitted.</summary>
+    /// <param name="transport">The agent's connection.</param>
+    /// <param name="options">The tunnel's bounds.</param>
+    /// <param name="agent">Its HELLO.</param>
+    /// <param name="token">What it may do.</param>
+    /// <param name="notResumed">Why its former tunnel does not go on, if it has asked for that. The agent hears this, also in place of a refusal.</param>
+    public async Task AdmitAsync(TunnelTransport transport, TunnelOptions options, TunnelHello agent, VerifiedToken token, TunnelEnd? notResumed = null) // 4
+    {
+        var isAlone = admission.IsAloneFor(agent);
+        if (admission.Judge(isAlone ? agent with { AcceptsDuplicate = true } : agent, token) is { } refusal)
+        {
+            var told = notResumed ?? refusal;
+            await new Handshake(transport, options, time).RefuseAsync(told.Error, told.Message, CancellationToken.None);
+        }
+
+        var hasBuffer = TryTakeBuffer();
+        try
+        {
+            var handshake = new Handshake(transport, hasBuffer ? options with { KeepsReceiveBuffer = true } : options, time);
+            var handler = newHandler();
+            var hello = admission.Node.Hello() with { IsAlone = isAlone, NotResumed = notResumed };
+            var tunnel = await TunnelConnection.AdmitAsync(handshake, agent, hello, handler, _logger, CancellationToken.None);
+            _ = RunAsync(tunnel, token, handler, hasBuffer); // 5
+            if (isAlone)
+                _ = AnnounceJoinedAsync(tunnel);
+        }
+        catch
+        {
+            Leave(token, hasBuffer);
+            throw;
+        }
+    }
+
+    private async Task AnnounceJoinedAsync(TunnelConnection tunnel)
+    {
+        if (await Task.WhenAny(tunnel.Completion, admission.WhenJoined) != tunnel.Completion)
+            tunnel.AnnounceJoined();
+    }
+
+    // An idle tunnel holds this method's state, so it calls no other asynchronous one while it waits.
+    private async Task RunAsync(TunnelConnection connection, VerifiedToken token, AgentTunnelHandler handler, bool hasBuffer)
+    {
+        var tunnel = new TunnelRecord(connection, token, time.GetTimestamp(), handler.End, TokenShare.Of(token, time)) { ConnectedAt = time.GetUtcNow() };
+        try
+        {
+            LogConnected(connection.Remote.Name, connection.Remote.Id, connection.Remote.Software, connection.RemoteAddress);
+            connection.Credential = token.Identity;
+            handler.Attach(tunnel);
+            if (!connection.Remote.IsDry) // a check is no agent
+                tunnels.Add(tunnel);
+            connection.Start();
+            using var watch = authenticator.Watch(tunnel);
+            if (admission.IsDraining) // since it was admitted
+                connection.GoAway(TunnelError.Draining, admission.Draining);
+            using var ended = token.Expires is null ? null : new CancellationTokenSource();
+            var expiry = ended is null ? Task.CompletedTask : TunnelExpiry.WatchAsync(tunnel, lifecycle.GracePeriod, time, ended.Token);
+            var end = await connection.Completion; // 6
+            var reason = TunnelRecord.NameReason(end);
+            LogEnded(connection.Remote.Name, connection.Remote.Id, connection.RemoteAddress, reason, end.Message);
+            if (ended is not null)
+                await ended.CancelAsync();
+            await expiry;
+        }
+        catch (Exception exception)
+        {
+            LogFault(exception, connection.Remote.Name, connection.Remote.Id);
+        }
+
+        await EndAsync(tunnel, handler, hasBuffer);
+    }
+
+    private async Task EndAsync(TunnelRecord tunnel, AgentTunnelHandler handler, bool hasBuffer)
+    {
+        try
+        {
+            await using (tunnel.Connection)
+            {
+                handler.End();
+                tunnels.Remove(tunnel);
+            }
+        }
+        catch (Exception exception)
+        {
+            LogFault(exception, tunnel.Connection.Remote.Name, tunnel.Connection.Remote.Id);
+        }
+
+        admission.EndWait(tunnel);
+        Leave(tunnel.Token, hasBuffer);
+    }
+
+    private void Leave(VerifiedToken token, bool hasBuffer)
+    {
+        if (hasBuffer)
+            Interlocked.Decrement(ref _withBuffer);
+        admission.Leave(token);
+    }
+
+    private bool TryTakeBuffer()
+    {
+        if (Interlocked.Increment(ref _withBuffer) <= MaxWithBuffer)
+            return true;
+        Interlocked.Decrement(ref _withBuffer);
+        return false;
+    }
+
+    /// <summary>
+    /// Tells the agents to go elsewhere; each tunnel closes when its last stream has ended. Streams that clients of this node still need can be
+    /// opened until then.
+    /// </summary>
+    public void GoAway()
+    {
+        foreach (var tunnel in tunnels.All)
+            tunnel.Connection.GoAway(TunnelError.Draining, admission.Draining);
+    }
+
+    /// <summary>Closes each tunnel when its last stream has ended, idle ones at once.</summary>
+    public Task CloseAsync(CancellationToken patience) =>
+        Task.WhenAll(tunnels.All.Select(tunnel => tunnel.FinishAsync(TunnelError.Draining, admission.Draining, patience)));
+
+    [LoggerMessage(2311, LogLevel.Information, "Agent {Agent} ({AgentId}, {Software}) connected from {Address}.")]
+    private partial void LogConnected(string agent, string agentId, string software, string address);
+
+    [LoggerMessage(2312, LogLevel.Information, "The tunnel of agent {Agent} ({AgentId}) from {Address} ended: {Reason}. {Message}")]
+    private partial void LogEnded(string agent, string agentId, string address, string reason, string message);
+
+    [LoggerMessage(2381, LogLevel.Error, "Internal error in the tunnel of agent {Agent} ({AgentId}).")]
+    private partial void LogFault(Exception exception, string agent, string agentId);
+}

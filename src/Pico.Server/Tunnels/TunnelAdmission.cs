@@ -1,0 +1,173 @@
+using System.Net;
+using Pico.Server.Auth;
+using Pico.Server.Auth.Ownership;
+using Pico.Server.Limits;
+using Pico.Server.Node;
+using Pico.Server.Upstreams;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Server.Tunnels;
+
+/// <summary>Which agents this node takes a tunnel from, and how much goes into one.</summary>
+internal sealed class TunnelAdmission(
+    NodeIdentity node, NodeLifecycle lifecycle, UpstreamOptions options, ITunnelPlacement placement, EndpointOwnership ownership, LimitMetrics metrics, TimeProvider time)
+{
+    /// <summary>So many refusals are told in a second, and logged: agents ask again and again, and strangers as often as they like.</summary>
+    public const int RefusalsToldPerSecond = 5;
+
+    private readonly Rate _refusalsTold = Rate.PerSecond(RefusalsToldPerSecond, time)!;
+    private long _toldUntil; // of that rate
+    private int _untold;
+    private readonly Lock _counting = new();
+    private readonly Dictionary<string, int> _byToken = new(StringComparer.Ordinal); // under _counting
+    private readonly WaitingTunnels<TunnelRecord> _waiting = new( // under _counting
+        static tunnel => tunnel.Token.Identity, static tunnel => tunnel.Connection is { StreamCount: 0, IsResuming: true });
+    private int _count; // under _counting
+    private readonly long[] _refusals = new long[(int)TunnelError.HandshakeTimeout + 1]; // by reason
+
+    /// <summary>Raised when a tunnel or registration is refused: always for a customer's secret, else within the rate.</summary>
+    public event Action<AgentRefusal>? Refused;
+
+    /// <summary>Why nothing new is taken while the node drains.</summary>
+    public string Draining => $"The node {node.Id} is draining.";
+
+    /// <summary>This node.</summary>
+    public NodeIdentity Node => node;
+
+    /// <summary>True once the node drains.</summary>
+    public bool IsDraining => lifecycle.IsDraining;
+
+    /// <inheritdoc cref="ITunnelPlacement.WhenJoined"/>
+    public Task WhenJoined => placement.WhenJoined;
+
+    /// <summary>How many streams one tunnel may have.</summary>
+    public StreamCap Streams { get; } = new(options.Limits.StreamsPerTunnel, metrics);
+
+    /// <summary>The reasons for which agents were not admitted, and how often so far.</summary>
+    public IEnumerable<(TunnelError Reason, long Count)> Refusals => _refusals.Select(static (count, reason) => ((TunnelError)reason, count)).Where(static r => r.count > 0);
+
+    /// <summary>True if <paramref name="agent"/> is to be told that this node is alone. A node that is not ready may be about to meet others.</summary>
+    public bool IsAloneFor(TunnelHello agent) => agent.AcceptsLoneNode && lifecycle.IsReady && !WhenJoined.IsCompleted;
+
+    /// <summary>Null to admit <paramref name="agent"/>, which is counted then until <see cref="Leave"/>; else the reason not to.</summary>
+    public TunnelEnd? Judge(TunnelHello agent, VerifiedToken token)
+    {
+        var refusal = Find(agent, token, out var displaced);
+        displaced?.End(TunnelError.TooManyTunnels, "The tunnel had no connection and no stream, and a new one needed its place.");
+        if (refusal is not null)
+            Interlocked.Increment(ref _refusals[(int)refusal.Error]);
+        return refusal;
+    }
+
+    /// <summary>An admitted agent's tunnel is over.</summary>
+    public void Leave(VerifiedToken token)
+    {
+        lock (_counting)
+        {
+            _count--;
+            if (--_byToken[token.Identity] == 0)
+                _byToken.Remove(token.Identity);
+        }
+    }
+
+    /// <summary>A tunnel has lost its connection. Until <see cref="EndWait"/> it yields its place at a limit, unless it has streams.</summary>
+    public void BeginWait(TunnelRecord tunnel)
+    {
+        lock (_counting)
+            _waiting.Add(tunnel);
+    }
+
+    /// <summary>A tunnel was resumed, or is over.</summary>
+    public void EndWait(TunnelRecord tunnel)
+    {
+        lock (_counting)
+            _waiting.Remove(tunnel);
+    }
+
+    /// <summary>Null if <paramref name="tunnel"/> may have one more endpoint, and that one, else the reason.</summary>
+    public string? JudgeRegistration(TunnelRecord tunnel, string endpointId, EndpointProtocol protocol)
+    {
+        if (JudgeOwner(tunnel, endpointId, protocol) is { } refusal)
+            return refusal;
+        var most = options.Limits.EndpointsPerTunnel;
+        // An agent registers an endpoint anew before it withdraws the former registration.
+        if (most == 0 || tunnel.Upstreams.Count < most || tunnel.Upstreams.Count(u => u.Value.EndpointId == endpointId) == 1)
+            return null;
+        metrics.Hit(Limit.EndpointsPerTunnel, tunnel.Connection.Remote.Name);
+        return $"The tunnel has {most} endpoints and may have no more.";
+    }
+
+    /// <summary>Null if the agent of <paramref name="tunnel"/> may have that endpoint at this moment, else the reason.</summary>
+    public string? JudgeOwner(TunnelRecord tunnel, string endpointId, EndpointProtocol protocol) => ownership.Judge(tunnel.Token, endpointId, protocol);
+
+    /// <summary>
+    /// Raises <see cref="Refused"/> and returns the number of refusals suppressed since the last one. Above <see cref="RefusalsToldPerSecond"/> it
+    /// returns null, and the caller must not log.
+    /// </summary>
+    public int? TellRefused(string who, string why, IEnumerable<string>? endpoints, VerifiedToken? token, string address)
+    {
+        var hasSecret = token is { Customer.Length: > 0 };
+        var customer = hasSecret ? token!.Customer : FindCustomer(token, endpoints);
+        var refusal = new AgentRefusal(who, why, endpoints, customer ?? "", address) { Permitted = token?.Endpoints.Items };
+        if (!_refusalsTold.TryTake(ref _toldUntil, time.GetTimestamp()))
+        {
+            Interlocked.Increment(ref _untold);
+            if (hasSecret)
+                Refused?.Invoke(refusal with { Untold = null });
+            return null;
+        }
+
+        var untold = Interlocked.Exchange(ref _untold, 0);
+        Refused?.Invoke(refusal with { Untold = untold });
+        return untold;
+    }
+
+    /// <summary>The same for a registration of <paramref name="endpointId"/> that was refused or ended.</summary>
+    public int? TellRefused(TunnelRecord tunnel, string endpointId, string why)
+    {
+        var address = IPEndPoint.TryParse(tunnel.Connection.RemoteAddress, out var peer) ? $"{peer.Address}" : "";
+        return TellRefused(tunnel.Connection.Remote.Name, why, EndpointId.IsValid(endpointId) ? [endpointId] : [], tunnel.Token, address);
+    }
+
+    // A JWT is taken for the customer's whose ID it was made for. One that permits every endpoint may be anybody's.
+    private string? FindCustomer(VerifiedToken? token, IEnumerable<string>? endpoints) => token is null || token.Endpoints.Items.Contains("*")
+        ? null
+        : endpoints?.Where(id => token.Endpoints.Permit(id)).Select(id => ownership.FindEntry(id)?.Customer.Name).FirstOrDefault(name => name is not null);
+
+    private TunnelEnd? Find(TunnelHello agent, VerifiedToken token, out TunnelRecord? displaced)
+    {
+        displaced = null;
+        if (lifecycle.IsDraining)
+            return new TunnelEnd(TunnelError.Draining, Draining);
+        if (!agent.AcceptsDuplicate && agent.HeldNodes.Contains(node.Id, StringComparer.Ordinal))
+            return new TunnelEnd(TunnelError.Duplicate, $"The agent already holds a tunnel to the node {node.Id}.");
+        if (agent.IsMoving && !placement.HasRoom)
+            return new TunnelEnd(TunnelError.Rebalance, $"The node {node.Id} has more tunnels than others.");
+
+        lock (_counting)
+        {
+            var byToken = _byToken.GetValueOrDefault(token.Identity);
+            var isNodeFull = options.MaxTunnels != 0 && _count >= options.MaxTunnels;
+            // Where no token is asked for, all agents have the same.
+            var isTokenFull = options.Limits.TunnelsPerToken != 0 && token != VerifiedToken.Anonymous && byToken >= options.Limits.TunnelsPerToken;
+            // The displaced tunnel must end: if it only did not count, its resume would exceed the limit.
+            if ((isNodeFull || isTokenFull) && !agent.IsDry)
+                displaced = _waiting.TakeIdle(token.Identity) ?? (isTokenFull ? null : _waiting.TakeIdle(null));
+            if (isNodeFull && displaced is null)
+                return Full(Limit.Tunnels, agent, token, $"The node {node.Id} has {options.MaxTunnels} tunnels and takes no more.");
+            if (isTokenFull && displaced is null)
+                return Full(Limit.TunnelsPerToken, agent, token, $"The node {node.Id} has {byToken} tunnels by this token and takes no more.");
+            _byToken[token.Identity] = byToken + 1;
+            _count++;
+            return null;
+        }
+    }
+
+    private TunnelEnd Full(Limit limit, TunnelHello agent, VerifiedToken token, string message)
+    {
+        metrics.Hit(limit, agent.Name);
+        TellRefused(agent.Name, message, token.Endpoints.Items, token, address: "");
+        return new TunnelEnd(TunnelError.TooManyTunnels, message);
+    }
+}

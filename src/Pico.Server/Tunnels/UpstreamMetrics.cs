@@ -1,0 +1,53 @@
+using System.Diagnostics.Metrics;
+using Pico.Server.Node;
+using Pico.Server.Upstreams;
+using Pico.Tunnel;
+using Pico.Tunnel.Resuming;
+
+namespace Pico.Server.Tunnels;
+
+/// <summary>What is measured of tunnels and routes: looked up when somebody asks, free otherwise.</summary>
+internal sealed class UpstreamMetrics
+{
+    private readonly AgentTunnels _tunnels;
+    private readonly TunnelAdmission _admission;
+
+    public UpstreamMetrics(IMeterFactory meters, RouteTable routes, AgentTunnels tunnels, TunnelAdmission admission, ResumeTable resumes)
+    {
+        (_tunnels, _admission) = (tunnels, admission);
+        var meter = ServerMeter.Of(meters);
+        meter.CreateObservableGauge("pico.endpoints", () => routes.Count, "{endpoint}", "Endpoints with an upstream on any node.");
+        meter.CreateObservableGauge("pico.registrations", () => _tunnels.All.Sum(t => t.Upstreams.Count), "{registration}", "Upstreams registered on this node.");
+        meter.CreateObservableGauge("pico.streams", () => _tunnels.All.Sum(t => t.Connection.StreamCount), "{stream}", "Open streams of all tunnels, idle ones included.");
+        meter.CreateObservableGauge("pico.tunnels", () => _tunnels.Count, "{tunnel}", "Open agent tunnels on this node.");
+        meter.CreateObservableCounter("pico.tunnels.opened", () => _tunnels.Opened, "{tunnel}", "Agent tunnels accepted, including reconnects.");
+        meter.CreateObservableCounter("pico.tunnels.refused", MeasureRefusals, "{tunnel}", "Agent tunnels refused.");
+        meter.CreateObservableCounter("pico.tunnel.bytes", MeasureBytes, "By", "Tunnel payload bytes.");
+        meter.CreateObservableCounter(
+            "pico.tunnel.window.waits", () => _tunnels.Totals.WindowWaits, "{wait}", "Times flow control blocked a stream to an agent.");
+        meter.CreateObservableGauge(
+            "pico.tunnel.window.free", () => _tunnels.All.Min(static t => (long?)t.Connection.FreeWindow) ?? TunnelOptions.Default.ReceiveBudget, "By",
+            "Least free receive budget of any agent tunnel. Near 0, its transfers slow down.");
+        meter.CreateObservableGauge("pico.tunnels.resuming", () => resumes.Waiting, "{tunnel}", "Agent tunnels that wait for a new connection.");
+        meter.CreateObservableCounter("pico.tunnel.breaks", () => resumes.Breaks, "{break}", "Times a tunnel that can resume lost its connection.");
+        meter.CreateObservableCounter("pico.tunnels.resumed", () => resumes.Resumes, "{tunnel}", "Times a tunnel went on over a new connection.");
+        var ended = meter.CreateCounter<long>("pico.tunnels.ended", "{tunnel}", "Agent tunnels closed.");
+        tunnels.Removed += tunnel => ended.Add(1, EndOf(tunnel));
+    }
+
+    private static KeyValuePair<string, object?> EndOf(TunnelRecord tunnel) =>
+        tunnel.Connection.Completion is { IsCompletedSuccessfully: true } end ? MetricLabel.Of("reason", end.Result.Error) : new("reason", "other");
+
+    private IEnumerable<Measurement<long>> MeasureRefusals()
+    {
+        foreach (var (reason, count) in _admission.Refusals)
+            yield return new Measurement<long>(count, MetricLabel.Of("reason", reason));
+    }
+
+    private IEnumerable<Measurement<long>> MeasureBytes()
+    {
+        var totals = _tunnels.Totals;
+        yield return new Measurement<long>(totals.Received, new KeyValuePair<string, object?>("direction", "received"));
+        yield return new Measurement<long>(totals.Sent, new KeyValuePair<string, object?>("direction", "sent"));
+    }
+}
