@@ -82,6 +82,8 @@ public sealed class TokenRotationTests : IDisposable
         Assert.False(node.Requests.Reader.TryRead(out _));
         _time.Advance(_time.Timers[^1]);
         await node.Requests.Reader.ReadAsync(Soon);
+        // A dial that waits for its answer has a timer in this range too.
+        await Eventually.TrueAsync(() => _logger.Messages.Count(m => m.Message.Contains("does not contain 'pico'", StringComparison.Ordinal)) == 2);
         await _time.WhenTimerAsync(TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(60));
 
         node.Answer = "101 Switching Protocols";

@@ -57,7 +57,8 @@ public sealed class ConnectionLogTests
         for (var i = 1; i <= 3; i++)
         {
             await Assert.ThrowsAsync<StreamException>(agent.OpenAsync);
-            await clock.WhenTimerAsync(FailedAttempts.Pause);
+            // The refusal comes before the attempt is recorded. Until then, the timer is that of the last attempt, with less time left.
+            await clock.WhenTimerAsync(atLeast: FailedAttempts.Pause, atMost: FailedAttempts.Pause);
             clock.Advance(i < 3 ? TimeSpan.FromMilliseconds(100) : FailedAttempts.Pause);
         }
 

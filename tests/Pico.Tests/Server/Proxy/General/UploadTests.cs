@@ -5,7 +5,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Server.Proxy;
 using Pico.Tests.Server.Observing;
-using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Proxy.General;
@@ -73,17 +72,12 @@ public sealed class UploadTests
         using var observed = Observed.Create();
         await using (var server = await ProxyTestServer.StartAsync(observer: observed.Observer, time: time))
         {
-            var isFull = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            await server.AddAsync("early", EndpointProtocol.Http, async stream =>
-            {
-                await ProxyTestServer.Script("HTTP/1.1 413 Content Too Large\r\nContent-Length: 0\r\n\r\n")(stream);
-                var unread = await stream.Input.ReadAtLeastAsync(TunnelOptions.Default.InitialWindow - 1024); // the window, less the head
-                stream.Input.AdvanceTo(unread.Buffer.Start, unread.Buffer.End);
-                isFull.SetResult();
-            });
+            var tunnel = await server.AddAsync(
+                "early", EndpointProtocol.Http, ProxyTestServer.Script("HTTP/1.1 413 Content Too Large\r\nContent-Length: 0\r\n\r\n"));
 
             var asking = server.AskAsync($"POST / HTTP/1.1\r\nHost: early.example.com\r\nConnection: close\r\nContent-Length: {Length}\r\n\r\n{new string('x', Length)}");
-            await isFull.Task.WaitAsync(Patience, Cancel);
+            // While the node still waits for the client's bytes, its looks find no standstill, and would use up the time.
+            await Eventually.TrueAsync(() => tunnel.Server.WindowWaits > 0);
             await time.FireTimersUntilAsync(asking, left => left == TimeSpan.FromSeconds(5) && time.GetUtcNow() - time.Start < TimeSpan.FromSeconds(25));
 
             Assert.StartsWith("HTTP/1.1 413 ", await asking, StringComparison.Ordinal);
