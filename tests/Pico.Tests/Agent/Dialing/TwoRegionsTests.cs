@@ -117,7 +117,7 @@ public sealed class TwoRegionsTests
     {
         await using var first = new TestNode("node-1");
         await using var second = new TestNode("node-2");
-        using var balancer = new TestBalancer(new IPEndPoint(IPAddress.Loopback, first.Port));
+        using var balancer = new TestBalancer(new IPEndPoint(IPAddress.Loopback, first.Port), TestBalancer.Secluded);
         await using var agent = new RunningAgent(Options([balancer.Url], tunnels: 2), time: new SearchClock(_clock));
         await first.NextTunnelAsync(Cancel);
         await first.NextTunnelAsync(Cancel);

@@ -50,12 +50,12 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     {
         await using var before = await StartServerAsync();
         await using var after = await StartServerAsync(options => options.NodeId = nodeId);
-        using var balancer = new TestBalancer(before.Server.UpstreamAddress);
+        using var balancer = new TestBalancer(before.Server.UpstreamAddress, TestBalancer.Secluded);
         await using var agent = await StartAgentAsync(balancer, before, tunnels: 2);
 
         await MoveAsync(balancer, after, tunnels: 2);
 
-        Assert.Equal(4, balancer.Passed);
+        AssertDials(4, balancer);
         Assert.Equal(HttpStatusCode.OK, await PostAsync(after, "/"));
         balancer.Cut();
         await Eventually.TrueAsync(() => Logged("resumed at") == 2);
@@ -66,13 +66,13 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     {
         await using var before = await StartServerAsync(options => options.NodeId = "node-0");
         await using var after = await TestCluster.StartAsync(2, static options => options.GracePeriod = TimeSpan.Zero);
-        using var balancer = new TestBalancer(before.Server.UpstreamAddress);
+        using var balancer = new TestBalancer(before.Server.UpstreamAddress, TestBalancer.Secluded);
         await using var agent = await StartAgentAsync(balancer, before);
 
         await MoveAsync(balancer, after[1]);
 
         await _log.WaitForAsync("has no such tunnel", Patience);
-        Assert.Equal(2, balancer.Passed);
+        AssertDials(2, balancer);
         Assert.Equal(HttpStatusCode.OK, await PostAsync(after[1], "/"));
     }
 
@@ -80,7 +80,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     public async Task Node_ThatIsAboutToBeReady_LetsBothTunnelsWait_AndTakesBoth()
     {
         await using var before = await StartServerAsync();
-        using var balancer = new TestBalancer(before.Server.UpstreamAddress);
+        using var balancer = new TestBalancer(before.Server.UpstreamAddress, TestBalancer.Secluded);
         await using var agent = await StartAgentAsync(balancer, before, tunnels: 2);
         var nodeClock = new TestClock(TimeProvider.System.GetUtcNow());
         // With a key, a node first listens for a former cluster.
@@ -92,7 +92,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
 
         await WhenRegisteredAsync(after, tunnels: 2);
         await Eventually.TrueAsync(() => Logged("node-1 closed (TransportLost: it cannot be resumed: The node node-1 is gone") == 2);
-        Assert.Equal(4, balancer.Passed);
+        AssertDials(4, balancer);
     }
 
     [Fact(Timeout = 180_000)]
@@ -118,13 +118,13 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     {
         await using var own = await StartServerAsync(time: new TestClock(TimeProvider.System.GetUtcNow())); // it waits for ever
         await using var stranger = await StartServerAsync(options => JoinNobody(options, [$"{own.Server.ProxyAddress}"]));
-        using var balancer = new TestBalancer(own.Server.UpstreamAddress);
+        using var balancer = new TestBalancer(own.Server.UpstreamAddress, TestBalancer.Secluded);
         await using var agent = await StartAgentAsync(balancer, own);
         var posting = PostAsync(own, "/held");
         await _arrived.Task.WaitAsync(Cancel);
 
         await MoveAsync(balancer, stranger);
-        Assert.Equal(2, balancer.Passed);
+        AssertDials(2, balancer);
         balancer.Target = own.Server.UpstreamAddress;
         await _clock.ElapseAsync(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(100));
         _released.SetResult();
@@ -215,6 +215,10 @@ public sealed class OneHandshakeTests : IAsyncLifetime
         await server.StatusAsync(status => status.Tunnels.Count(static tunnel => tunnel.Endpoints.Count == 1) == tunnels);
 
     private int Logged(string text) => _log.Messages.Count(line => line.Message.Contains(text, StringComparison.Ordinal));
+
+    private void AssertDials(int expected, TestBalancer balancer) => Assert.True(
+        balancer.Passed == expected,
+        $"{balancer.Passed} dials, not {expected}. The agent's log:\n{string.Join('\n', _log.Messages.Select(static line => line.Message))}");
 
     private async Task<RunningAgent> StartAgentAsync(TestBalancer balancer, TestServer server, int tunnels = 1, string token = "")
     {

@@ -30,9 +30,10 @@ public sealed class QuietAgentsTests : IDisposable
     {
         await using var first = await TestServer.StartAsync();
         await using var next = await TestServer.StartAsync(options => options.NodeId = nextNodeId);
-        using var balancer = new TestBalancer(first.Server.UpstreamAddress);
-        await using var agent = await StartAgentAsync(balancer.Url, "web/1", connections: 2);
-        await first.StatusAsync(status => status.Tunnels.Count == 2);
+        using var balancer = new TestBalancer(first.Server.UpstreamAddress, TestBalancer.Secluded);
+        // The agent's clock stands still. Otherwise a dial that takes a second on a busy machine gets another beside it.
+        await using var agent = await StartAgentAsync(balancer.Url, "web/1", connections: 2, new TestClock());
+        await first.StatusAsync(status => status.Tunnels.Count(tunnel => tunnel.Endpoints.Count == 1) == 2);
         Assert.Equal(2, balancer.Passed);
 
         balancer.Target = next.Server.UpstreamAddress;
@@ -48,7 +49,7 @@ public sealed class QuietAgentsTests : IDisposable
         var (clock, key) = (new TestClock(), Convert.ToBase64String(new byte[GossipKey.Length]));
         await using var first = await TestServer.StartAsync(options => (options.Cluster.BindAddress, options.Cluster.Key) = ("127.0.0.1:0", key));
         await first.StatusAsync(status => status.Nodes.All(node => node.State == "ready"));
-        using var balancer = new TestBalancer(first.Server.UpstreamAddress);
+        using var balancer = new TestBalancer(first.Server.UpstreamAddress, TestBalancer.Secluded);
         await using var agent = await StartAgentAsync(balancer.Url, "web/1", connections: 2, clock);
         await first.StatusAsync(status => status.Tunnels.Count(tunnel => tunnel.Endpoints.Count == 1) == 2);
         Assert.DoesNotContain(TimeSpan.FromMinutes(1), clock.Timers);

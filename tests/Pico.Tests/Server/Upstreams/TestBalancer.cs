@@ -7,19 +7,23 @@ namespace Pico.Tests.Server.Upstreams;
 /// <summary>A TCP proxy on loopback in front of nodes. It cuts or silences its connections when told to.</summary>
 internal sealed class TestBalancer : IDisposable
 {
-    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly TcpListener _listener;
     private readonly ConcurrentDictionary<Socket, bool> _isSilent = new();
     private readonly ConcurrentDictionary<Socket, Task> _waitsFor = new();
     private volatile IPEndPoint? _target;
     private volatile TaskCompletionSource? _held;
     private int _passed;
 
-    public TestBalancer(IPEndPoint target)
+    public TestBalancer(IPEndPoint target, IPAddress? address = null)
     {
         _target = target;
+        _listener = new(address ?? IPAddress.Loopback, 0);
         _listener.Start();
         _ = AcceptAsync();
     }
+
+    /// <summary>For a test that counts dials. At 127.0.0.1, another test's agent may still dial the port that its server has released.</summary>
+    public static IPAddress Secluded { get; } = OperatingSystem.IsLinux() ? IPAddress.Parse("127.0.97.1") : IPAddress.Loopback;
 
     public Uri Url => new($"ws://{_listener.LocalEndpoint}");
 
