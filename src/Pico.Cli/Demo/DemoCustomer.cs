@@ -1,17 +1,13 @@
-using System.Net;
-using System.Net.Sockets;
 using System.Text.Json;
-using Microsoft.AspNetCore.Http;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Cli.Invitations;
 using Pico.Cli.Settings;
 using Pico.Model.Customers;
 using Pico.Options.Customers;
-using Pico.Options.Net;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Hosting;
-using Pico.Server.Proxy.Ports;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Cli.Demo;
 
@@ -27,37 +23,27 @@ internal sealed class DemoCustomer : ICustomerSource, IDisposable
     /// <summary>The ID of its endpoint.</summary>
     public const string EndpointId = $"{Name}-{Entry}";
 
-    private const string Entry = "web";
+    private const string Entry = "db";
 
     private readonly string _secret = CustomerSecret.Create();
     private readonly EndpointSpec _service;
     private DirectoryInfo? _folder;
 
-    /// <summary>Makes <paramref name="server"/> admit a customer that has <paramref name="service"/>, and gives that endpoint a port.</summary>
+    /// <summary>Makes <paramref name="server"/> admit a customer that has the TCP service <paramref name="service"/>.</summary>
     public DemoCustomer(ServerOptions server, EndpointSpec service)
     {
-        _service = service with { Id = EndpointId };
+        _service = service with { Id = EndpointId, Protocol = EndpointProtocol.Tcp };
         server.Upstream.Auth.CustomerSource = this;
-        server.Proxy.Ports = [new PortOptions(EndpointId, $"{Address}") { Protocol = PortProtocol.Http }];
     }
-
-    /// <summary>The server's port that leads to the customer's service. The endpoint is private, so the proxy port does not.</summary>
-    public IPEndPoint Address { get; } = FindFreePort();
 
     /// <summary>The invitation's file; null if there is none.</summary>
     public string? InvitationFile { get; private set; }
 
-    /// <summary>What the customer's service answers.</summary>
-    public static Task AnswerAsync(HttpContext context)
-    {
-        context.Response.ContentType = "text/plain; charset=utf-8";
-        return context.Response.WriteAsync($"Hello from the network of the customer {Name}.\n", context.RequestAborted);
-    }
-
     /// <inheritdoc/>
     public Task RunAsync(Action<IReadOnlyCollection<CustomerRecord>> apply, CancellationToken stop)
     {
-        var spec = $$"""{ "credentials": [{ "sha256": "{{CustomerSecret.Hash(_secret)}}" }], "endpoints": [{ "name": "{{Entry}}" }] }""";
+        // Public, because forward has no ServiceAccount here, and keys for tokens would close the proxy port to the user's own requests.
+        var spec = $$"""{ "credentials": [{ "sha256": "{{CustomerSecret.Hash(_secret)}}" }], "endpoints": [{ "name": "{{Entry}}", "public": true }] }""";
         apply([CustomerRules.Read(Name, JsonElement.Parse(spec))]);
         return Task.CompletedTask;
     }
@@ -90,13 +76,5 @@ internal sealed class DemoCustomer : ICustomerSource, IDisposable
     {
         if (Directory.Exists(_folder?.FullName))
             _folder.Delete(recursive: true);
-    }
-
-    // A fixed port could be taken, and would need an option of its own.
-    private static IPEndPoint FindFreePort()
-    {
-        using var socket = new Socket(Loopback.Address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        socket.Bind(new IPEndPoint(Loopback.Address, 0));
-        return (IPEndPoint)socket.LocalEndPoint!;
     }
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using Pico.Options.Net;
+using Pico.Server.Hosting;
 
 namespace Pico.Cli.Demo;
 
@@ -7,22 +8,15 @@ namespace Pico.Cli.Demo;
 internal static class DemoHints
 {
     /// <summary>The status page's address and the next commands, for a server with these addresses.</summary>
-    public static string For(string endpointId, DemoCustomer customer, IPEndPoint proxy, IPEndPoint upstream, IPEndPoint admin) => $"""
+    public static string For(string endpointId, DemoCustomer customer, IPEndPoint forward, PicoServer server) => $"""
         Open the status page:
-          http://{Shown(admin)}/
-
-        Send a request from another terminal, and watch the page count it:
-          curl -H "x-pico-endpoint: {endpointId}" {Shown(proxy)}
-
-        Reach the customer's service. It is private, so only a port of its own leads there:
-          curl {Shown(customer.Address)}
-        See whether the customer is connected:
-          {Program()} status customers --server http://{Shown(admin)}{ShowInvitation(customer.InvitationFile)}
-
-        Then expose a service of your own, here on port 4000:
-          {Program()} agent mine/localhost:4000 --server ws://{Shown(upstream)}
-        It answers as the endpoint mine:
-          curl -H "x-pico-endpoint: mine" {Shown(proxy)}
+          http://{Shown(server.AdminAddress)}/
+        In another terminal, type lines to the customer's service, or send a request:
+          nc {forward.Address} {forward.Port}
+          curl -H "x-pico-endpoint: {endpointId}" {Shown(server.ProxyAddress)}{ShowInvitation(customer.InvitationFile)}
+        Expose a service of your own, here on port 4000, and call it:
+          {Program()} agent mine/localhost:4000 --server ws://{Shown(server.UpstreamAddress)}
+          curl -H "x-pico-endpoint: mine" {Shown(server.ProxyAddress)}
 
         Ctrl-C ends it.
         """;
@@ -30,6 +24,9 @@ internal static class DemoHints
     /// <summary>Where this machine reaches a port that listens on <paramref name="bound"/>.</summary>
     public static IPEndPoint Reachable(IPEndPoint bound) =>
         bound.Address.Equals(IPAddress.Any) || bound.Address.Equals(IPAddress.IPv6Any) ? new(Loopback.Address, bound.Port) : bound;
+
+    /// <summary>The same as an address for agents and <c>forward</c>.</summary>
+    public static Uri UrlOf(IPEndPoint bound) => new($"ws://{Reachable(bound)}");
 
     private static string ShowInvitation(string? file) => file is null ? "" : $"\nRead the invitation, the one file that a customer gets:\n  cat \"{file}\"";
 

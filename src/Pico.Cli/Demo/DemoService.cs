@@ -1,17 +1,19 @@
 using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Pico.Agent.Endpoints;
 using Pico.Options.Net;
 
 namespace Pico.Cli.Demo;
 
-/// <summary>A small HTTP service on a free loopback port, which tells what it was sent.</summary>
+/// <summary>A small service on a free loopback port.</summary>
 internal sealed class DemoService : IAsyncDisposable
 {
     private readonly WebApplication _app;
@@ -24,24 +26,28 @@ internal sealed class DemoService : IAsyncDisposable
 
     public IPEndPoint Address { get; }
 
-    public static Task<DemoService> StartAsync(CancellationToken cancellationToken) => StartAsync(AnswerAsync, cancellationToken);
+    /// <summary>Starts an HTTP service, which tells what it was sent.</summary>
+    public static Task<DemoService> StartAsync(CancellationToken cancellationToken) => StartAsync(_ => { }, cancellationToken);
 
-    /// <summary>Starts one that gives another answer.</summary>
-    public static async Task<DemoService> StartAsync(RequestDelegate answer, CancellationToken cancellationToken)
-    {
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore().UseUrls($"http://{new IPEndPoint(Loopback.Address, 0)}");
-        var app = builder.Build();
-        app.Run(answer);
-        await app.StartAsync(cancellationToken);
-        var address = app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single();
-        return new DemoService(app, new Uri(address).Port);
-    }
+    /// <summary>Starts the <see cref="DemoTcpService"/>.</summary>
+    public static Task<DemoService> StartTcpAsync(CancellationToken cancellationToken) =>
+        StartAsync(listen => listen.Run(DemoTcpService.AnswerAsync), cancellationToken);
 
     /// <summary>The service as an agent's endpoint.</summary>
     public EndpointSpec As(string endpointId) => new() { Id = endpointId, Host = $"{Address.Address}", Port = Address.Port };
 
     public ValueTask DisposeAsync() => _app.DisposeAsync();
+
+    private static async Task<DemoService> StartAsync(Action<ListenOptions> configure, CancellationToken cancellationToken)
+    {
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(Loopback.Address, 0, configure));
+        var app = builder.Build();
+        app.Run(AnswerAsync);
+        await app.StartAsync(cancellationToken);
+        var address = app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single();
+        return new DemoService(app, new Uri(address).Port);
+    }
 
     private static Task AnswerAsync(HttpContext context)
     {

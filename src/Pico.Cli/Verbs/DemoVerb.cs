@@ -1,17 +1,18 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Pico.Agent;
+using Pico.Agent.ClientPorts;
 using Pico.AgentCommands.Logs;
 using Pico.Cli.Demo;
 using Pico.Cli.Settings;
 using Pico.Configuration.Commands;
 using Pico.Options;
+using Pico.Options.Net;
 using Pico.Server.Errors;
-using Pico.Server.Hosting;
 
 namespace Pico.Cli.Verbs;
 
-/// <summary><c>pico demo</c>: a server, an agent with a small service, and a customer, in one process on loopback.</summary>
+/// <summary><c>pico demo</c>: a server, a customer with a TCP service, <c>forward</c>, and an agent with an HTTP service, in one process on loopback.</summary>
 internal static class DemoVerb
 {
     private const string EndpointId = "demo";
@@ -19,14 +20,17 @@ internal static class DemoVerb
     /// <summary>The log category that warns of an upstream port without tokens. The demo has no keys, so it logs nothing else.</summary>
     private const string TokenWarnings = "Pico.Server.Auth.AuthGates";
 
+    /// <summary>The log category that warns of a TCP endpoint which needs no token.</summary>
+    private const string OpenEndpointWarnings = "Pico.Server.Tcp.Forward.OpenEndpointWarning";
+
     public static Verb Create() => new Verb<DemoSettings>(
         new VerbText
         {
             Name = "demo",
             Summary = "Try it out: a server, a small service and a customer on this machine.",
             Details =
-                "Runs a server, an agent and a small service (the endpoint demo) in one process on loopback. The customer acme has an invitation, "
-                + "and an agent and a service of its own. Shows a request through each tunnel, then runs until Ctrl-C.",
+                "A client reaches the TCP service of the customer acme through forward, and keeps its connection while the server restarts. "
+                + "A request then reaches the HTTP endpoint demo. All of it runs in one process on loopback, until Ctrl-C.",
             Examples =
             [
                 ("On the default ports", "pico demo"),
@@ -42,52 +46,57 @@ internal static class DemoVerb
     {
         var levels = new LogLevels(settings.Log.Level, TimeProvider.System);
         // Only for the demo: a real server on loopback often stands behind a proxy that the world reaches.
-        if (BindAddress.TryParse(settings.Server.Upstream.BindAddress, out var upstream) && IPAddress.IsLoopback(upstream.EndPoint.Address))
+        if (IsOnLoopback(settings.Server.Upstream.BindAddress))
             levels.Set(TokenWarnings, LogLevel.None, duration: null);
+        if (IsOnLoopback(settings.Server.Proxy.BindAddress))
+            levels.Set(OpenEndpointWarnings, LogLevel.None, duration: null);
         using var loggers = Logging.Start(settings.Log, levels, context);
         try
         {
             await using var service = await DemoService.StartAsync(context.Stopping);
-            await using var customerService = await DemoService.StartAsync(DemoCustomer.AnswerAsync, context.Stopping);
+            await using var customerService = await DemoService.StartTcpAsync(context.Stopping);
             using var customer = new DemoCustomer(settings.Server, customerService.As(EndpointId));
-            await using var server = new PicoServer(settings.Server, loggers, TimeProvider.System);
+            await using var server = new DemoServer(settings.Server, loggers);
             await server.StartAsync(context.Stopping);
-            Uri[] servers = [new($"ws://{DemoHints.Reachable(server.UpstreamAddress)}")];
+            Uri[] servers = [DemoHints.UrlOf(server.Current.UpstreamAddress)];
             await using var agent = new PicoAgent(Serve(service, servers), loggers, TimeProvider.System);
             await using var customerAgent = new PicoAgent(customer.Configure(Serve(customerService, servers)), loggers, TimeProvider.System);
-            await context.Out.WriteLineAsync($"""
-                server   clients {server.ProxyAddress}, agents {server.UpstreamAddress}, admin {server.AdminAddress}
-                service  {service.Address}
-                agent    serves the endpoint {EndpointId}
-                customer {DemoCustomer.Name}, whose own agent serves {customerService.Address} as the endpoint {DemoCustomer.EndpointId}
-
-                """);
-            using var stopAgents = CancellationTokenSource.CreateLinkedTokenSource(context.Stopping);
-            var running = Task.WhenAll(agent.RunAsync(stopAgents.Token), customerAgent.RunAsync(stopAgents.Token));
+            await using var forward = new PortForwarder(Forward(server.Current.ProxyAddress), loggers, TimeProvider.System);
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.Stopping);
+            List<Task> running = [customerAgent.RunAsync(stop.Token), forward.RunAsync(stop.Token)];
             try
             {
                 customer.WriteInvitation(servers);
-                await Task.WhenAll(agent.WhenReady, customerAgent.WhenReady).WaitAsync(context.Stopping);
-                await ShowRequestsAsync(DemoHints.Reachable(server.ProxyAddress), customer.Address, context);
-                await context.Out.WriteLineAsync(DemoHints.For(EndpointId, customer, server.ProxyAddress, server.UpstreamAddress, server.AdminAddress));
+                await customerAgent.WhenReady.WaitAsync(context.Stopping);
+                // The loss of the server is planned, so its warnings would only alarm.
+                if (settings.Log.Level == LogLevel.Warning)
+                    levels.Set("", LogLevel.Error, duration: null);
+                await DemoClient.ShowConnectionAsync(forward.LocalAddress, server, context);
+                levels.Reset("");
+                running.Add(agent.RunAsync(stop.Token));
+                await agent.WhenReady.WaitAsync(context.Stopping);
+                await DemoClient.ShowRequestAsync(DemoHints.Reachable(server.Current.ProxyAddress), EndpointId, context);
+                await context.Out.WriteLineAsync(DemoHints.For(EndpointId, customer, forward.LocalAddress, server.Current));
                 await context.WaitForStopAsync();
             }
             finally
             {
-                // The agents leave first, so that the server has nothing left to wait for.
-                await stopAgents.CancelAsync();
-                await running;
-                await server.StopAsync(CancellationToken.None);
+                // They leave first, so that the server has nothing left to wait for.
+                await stop.CancelAsync();
+                await Task.WhenAll(running);
+                await server.Current.StopAsync(CancellationToken.None);
             }
 
             await context.Out.WriteLineAsync("Stopped.");
             return ExitCode.Clean;
         }
-        catch (ServerStartException e)
+        catch (Exception e) when (e is ServerStartException or IOException)
         {
             return context.Fail(e.Message);
         }
     }
+
+    private static bool IsOnLoopback(string address) => BindAddress.TryParse(address, out var bound) && IPAddress.IsLoopback(bound.EndPoint.Address);
 
     private static AgentOptions Serve(DemoService service, Uri[] servers) => new()
     {
@@ -98,19 +107,12 @@ internal static class DemoVerb
         GracePeriod = TimeSpan.FromSeconds(5),
     };
 
-    private static async Task ShowRequestsAsync(IPEndPoint proxy, IPEndPoint customer, VerbContext context)
+    private static PortForwarderOptions Forward(IPEndPoint proxy) => new()
     {
-        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(10) };
-        using var toDemo = new HttpRequestMessage(HttpMethod.Get, $"http://{proxy}/hello") { Headers = { { "x-pico-endpoint", EndpointId } } };
-        using var toCustomer = new HttpRequestMessage(HttpMethod.Get, $"http://{customer}/");
-        await ShowAsync("GET /hello through the tunnel", toDemo);
-        await ShowAsync($"GET / at the port of {DemoCustomer.EndpointId}", toCustomer);
-
-        async Task ShowAsync(string title, HttpRequestMessage request)
-        {
-            using var response = await client.SendAsync(request, context.Stopping);
-            var body = await response.Content.ReadAsStringAsync(context.Stopping);
-            await context.Out.WriteLineAsync($"{title}: {(int)response.StatusCode} {response.ReasonPhrase}\n{body}");
-        }
-    }
+        Listen = new(Loopback.Address, 0),
+        EndpointId = DemoCustomer.EndpointId,
+        Server = DemoHints.UrlOf(proxy),
+        // Ctrl-C is not to wait for an nc in another terminal.
+        GracePeriod = TimeSpan.Zero,
+    };
 }

@@ -9,6 +9,7 @@ namespace Pico.IntegrationTests.Cli;
 public sealed class DemoTests
 {
     private const int Terminate = 15;
+    private const string SecondAnswer = "acme got line 2 of this connection";
     private const string Warning = "The upstream port requires no token";
 
     [Fact]
@@ -28,12 +29,12 @@ public sealed class DemoTests
         Assert.All(["NODE", "ENDPOINT", "demo"], word => Assert.Contains(word, tables.Succeeded().Text, StringComparison.Ordinal));
         var json = await PicoProgram.RunAsync("status", "upstreams", "--server", $"http://localhost:{admin}", "--output", "json", "--timeout", "1m");
         using var upstreams = JsonDocument.Parse(json.Succeeded().Text);
-        Assert.Equal(["acme-web", "demo"], upstreams.RootElement.EnumerateArray().Select(upstream => upstream.GetProperty("endpoint").GetString()).Order());
+        Assert.Equal(["acme-db", "demo"], upstreams.RootElement.EnumerateArray().Select(upstream => upstream.GetProperty("endpoint").GetString()).Order());
 
         demo.Signal(Terminate);
         Assert.Equal(0, await demo.WaitForExitAsync(TimeSpan.FromSeconds(30)));
         Assert.EndsWith("Stopped.", demo.Log, StringComparison.Ordinal);
-        Assert.DoesNotContain(Warning, demo.Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("warn", demo.Log, StringComparison.OrdinalIgnoreCase);
     }
 
     [Fact]
@@ -56,23 +57,18 @@ public sealed class DemoTests
     }
 
     [Fact]
-    public async Task Demo_HasACustomer_WhoseEndpointIsPrivate_AndWhoseInvitationWorks()
+    public async Task Demo_BeginsWithAConnectionToACustomer_ThatOutlivesTheServer_AndItsPortAndInvitationWork()
     {
-        const string Greeting = "Hello from the network of the customer acme.";
-        using var folder = new TempFolder();
+        Tool.Nc.Require();
         await using var demo = await StartAsync("localhost:0");
         string Printed(string pattern) => Assert.Single(Regex.Matches(demo.Log, $"^  ({pattern})$", RegexOptions.Multiline)).Groups[1].Value;
-        var environment = new Dictionary<string, string> { ["PATH"] = ProgramFolder.Fill(folder.File("programs")), ["no_proxy"] = "*" };
-        async Task<string> RunAsync(string command) => (await new Command(Tool.Bash, "-c", command) { Environment = environment }.RunAsync()).Succeeded().Text;
         var invitation = Printed("cat .*")["cat ".Length..].Trim('"');
+        await using var typing = BackgroundProcess.Start(Tool.Bash.Require(), ["-c", $"exec {Printed("nc .*")} <<< $'one\\ntwo'"]);
 
-        Assert.Contains($"GET / at the port of acme-web: 200 OK\n{Greeting}", demo.Log, StringComparison.Ordinal);
-        Assert.Equal($"{Greeting}\n", await RunAsync(Printed("curl localhost.*")));
-        Assert.Matches("acme +connected", await RunAsync($"{Printed(".* status customers .*")} --timeout 1m"));
-        var byProxyPort = Printed("curl .* demo.*").Replace(" demo", " acme-web", StringComparison.Ordinal);
-        Assert.DoesNotContain(Greeting, await RunAsync(byProxyPort), StringComparison.Ordinal);
+        Assert.Matches($"(?s)^A client reaches .*got line 1 of this connection.*The server restarts.*{SecondAnswer}.*GET /hello", demo.Log);
+        await typing.WaitForLogAsync(SecondAnswer);
         await using (var second = PicoProgram.Start("agent", "--config", invitation))
-            await second.WaitForLogAsync("Registered acme-web");
+            await second.WaitForLogAsync("Registered acme-db");
 
         demo.Signal(Terminate);
         Assert.Equal(0, await demo.WaitForExitAsync(TimeSpan.FromSeconds(30)));
@@ -99,9 +95,9 @@ public sealed class DemoTests
         await using var demo = PicoProgram.Start("demo", Surroundings.Here with { Programs = new(["unshare", .. isolated, .. PicoProgram.Pico], null) }, []);
 
         await demo.WaitForLogAsync("Ctrl-C ends it.");
-        Assert.Contains("clients [::1]:8000", demo.Log, StringComparison.Ordinal);
+        Assert.Contains("http://[::1]:8003/", demo.Log, StringComparison.Ordinal);
         Assert.Contains("GET /hello through the tunnel: 200", demo.Log, StringComparison.Ordinal);
-        Assert.Contains("GET / at the port of acme-web: 200", demo.Log, StringComparison.Ordinal);
+        Assert.Contains(SecondAnswer, demo.Log, StringComparison.Ordinal);
     }
 
     [Fact]
