@@ -15,7 +15,11 @@ internal static class HttpDoor
     {
         handler.ConnectCallback = ConnectAsync;
         handler.SslOptions = TlsClient.Options(address.IdnHost, tls);
-        return HttpClients.Create(address, handler);
+        var client = HttpClients.Create(address, handler);
+        // The handler takes the name that it sends, and that the certificate must bear, from this header, and not from its options.
+        if (address.Scheme == Uri.UriSchemeHttps && tls.ServerName.Length > 0)
+            client.DefaultRequestHeaders.Host = HostName.ToAscii(tls.ServerName);
+        return client;
     }
 
     /// <summary>True for what a wrong TLS file, token file or proxy variable throws.</summary>

@@ -9,7 +9,6 @@ using Pico.Agent.Net;
 using Pico.Cli.Settings;
 using Pico.Configuration.Commands;
 using Pico.Options;
-using Pico.Options.Net;
 using Pico.Tunnel;
 
 namespace Pico.Cli.Status;
@@ -124,8 +123,6 @@ internal sealed class AdminClient : IDisposable
     private async Task<HttpResponseMessage> SendAsync(HttpMethod method, string path, string? accept, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(method, At(path));
-        // The handler takes the name that the certificate must bear from here.
-        request.Headers.Host = _settings.ServerTls.ServerName.Length > 0 ? HostName.ToAscii(_settings.ServerTls.ServerName) : null;
         if (accept is not null)
             request.Headers.Accept.ParseAdd(accept);
         if (await new TokenSource(_settings.TokenFile).ReadAsync(cancellationToken) is { Length: > 0 } token)

@@ -1,7 +1,9 @@
 using System.Net.Http.Headers;
+using System.Security.Authentication;
 using Pico.Agent;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
+using Pico.Agent.Net;
 using Pico.AgentCommands.Logs;
 using Pico.Cli.Demo;
 using Pico.Cli.Settings;
@@ -122,6 +124,10 @@ internal static class CheckVerb
             last.Text = $"{(int)response.StatusCode} {body.Trim()}";
             last.RefusesClient = response.Headers.TryGetValues("x-pico-error", out var codes)
                 && codes.First() is "unauthorized" or "token_expired" or "endpoint_not_permitted";
+        }
+        catch (HttpRequestException e) when (e.InnerException is AuthenticationException tls)
+        {
+            last.Text = (TlsAdvice.HttpPort with { Name = "add --proxy-server-name NAME" }).Explain(tls, settings.ProxyTls).Message;
         }
         catch (HttpRequestException e)
         {

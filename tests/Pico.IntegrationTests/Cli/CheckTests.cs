@@ -28,6 +28,35 @@ public sealed class CheckTests(SharedServer shared)
     }
 
     [Fact]
+    public async Task Check_OfPortsWithTls_ObeysEachOfItsTlsOptions_AtBothPorts()
+    {
+        using var folder = new TempFolder();
+        var agents = await Certificates.MakeAsync(folder, "agents.example.com");
+        var clients = await Certificates.MakeAsync(folder, "pico.example.com");
+        var own = await Certificates.MakeAsync(folder, "checker");
+        var authorities = folder.Write("ca.pem", await File.ReadAllTextAsync(agents.Certificate) + await File.ReadAllTextAsync(clients.Certificate));
+        await using var server = await ServerProcess.StartAsync([.. Tls("upstream", agents), .. Tls("proxy", clients)]);
+        // Neither certificate bears the name localhost.
+        string[] ports = ["--server", $"wss://localhost:{server.Upstream.Port}", "--proxy", $"https://localhost:{server.Proxy.Port}", "--requests", "1"];
+        string[] login = ["--server-tls.certificate-file", own.Certificate, "--server-tls.key-file", own.Key];
+        string[] trust = ["--server-tls.ca-file", authorities, "--server-tls.server-name", "agents.example.com"];
+
+        (await PicoProgram.RunAsync("check", [.. ports, .. login, .. trust, "--proxy-server-name", "pico.example.com", "--timeout", "1m"])).Succeeded();
+        (await PicoProgram.RunAsync("check", [.. ports, .. login, "--server-tls.insecure", "--timeout", "1m"])).Succeeded();
+        var oneName = await PicoProgram.RunAsync("check", [.. ports, .. login, .. trust, "--timeout", "10s"]);
+        var bench = await PicoProgram.RunAsync(
+            "bench",
+            ["nobody", "--server", ports[3], .. login, "--server-tls.ca-file", authorities, "--server-tls.server-name", "pico.example.com", "--duration", "1s"]);
+
+        Assert.Equal(1, oneName.ExitCode);
+        Assert.Contains("Last: its certificate is for another name than agents.example.com", oneName.Error, StringComparison.Ordinal);
+        Assert.Contains("no_available_upstreams", bench.Text + bench.Error, StringComparison.Ordinal);
+
+        string[] Tls(string port, CertificateFiles files) =>
+            [$"--{port}.tls.certificate-file", files.Certificate, $"--{port}.tls.key-file", files.Key, $"--{port}.tls.client-ca-file", own.Certificate];
+    }
+
+    [Fact]
     public async Task Check_OfAPortThatWantsAToken_PassesWithOne_AndElseSaysAtOnceWhatItNeeds()
     {
         using var folder = new TempFolder();

@@ -2,6 +2,7 @@ using System.Net.Http.Headers;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Pico.Agent.Dialing;
+using Pico.Agent.Endpoints;
 using Pico.Cli.Settings;
 using Pico.Server.Proxy;
 using Pico.Tunnel;
@@ -29,7 +30,7 @@ internal sealed class RealRequest(StatusCheckSettings settings, TimeProvider tim
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         try
         {
-            using var client = HttpDoor.Open(address, settings.Admin.ServerTls, new SocketsHttpHandler { AllowAutoRedirect = false });
+            using var client = HttpDoor.Open(address, ChooseTls(address), new SocketsHttpHandler { AllowAutoRedirect = false });
             client.MaxResponseContentBufferSize = MaxProblem;
             var token = await new TokenSource(settings.ClientTokenFile).ReadAsync(deadline.Token);
             using (var door = await GetAsync(client, address, NoEndpoint, token, deadline.Token)) // 1.
@@ -59,6 +60,11 @@ internal sealed class RealRequest(StatusCheckSettings settings, TimeProvider tim
             return Finding.Broken("token", e.Message, "Correct --client-token-file.");
         }
     }
+
+    // One option names the certificate of both ports. If both have TLS under different hosts, it means the admin port's.
+    private TlsSettings ChooseTls(Uri proxy) => new Uri(settings.Admin.Server) is { Scheme: "https" } admin && admin.Host != proxy.Host
+        ? settings.Admin.ServerTls with { ServerName = "" }
+        : settings.Admin.ServerTls;
 
     private static async Task<HttpResponseMessage> GetAsync(HttpClient client, Uri address, string endpoint, string token, CancellationToken cancellationToken)
     {
