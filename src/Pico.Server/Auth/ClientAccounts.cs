@@ -23,20 +23,17 @@ internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, Cus
         new(), "proxy.client-audience", time, logger, [IssuerOptions.OfThisCluster(settings.ClientAudience)], settings.PlatformKeys);
 
     /// <summary>True if the token in <paramref name="authorization"/> says that it has the clients' audience. No other key may then judge it.</summary>
-    public bool Judges(string authorization)
-    {
-        if (Gate.Find(Encoding.UTF8.GetBytes(authorization)) is not null)
-            return true;
-        try
-        {
-            return TokenGate.TokenOf(authorization) is { Length: <= TokenVerifier.MaxTokenLength } token
-                && DecodedToken.TryDecode(token)?.Audience.Contains(settings.ClientAudience) == true;
-        }
-        catch (InvalidOperationException)
-        {
-            return false; // its claims have text that is no valid Unicode
-        }
-    }
+    public bool Judges(string authorization) =>
+        Gate.Find(Encoding.UTF8.GetBytes(authorization)) is not null || Says(authorization, token => token.Audience.Contains(settings.ClientAudience));
+
+    /// <summary>
+    /// What to add to a refusal if <paramref name="authorization"/>, which this does not judge, holds a ServiceAccount's token, such as a pod's default one.
+    /// Else null. It says nothing of any endpoint.
+    /// </summary>
+    public string? ExplainAudience(string authorization) =>
+        Says(authorization, token => token.Claim("sub")?.StartsWith("system:serviceaccount:", StringComparison.Ordinal) == true)
+            ? $"This ServiceAccount's token does not count, because its audience is not '{settings.ClientAudience}'. Project a token with that audience."
+            : null;
 
     /// <summary>Verifies the value of an <c>Authorization</c> field that this <see cref="Judges"/>.</summary>
     public async ValueTask<TokenResult> VerifyAsync(string authorization, CancellationToken cancellationToken)
@@ -61,4 +58,18 @@ internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, Cus
     /// <summary>Why <paramref name="token"/> does not reach <paramref name="endpointId"/>. The text is the same whether or not that exists.</summary>
     public static string ExplainUnlisted(VerifiedToken token, string endpointId) =>
         $"no customer's record with the endpoint '{endpointId}' lists {token.Account}. Add it there, under spec: clients: [{token.Account}]";
+
+    private static bool Says(string authorization, Func<DecodedToken, bool> condition)
+    {
+        try
+        {
+            return TokenGate.TokenOf(authorization) is { Length: <= TokenVerifier.MaxTokenLength } text
+                && DecodedToken.TryDecode(text) is { } token
+                && condition(token);
+        }
+        catch (InvalidOperationException)
+        {
+            return false; // its claims have text that is no valid Unicode
+        }
+    }
 }

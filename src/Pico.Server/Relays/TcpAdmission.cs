@@ -122,7 +122,7 @@ internal sealed partial class TcpAdmission(
             // Only the holder of a token for this very endpoint may learn of a suspension.
             var isSuspended = note.Cause == EndCause.CustomerSuspended && caller.Token?.Endpoints.Name(endpointId) == true;
             var reason = isSuspended ? $"The customer of the endpoint '{endpointId}' is suspended." : Explain(verdict.Error, endpointId, facts);
-            return new(default, default, verdict.Error, reason, verdict.Endpoint);
+            return new(default, default, verdict.Error, caller.TokenAdvice is { } advice ? $"{reason} {advice}" : reason, verdict.Endpoint);
         }
 
         var error = access.Limits.TryEnter(endpoint!, caller.Connection, caller.Address, out var permit, ClientAccess.LimitOf(caller.Token));

@@ -47,6 +47,9 @@ internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer
     /// <summary>Its verified token; null if it is anonymous.</summary>
     public VerifiedToken? Token { get; init; }
 
+    /// <summary>Why the token that it has shown does not count, for the text of a refusal; null if there is nothing to say.</summary>
+    public string? TokenAdvice { get; init; }
+
     /// <summary>The host and port that it has asked this node for, by SOCKS5 or HTTP CONNECT; null if it has not.</summary>
     public string? Destination { get; init; }
 

@@ -151,15 +151,19 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
         return TryJudge(credential, out var result) ? new(result) : VerifyAsync(Encoding.Latin1.GetString(credential.Value), context.RequestAborted);
     }
 
-    /// <summary>Judges the request with which a client of <c>forward</c> asks for its tunnel.</summary>
-    public ValueTask<TokenResult> AdmitForwardAsync(HttpContext context)
+    /// <summary>Judges the request with which a client of <c>forward</c> asks for its tunnel. The advice is for its later refusals.</summary>
+    public async ValueTask<(TokenResult Result, string? Advice)> AdmitForwardAsync(HttpContext context)
     {
         var headers = context.Request.Headers;
         var values = headers.TryGetValue(ClientCredential.HeaderName, out var own) ? own : headers.Authorization;
         if (values is [{ } credential] && gates.Accounts?.Judges(credential) == true)
-            return gates.Accounts.VerifyAsync(credential, context.RequestAborted);
+            return (await gates.Accounts.VerifyAsync(credential, context.RequestAborted), null);
+        var advice = values is [{ } other] ? gates.Accounts?.ExplainAudience(other) : null;
         // Without a token a client still reaches the endpoints that the operator has opened.
-        return AdmitAsync(context, needsToken: IsEnabled && (values.Count > 0 || gates.OpenEndpoints is null));
+        var result = await AdmitAsync(context, needsToken: IsEnabled && (values.Count > 0 || gates.OpenEndpoints is null));
+        if (advice is not null && !result.LacksKeys && (result.IsKeyMissing || result is { IsValid: false, Failure: TokenFailure.Algorithm }))
+            return (TokenResult.Refused(result.Failure, $"{result.Reason}. {advice}"), null);
+        return (result, result.Token == VerifiedToken.Anonymous ? advice : null);
     }
 
     /// <inheritdoc cref="TokenGate.EndWhenWithdrawn"/>

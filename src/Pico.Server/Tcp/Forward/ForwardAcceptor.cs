@@ -36,7 +36,7 @@ internal sealed partial class ForwardAcceptor(
     /// <summary>Serves one client.</summary>
     public async Task AcceptAsync(HttpContext context)
     {
-        var admitted = await access.AdmitForwardAsync(context); // 1
+        var (admitted, advice) = await access.AdmitForwardAsync(context); // 1
         if (!admitted.IsValid)
         {
             LogUnauthorized(context.Connection.RemoteIpAddress, admitted.Failure, admitted.Reason);
@@ -45,7 +45,7 @@ internal sealed partial class ForwardAcceptor(
         }
 
         using var over = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        var handler = newHandler(CallerOf(context, admitted.Token), over.Token);
+        var handler = newHandler(CallerOf(context, admitted.Token) with { TokenAdvice = advice }, over.Token);
         access.EndWhenWithdrawn(context, admitted.Token, withdrawal => Dismiss(context, handler, withdrawal));
         if (await TunnelUpgrade.TryAcceptAsync(context) is not { } upgraded) // 2
             return;

@@ -99,6 +99,35 @@ public sealed class ServiceAccountClientTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 120_000)]
+    public async Task DefaultToken_IsToldTheAudience_WhetherOrNotTheEndpointExists_AndStillReachesAPublicOne()
+    {
+        await StartAsync();
+        await AddCustomerAsync("acme", $"tcp://{_scene.Service}", "jobs/sync");
+        await AddCustomerAsync("globex", $"tcp://{_scene.Service}", "jobs/other", "{name: net, public: true}");
+        var token = Token("jobs/sync", audience: "https://kubernetes.default.svc.cluster.local");
+
+        var ofAcme = await Assert.ThrowsAsync<StreamException>(() => ForwardAsync(token, "acme-net"));
+        var ofNobody = await Assert.ThrowsAsync<StreamException>(() => ForwardAsync(token, "none-net"));
+        await using var open = await OpenAsync(Forward, token, "globex-net");
+
+        Assert.Contains($"its audience is not '{Audience}'", ofAcme.Message, StringComparison.Ordinal);
+        Assert.Equal((ofAcme.Error, ofAcme.Message), (ofNobody.Error, ofNobody.Message.Replace("none-", "acme-", StringComparison.Ordinal)));
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task DefaultToken_AtAPortWithKeys_IsToldTheAudience()
+    {
+        await StartAsync(configure: o => o.Proxy.Auth.PublicKey = TokenMint.PublicKeys);
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        http.DefaultRequestHeaders.Authorization = new("Bearer", Token("jobs/sync", audience: "https://kubernetes.default.svc.cluster.local"));
+
+        using var response = await http.GetAsync($"http://{_scene.Server.Server.ProxyAddress}/pico/v1/forward", Stop);
+
+        Assert.Equal(HttpStatusCode.Unauthorized, response.StatusCode);
+        Assert.Contains(Audience, await response.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 120_000)]
     public async Task Node_ThatHasNotReadTheRecords_SendsAnAccountElsewhere()
     {
         await StartAsync(configure: o => o.Upstream.Auth.CustomerSource = new TestCustomers(isListed: false));
