@@ -1,4 +1,4 @@
-# Everything a contributor does, by one word each. Needs the .NET SDK (global.json).
+# Everything a contributor does, by one word each. Needs the .NET SDK (global.json), except for `make kit`, which must also work with the make 3.81 of macOS.
 # `make test` installs nothing. Each other kind of test installs what it uses where it may, and names the command where it may not.
 
 RID ?= linux-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,x64)
@@ -20,7 +20,7 @@ export DOTNET_CLI_TELEMETRY_OPTOUT := 1
 export DOTNET_SKIP_WORKLOAD_INTEGRITY_CHECK := 1
 
 .PHONY: run build build-basic build-quick lock $(TOOLS) test test-full test-slow test-unit test-cluster benchmarks bench bench-distance bench-scale soak simulate
-.PHONY: format lint publish publish-agent publish-server images test-images released-images release docs site pictures manifests
+.PHONY: format lint publish publish-agent publish-server kit images test-images released-images release docs site pictures manifests
 
 # `make run` and `make test` build without analyzers. That build has its own folder, so that no other build takes its unchecked files as up to date.
 # It fetches nothing for native code, so the lock files do not apply to it, in CI either.
@@ -31,7 +31,7 @@ UNCHECKED_BUILD := --artifacts-path "$(UNCHECKED)" -p:RunAnalyzers=false -p:Gene
 # One short build gains nothing from optimising the compiler's own methods a second time, or from its collector for servers.
 SHORT_BUILD := DOTNET_TC_CallCountThreshold=0x400 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=0x4000000
 
-## run: a server, an agent and a small service on this machine; Ctrl-C ends all of it
+## run: a client reaches a sample customer's TCP service, also while the server restarts; Ctrl-C ends all of it
 run:
 	@echo "Building Pico …"
 	@$(SHORT_BUILD) $(DOTNET_BUILD) src/Pico.Cli --configuration Release $(UNCHECKED_BUILD) -p:UseAppHost=false
@@ -139,8 +139,13 @@ publish-server:
 release:
 	@release/build "$(VERSION)" $(ARCHITECTURES)
 
-## images: the Dockerfiles of server, agent and a sample service, for this machine's architecture (BUILDER="podman build" for another tool)
-BUILDER ?= docker build
+## kit: the chart, the images and this machine's programs, into artifacts/kit; needs only Docker (or ENGINE=podman) and Helm. REGISTRY=… also pushes the images
+ENGINE ?= $(if $(shell command -v docker; true),docker,podman)
+kit:
+	@release/kit "$(VERSION)" "$(ENGINE)" "$(REGISTRY)"
+
+## images: the Dockerfiles of server, agent and a sample service, with the tag dev, for this machine's architecture (BUILDER names another tool)
+BUILDER ?= $(ENGINE) build
 images:
 	@$(BUILDER) --file Dockerfile.server --build-arg VERSION=$(VERSION) --tag pico-server:dev .
 	@$(BUILDER) --file Dockerfile.agent --build-arg VERSION=$(VERSION) --tag pico-agent:dev .

@@ -23,6 +23,7 @@ public sealed class DockerfileTests
     [Theory]
     [InlineData("Dockerfile.server")]
     [InlineData("Dockerfile.agent")]
+    [InlineData("Dockerfile.programs")]
     [InlineData("tests/Pico.TestService/Dockerfile")]
     public void Dockerfile_CopiesOnlyWhatExistsAndReachesTheBuilder(string dockerfile)
     {

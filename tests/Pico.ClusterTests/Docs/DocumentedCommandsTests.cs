@@ -38,7 +38,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     /// <summary>Commands that are not run here, by how they begin.</summary>
     private static readonly (string Pattern, string Why)[] Left =
     [
-        ("^(export|sha256sum|tar) ", "unpacks a release: ReleaseTests of Pico.IntegrationTests"),
+        ("^(make|cd|export|kind) ", "builds the images again, and loads them: CloneTests of Pico.IntegrationTests"),
         ("saved-", "needs a release with customers: RestoreTests"),
         ("pico-upstream-certificate", "needs cert-manager"),
     ];

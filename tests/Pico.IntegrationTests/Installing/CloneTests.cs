@@ -39,6 +39,25 @@ public sealed class CloneTests
         Assert.Equal(await RunAsync(files, "./*/app/pico --version"), await RunAsync(files, "./*/usr/bin/pico-agent --version"));
     }
 
+    /// <summary>The variable <c>ENGINE</c> chooses between Docker and Podman.</summary>
+    [Fact]
+    public async Task Clone_BuildsTheKit_WhoseChartNamesItsImages_AndWhoseProgramsRun()
+    {
+        using var clone = await CloneAsync();
+
+        await RunAsync(clone, "make kit");
+
+        var rendered = await RunAsync(clone, "helm template pico artifacts/kit/pico-*.tgz");
+        foreach (var name in new[] { "pico-server", "pico-agent" })
+        {
+            var image = await RunAsync(clone, $"tar -xOf artifacts/kit/{name}.tar manifest.json | grep -o '{name}:[^\"]*'");
+            Assert.Contains(image.Trim(), rendered, StringComparison.Ordinal);
+        }
+
+        await AssertDemoAsync(clone, $"artifacts/kit/bin/pico demo {AnyPorts}");
+        Assert.Equal(await RunAsync(clone, "artifacts/kit/bin/pico --version"), await RunAsync(clone, "artifacts/kit/bin/pico-agent --version"));
+    }
+
     private static async Task<TempFolder> CloneAsync()
     {
         var clone = new TempFolder();
