@@ -13,6 +13,7 @@ namespace Pico.Agent.Forwarding;
 /// A TCP connection of the agent or of <c>forward</c> as an end of a splice.
 /// It waits with a small block, or with none, and borrows a large one only while bytes are there. So an idle connection holds little.
 /// Under a limit of bandwidth, each piece waits for its turn. The peer gets credit only for what was sent, so that paces it too.
+/// In <c>forward</c> the connection is a client's, though its counters and the code of its reset speak of a service.
 /// </summary>
 /// <param name="connection">It takes ownership of this.</param>
 /// <param name="stream">The other end of the splice.</param>

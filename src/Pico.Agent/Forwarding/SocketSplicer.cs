@@ -67,7 +67,7 @@ internal sealed class SocketSplicer(
                 var result = await stream.ReadAsync(timeout.Token);
                 var length = result.IsCompleted ? result.Buffer.Length : Math.Min(result.Buffer.Length, pace?.Piece ?? int.MaxValue);
                 if (pace is not null && !result.IsCompleted)
-                    await pace.WaitAsync((int)length); // (7)
+                    await pace.WaitAsync((int)length);
                 stream.Advance(result.Buffer.Slice(0, length));
                 if (result.IsCompleted)
                     return;

@@ -4,7 +4,6 @@ using Pico.Server.Auth;
 using Pico.Server.Limits;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Connections;
-using Pico.Server.Upstreams;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Relays;

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Logging;
 using Pico.Server.Errors;
 using Pico.Server.Proxy;
 using Pico.Server.Relays;
-using Pico.Server.Upstreams;
 
 namespace Pico.Server.Tcp;
 

@@ -11,7 +11,6 @@ using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Errors;
 using Pico.Server.Relays;
-using Pico.Server.Upstreams;
 using Pico.Tunnel.Proxying;
 
 namespace Pico.Server.Tcp.Door;

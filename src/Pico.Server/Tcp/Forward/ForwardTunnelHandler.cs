@@ -3,7 +3,6 @@ using Pico.Server.Errors;
 using Pico.Server.Relays;
 using Pico.Server.Relays.Legs;
 using Pico.Server.Tcp.Door;
-using Pico.Server.Upstreams;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;

@@ -4,7 +4,6 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Pico.Server.Errors;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Wire;
