@@ -44,9 +44,8 @@ public sealed class CheckTests(SharedServer shared)
         (await PicoProgram.RunAsync("check", [.. ports, .. login, .. trust, "--proxy-server-name", "pico.example.com", "--timeout", "1m"])).Succeeded();
         (await PicoProgram.RunAsync("check", [.. ports, .. login, "--server-tls.insecure", "--timeout", "1m"])).Succeeded();
         var oneName = await PicoProgram.RunAsync("check", [.. ports, .. login, .. trust, "--timeout", "10s"]);
-        var bench = await PicoProgram.RunAsync(
-            "bench",
-            ["nobody", "--server", ports[3], .. login, "--server-tls.ca-file", authorities, "--server-tls.server-name", "pico.example.com", "--duration", "1s"]);
+        string[] ofProxy = ["--server-tls.ca-file", authorities, "--server-tls.server-name", "pico.example.com"];
+        var bench = await PicoProgram.RunAsync("bench", ["nobody", "--server", ports[3], .. login, .. ofProxy, "--duration", "1s"]);
 
         Assert.Equal(1, oneName.ExitCode);
         Assert.Contains("Last: its certificate is for another name than agents.example.com", oneName.Error, StringComparison.Ordinal);
