@@ -141,8 +141,9 @@ release:
 
 ## kit: the chart, the images and this machine's programs, into artifacts/kit; needs only Docker (or ENGINE=podman) and Helm. REGISTRY=… also pushes the images
 ENGINE ?= $(if $(shell command -v docker; true),docker,podman)
+# A REGISTRY that only stands in the environment must not publish anything.
 kit:
-	@release/kit "$(VERSION)" "$(ENGINE)" "$(REGISTRY)"
+	@release/kit "$(VERSION)" "$(ENGINE)" "$(if $(filter command,$(origin REGISTRY)),$(REGISTRY))"
 
 ## images: the Dockerfiles of server, agent and a sample service, with the tag dev, for this machine's architecture (BUILDER names another tool)
 BUILDER ?= $(ENGINE) build
