@@ -1,9 +1,10 @@
 using System.Security.Cryptography;
+using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Released;
 
-/// <summary>A connection of <c>forward</c> whose only server is killed, with a program of an earlier release in one place.</summary>
+/// <summary>A connection of <c>forward</c> whose server is killed or replaced, with a program of an earlier release in one place.</summary>
 [Slow(OnlyWaits = true)]
 public sealed class MixedSessionTests
 {
@@ -35,6 +36,30 @@ public sealed class MixedSessionTests
             await client.SendAsync("ping");
             Assert.Equal("ping", await client.ReadTextAsync(4));
         }
+    }
+
+    [Fact(Timeout = 900_000)]
+    public async Task Connection_OfTheLastRelease_GoesOnWhileItsClusterIsUpgraded()
+    {
+        var old = await ReleasedPrograms.GetAsync(ReleasedPrograms.Sixth);
+        await using var service = RawService.Echoing();
+        await using var cluster = await ClusterProcesses.StartAsync(old);
+        await using var agent = await cluster.StartAgentAsync("agent", $"db/tcp://127.0.0.1:{service.Port}", old);
+        await using var forward = await ForwardProcess.StartAsync(cluster.Any.Proxy, "db", old with { Environment = cluster.Surroundings.Environment });
+        await using var client = await RawConnection.ConnectAsync(new($"tcp://127.0.0.1:{forward.Port}"));
+        await client.SendAsync("ping");
+        Assert.Equal("ping", await client.ReadTextAsync(4));
+        var served = service.Connections;
+
+        foreach (var node in cluster.Nodes)
+        {
+            node.Upgrade();
+            await cluster.RestartAsync(node);
+            await client.SendAsync("pong");
+            Assert.Equal("pong", await client.ReadTextAsync(4));
+        }
+
+        Assert.Equal(served, service.Connections);
     }
 
     /// <summary>The dump is smaller than the budget of 0.5.0, which could else drop it.</summary>
