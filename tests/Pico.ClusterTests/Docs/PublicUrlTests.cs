@@ -89,10 +89,11 @@ public sealed class PublicUrlTests(PicoRelease pico)
         return
         [
             ("pico-$VERSION.tgz", $"{Path.Combine(Repository.Root, "charts", "pico")} {images}"),
-            ("localhost:4000", $"localhost:{hooks}"),
-            ("hello.py 4000", $"hello.py {hooks}"),
+            // In this order, since a free port can begin with 3000.
             ("localhost:3000", $"localhost:{app}"),
             ("hello.py 3000", $"hello.py {app}"),
+            ("localhost:4000", $"localhost:{hooks}"),
+            ("hello.py 4000", $"hello.py {hooks}"),
         ];
     }
 
