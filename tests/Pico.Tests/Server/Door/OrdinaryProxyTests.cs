@@ -258,9 +258,22 @@ public sealed class OrdinaryProxyTests : IDisposable
     private string Post(DoorScene scene) =>
         $"POST http://{_service.LocalEndpoint}/ HTTP/1.1\r\nHost: a\r\n{Basic("acme-net", scene.Token("acme-net"))}Content-Length: 0\r\n\r\n";
 
+    // The agent's first probe stays unseen only if it is reset within 200 ms, which a busy machine can miss. It sends no byte.
+    private async Task<Socket> AcceptRequestAsync()
+    {
+        while (true)
+        {
+            var socket = await _service.AcceptSocketAsync(Stop);
+            await ((Task)socket.ReceiveAsync(new byte[1], SocketFlags.Peek, Stop).AsTask()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (socket.Available > 0)
+                return socket;
+            socket.Dispose();
+        }
+    }
+
     private async Task<DoorCaller> AcceptAsync(bool hasTls = false)
     {
-        var stream = new NetworkStream(await _service.AcceptSocketAsync(Stop), ownsSocket: true);
+        var stream = new NetworkStream(await AcceptRequestAsync(), ownsSocket: true);
         if (!hasTls)
             return new(stream);
         using var certificate = TestCertificate.Create("wiki.corp");
