@@ -5,7 +5,9 @@ namespace Pico.Tunnel;
 /// <summary>What streams and sessions can do alike.</summary>
 public static class ByteStreamExtensions
 {
-    /// <summary>A token that is cancelled when the stream breaks. It replaces an <see cref="Splicing.ISpliceEnd.OnBroken"/> callback, and the reverse.</summary>
+    /// <summary>
+    /// A token that is cancelled when the stream breaks. It replaces an <see cref="Splicing.ISpliceEnd.OnBroken"/> callback, and the reverse.
+    /// </summary>
     public static CancellationToken CancelWhenBroken(this IByteStream stream)
     {
         ArgumentNullException.ThrowIfNull(stream);

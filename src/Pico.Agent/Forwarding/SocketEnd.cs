@@ -27,6 +27,7 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
     private const int MaxSend = 160 * 1024;
 
     private Task _halfClosing = Task.CompletedTask;
+    private Task? _resetting;
     private volatile bool _isAborted;
 
     // The reader's.
@@ -136,7 +137,7 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
     {
         _isAborted = true;
         if (IsClients && error == StreamError.ServiceReset)
-            _ = ResetWhenTakenAsync();
+            _resetting ??= ResetWhenTakenAsync();
         else if (stream.Error == StreamError.TunnelLost)
             connection.Close();
         else
@@ -171,7 +172,7 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
         ReturnBlocks();
         await _halfClosing;
         if (IsClients && _isAborted)
-            await ResetWhenTakenAsync();
+            await (_resetting ?? ResetWhenTakenAsync());
         if (connection.Share is { HasBacklog: true })
             await WhenTakenAsync(Task.CompletedTask);
         connection.Dispose();

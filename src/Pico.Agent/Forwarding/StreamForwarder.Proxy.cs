@@ -34,17 +34,17 @@ internal sealed partial class StreamForwarder
         if (await ReadRequestAsync(client) is not { } request) // (1)
         {
             Outcome? unfinished = client.HasSpoken ? new(ConnectionResult.Invalid, "the client did not finish its request") : null;
-            return await RejectAsync(stream, [], entry, unfinished);
+            return await RejectAsync(stream, client, [], entry, unfinished);
         }
 
         if (request.Refusal is { } refusal)
-            return await RejectAsync(stream, refusal.Answer, entry, new(ConnectionResult.Invalid, refusal.Reason));
+            return await RejectAsync(stream, client, refusal.Answer, entry, new(ConnectionResult.Invalid, refusal.Reason));
 
         entry?.Destination = request.Target;
         var (service, failure) = await ConnectToTargetAsync(stream, endpoint, request.Target!, lease); // (2)
         if (service is null)
-            return await RejectAsync(stream, client.Answer(CodesOf(failure).ForClient), entry, failure);
-        await AnswerAsync(stream, client.Answer(ProxyReply.Connected)); // (3)
+            return await RejectAsync(stream, client, client.Answer(CodesOf(failure).ForClient), entry, failure);
+        await AnswerAsync(client, client.Answer(ProxyReply.Connected)); // (3)
         return await SpliceAsync(stream, endpoint, service, delivered: null, entry); // (4)
     }
 
@@ -93,25 +93,18 @@ internal sealed partial class StreamForwarder
     }
 
     // If the answer cannot be sent, the stream is broken afterwards, and whatever follows ends at once.
-    private async Task AnswerAsync(IByteStream stream, byte[] answer)
+    private async Task AnswerAsync(ProxyClient client, byte[] answer)
     {
         using var timeout = new CancellationTokenSource(ProxyTimeout, time);
-        try
-        {
-            await stream.WriteAsync(new(answer)).AsTask().WaitAsync(timeout.Token);
-        }
-        catch (Exception e) when (e is StreamException or OperationCanceledException)
-        {
-            stream.Abort(StreamError.ServiceReset);
-        }
+        await client.SendAsync(answer, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task<Outcome?> RejectAsync(IByteStream stream, byte[] answer, ConnectionEntry? entry, Outcome? outcome)
+    private async Task<Outcome?> RejectAsync(IByteStream stream, ProxyClient client, byte[] answer, ConnectionEntry? entry, Outcome? outcome)
     {
         // The line does not wait for a client that keeps the stream open.
         if (entry is not null)
             log!.End(entry, outcome);
-        await AnswerAsync(stream, answer);
+        await AnswerAsync(client, answer);
         stream.CompleteOutput();
         await splicer.LingerAsync(stream);
         return outcome;

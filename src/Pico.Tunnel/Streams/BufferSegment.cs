@@ -21,7 +21,8 @@ internal sealed class BufferSegment : ReadOnlySequenceSegment<byte>
     public BufferSegment? Following => (BufferSegment?)Next;
 
     /// <summary>Takes over <paramref name="block"/>, at <paramref name="index"/> of the stream's buffer. <paramref name="data"/> lies in it already.</summary>
-    public void Begin(Block block, ReadOnlyMemory<byte> data, long index) => (_block, Memory, End, RunningIndex, Next) = (block, data, data.Length, index, null);
+    public void Begin(Block block, ReadOnlyMemory<byte> data, long index) =>
+        (_block, Memory, End, RunningIndex, Next) = (block, data, data.Length, index, null);
 
     /// <summary>Gives the block back.</summary>
     public void Return()

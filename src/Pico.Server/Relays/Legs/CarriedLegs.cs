@@ -40,7 +40,7 @@ internal sealed class CarriedLegs
         return true;
     }
 
-    /// <summary>Adds a leg that is accepted. It is asked to move when this node goes, or when its agent's tunnel does before the result is disposed of.</summary>
+    /// <summary>Adds an accepted leg. It is asked to move when this node goes, or when its agent's tunnel does before the result is disposed of.</summary>
     public CancellationTokenRegistration Add(LegJoin leg)
     {
         _legs.TryAdd(leg, 0);
