@@ -55,6 +55,9 @@ internal sealed class RecordingLogger : ILogger, ILoggerFactory
         }
     }
 
+    /// <summary>All lines above the level Debug, for the message of a failed test.</summary>
+    public override string ToString() => string.Join('\n', Messages.Where(line => line.Level > LogLevel.Debug).Select(line => line.Message));
+
     public bool IsEnabled(LogLevel logLevel) => true;
 
     public IDisposable? BeginScope<TState>(TState state)

@@ -87,7 +87,6 @@ internal sealed class TestNode : IAsyncDisposable
         {
             Stream stream = Tls is null ? new NetworkStream(socket, ownsSocket: true) : await TestTls.AcceptAsync(socket, Tls);
             var head = await ReadHeadAsync(stream);
-            var key = head.Split("Sec-WebSocket-Key: ")[1].Split("\r\n")[0];
             Requests.Writer.TryWrite(head);
             var answer = Refuses(head) ? Unauthorized : Answer;
             if (!answer.StartsWith("101", StringComparison.Ordinal))
@@ -97,6 +96,7 @@ internal sealed class TestNode : IAsyncDisposable
                 return;
             }
 
+            var key = head.Split("Sec-WebSocket-Key: ")[1].Split("\r\n")[0];
 #pragma warning disable CA5350 // RFC 6455 section 4.2.2.
             var accept = Convert.ToBase64String(SHA1.HashData(Encoding.ASCII.GetBytes(key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11")));
 #pragma warning restore CA5350

@@ -1,6 +1,10 @@
 using System.Net.Http.Json;
+using System.Runtime.CompilerServices;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Admin.Status;
+using Pico.Server.Cluster.Links;
 using Pico.Server.Hosting;
 
 namespace Pico.Tests.Server;
@@ -51,9 +55,21 @@ internal sealed class TestServer : IAsyncDisposable
         return status;
     }
 
+    /// <summary>Ends a node of a cluster, with its links first. Other nodes then get no reset of a stream, just as from a node that is killed.</summary>
+    public async Task KillAsync()
+    {
+        var links = AppOf(Server).Services.GetRequiredService<PeerLinks>();
+        links.Dispose();
+        await links.CloseAsync(TestContext.Current.CancellationToken);
+        await Server.DisposeAsync();
+    }
+
     public async ValueTask DisposeAsync()
     {
         _http.Dispose();
         await Server.DisposeAsync();
     }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_app")]
+    private static extern ref WebApplication AppOf(PicoServer server);
 }

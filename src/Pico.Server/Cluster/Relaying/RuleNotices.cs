@@ -19,14 +19,14 @@ internal sealed partial class RuleNotices
     /// <summary>The endpoint that a notice's stream names. Nodes before 0.3.0 refuse it.</summary>
     public const string EndpointId = ".rules";
 
+    /// <summary>A withdrawal is promised to act within 2 s.</summary>
+    public static readonly TimeSpan TimeToJudge = TimeSpan.FromSeconds(1.5);
+
     private const int Judged = 200;
     private const int CannotJudge = 501;
 
     /// <summary>The other node admits clients until the gossip has brought it the rule, and a notice can fail. So a notice is repeated.</summary>
     private static readonly TimeSpan[] Pauses = [TimeSpan.Zero, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(10)];
-
-    /// <summary>A withdrawal is promised to act within 2 s.</summary>
-    private static readonly TimeSpan TimeToJudge = TimeSpan.FromSeconds(1.5);
 
     private readonly OpenStreams _streams;
     private readonly PeerDirectory _peers;

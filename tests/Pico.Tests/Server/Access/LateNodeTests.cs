@@ -48,7 +48,7 @@ public sealed class LateNodeTests(ITestOutputHelper output)
         await using var scene = await AccessScene.StartAsync(isRelayed: true);
         await using var session = new WayIn(scene, WayIn.ConnectTcp, scene.Token("jobs/sync"));
         await using var other = new WayIn(scene, WayIn.ConnectTcp, scene.Token("jobs/other"));
-        Assert.True(await session.TryConnectAsync() && await session.TryUseAsync() && await other.TryConnectAsync() && await other.TryUseAsync());
+        Assert.True(await session.TryConnectAsync() && await session.TryUseAsync() && await other.TryConnectAsync() && await other.TryUseAsync(), $"{change}: at first\n{scene.Door.Log}");
 
         scene.Change(ChangeOf(change), isAtTunnelsNode, !isAtTunnelsNode);
         await Eventually.TrueAsync(async () => !await session.TryUseAsync());
@@ -61,7 +61,7 @@ public sealed class LateNodeTests(ITestOutputHelper output)
         Assert.Equal(served, scene.Served);
         if (change is not (Removed or RemovedFromLongest))
             return;
-        Assert.True(await other.TryUseAsync());
+        Assert.True(await other.TryUseAsync(), $"{change}: the other account\n{scene.Door.Log}");
         foreach (var way in WayIn.OfAccounts)
             Assert.True(await scene.ServesAsync(way, scene.Token("jobs/other")), $"{change}: {way}");
     }

@@ -1,6 +1,12 @@
+using Pico.Server.Cluster.Asking;
+using Pico.Server.Cluster.Relaying;
+
 namespace Pico.Tests.Server.Auth;
 
-/// <summary>A clock whose date stands still until the test moves it, so that no token expires before the test is ready. Timers run as always.</summary>
+/// <summary>
+/// A clock whose date stands still until the test moves it, so that no token expires before the test is ready. Timers run as always, but for
+/// <see cref="RuleNotices.TimeToJudge"/>: a node that misses it has all its streams to an endpoint cut, also those that a test expects to stay.
+/// </summary>
 internal sealed class HeldDate : TimeProvider
 {
     private long _ticks = System.GetUtcNow().UtcTicks;
@@ -9,6 +15,9 @@ internal sealed class HeldDate : TimeProvider
     public override DateTimeOffset GetUtcNow() => new(Volatile.Read(ref _ticks), TimeSpan.Zero);
 
     public override long GetTimestamp() => Volatile.Read(ref _heldTimestamp) is not 0 and var held ? held : base.GetTimestamp();
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        base.CreateTimer(callback, state, dueTime == RuleNotices.TimeToJudge ? PeerQuestion.Timeout : dueTime, period);
 
     public void Advance(TimeSpan time) => Interlocked.Add(ref _ticks, time.Ticks);
 

@@ -124,7 +124,7 @@ public sealed class ClusterTests
         var running = PostAsync(cluster[0], "", "1.1", "slow");
         await asked.Task.WaitAsync(Patience, Cancel);
 
-        await cluster[1].Server.DisposeAsync();
+        await cluster[1].KillAsync();
 
         var failed = await Assert.ThrowsAsync<HttpRequestException>(() => running.WaitAsync(Patience, Cancel));
         Assert.Equal(HttpStatusCode.BadGateway, failed.StatusCode);

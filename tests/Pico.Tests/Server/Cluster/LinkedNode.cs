@@ -108,6 +108,7 @@ internal sealed class LinkedNode : IAsyncDisposable
     /// <summary>Has an agent register an endpoint here.</summary>
     public async Task<TestHandler> ServeAsync(string endpoint, Func<TunnelStream, Task>? serve = null, EndpointProtocol protocol = EndpointProtocol.Tcp)
     {
+        await TestCluster.WarmUpAsync();
         var pair = await TunnelPair.CreateAsync();
         _agents.Add(pair);
         pair.ClientHandler.Serve = serve;

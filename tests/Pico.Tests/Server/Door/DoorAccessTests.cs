@@ -175,8 +175,9 @@ public sealed class DoorAccessTests
     public async Task EndpointsOwnPort_ForHttp_HasNoDoor()
     {
         await using var scene = await DoorScene.StartAsync(o => o.Proxy.Ports = [Port("globex-net") with { Tokens = true }]);
+        await using var wiki = await Wiki.StartAsync("wiki");
         await scene.AddCustomerAsync("acme");
-        await scene.AddCustomerAsync("globex", address: $"http://{scene.Service}");
+        await scene.AddCustomerAsync("globex", address: $"http://{wiki.Address}");
         var (port, token) = ((await scene.Server.PortAsync("globex-net")).Port, scene.Token("acme-net"));
 
         foreach (var sent in new[] { Head("acme-net", token, scene.Service), Greeting + Login("acme-net", token) + Request(scene.Service) + "\r\n\r\n" })
@@ -186,7 +187,7 @@ public sealed class DoorAccessTests
             Assert.Equal("400", await caller.ReadStatusAsync());
         }
 
-        Assert.Equal(0, scene.Served);
+        Assert.Equal((0, 0), (scene.Served, wiki.Requests.Count));
     }
 
     // A suspension also closes the tunnel. Either way, the client must not take the end for an orderly one.

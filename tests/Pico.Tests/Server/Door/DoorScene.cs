@@ -119,7 +119,8 @@ internal sealed class DoorScene : IAsyncDisposable
     public async Task<Stream> OpenAsync(string protocol, string user, string password)
     {
         var caller = await DialAsync();
-        Assert.Equal(DoorCaller.Open, await caller.AskAsync(protocol, user, password, Service));
+        var answer = await caller.AskAsync(protocol, user, password, Service);
+        Assert.True(answer == DoorCaller.Open, $"The door answered {answer}.\n{Log}");
         await caller.Stream.ExpectAsync("hello");
         return caller.Stream;
     }

@@ -65,13 +65,13 @@ public sealed class ForwardDestinationTests
         using var closed = Reserve(out var closedPort);
         await using var scene = await DoorScene.StartAsync(isRelayed: true);
         await scene.AddCustomerAsync("acme", address: $"proxy://?allow={scene.Service}+127.0.0.1:{closedPort}");
-        await scene.AddCustomerAsync("globex", address: $"tcp://{scene.Service}");
 
         Assert.Matches(@"^0 (?s:.*)\? +service +no destination was tried(?s:.*)--destination", await CheckAsync("acme-net"));
         Assert.Matches("^1 (?s:.*)FAILED +service +127.0.0.1:1 is not allowed", await CheckAsync("acme-net", "--destination", "127.0.0.1:1"));
         Assert.Matches("^1 (?s:.*)FAILED +service .* refused the connection", await CheckAsync("acme-net", "--destination", $"127.0.0.1:{closedPort}"));
         Assert.Equal(0, scene.Served);
         Assert.Matches($"^0 (?s:.*)ok +service +{scene.Service} accepted", await CheckAsync("acme-net", "--destination", scene.Service));
+        await scene.AddCustomerAsync("globex", address: $"tcp://{scene.Service}"); // only now, since the service may see its agent's probe
         Assert.Matches(@"^0 (?s:.*)\? +route +db:1 is not tried(?s:.*)ok +service +accepted", await CheckAsync("globex-net", "--destination", "db:1"));
         Assert.StartsWith("2 ", await CheckAsync("acme-net", "--destination", "db.corp"), StringComparison.Ordinal);
 

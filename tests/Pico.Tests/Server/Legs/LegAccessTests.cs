@@ -130,6 +130,7 @@ public sealed class LegAccessTests
     {
         await using var scene = await LegScene.StartAsync(clientsNode: 1);
         await using var session = await HandMadeSession.BeginAsync(scene, node: 1, scene.Account("sync"));
+        var served = scene.Served;
         await session.LoseLegAsync();
 
         Assert.Equal(StreamError.UnknownSession, await session.AskAsync(node, scene.Account("other")));
@@ -144,7 +145,7 @@ public sealed class LegAccessTests
         session.Ticket = session.Ticket with { FirstToken = note };
         Assert.Equal(StreamError.None, await session.AskAsync(node, scene.Account("sync")));
         await session.Leg.AsStream().EchoAsync();
-        Assert.Equal(1, scene.Served);
+        Assert.Equal(served, scene.Served);
     }
 
     [Fact(Timeout = 180_000)]

@@ -65,7 +65,7 @@ internal sealed class LegScene : IAsyncDisposable
     /// <summary>The customer's secret.</summary>
     public string Secret { get; } = CustomerSecret.Create();
 
-    /// <summary>How many connections the service has accepted. On a busy machine, a first open that is repeated can make two.</summary>
+    /// <summary>How many connections the service has accepted. On a busy machine, it also sees the agent's probe, or a first open twice.</summary>
     public int Served => _accepted.Count;
 
     /// <summary>How many of them have ended.</summary>

@@ -145,7 +145,7 @@ public sealed partial class TcpOutcomesTests
 
         scene.ForAgents.Hold(); // the agent's tunnel outlives the link, as at a node that is killed
         scene.TakeOut(lost);
-        await scene.Nodes[lost].Server.DisposeAsync();
+        await scene.Nodes[lost].KillAsync();
         scene.ForAgents.Release();
         await AssertCutAsync(clients);
         await session.EchoAsync();
