@@ -1,5 +1,6 @@
 using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Routes;
+using Pico.Tunnel;
 
 namespace Pico.Server.Cluster.Links;
 
@@ -18,9 +19,10 @@ internal sealed class PeerLinks(ClusterPort port, LinkAcceptor acceptor, PeerDir
     public void Dispose()
     {
         port.Dispose();
+        TunnelConnection?[] dialled = [.. peers.All.Select(static peer => peer.Link.Current)]; // a link that is left soon forgets its connection
         Leave();
-        foreach (var peer in peers.All)
-            _ = peer.Link.Current?.DisposeAsync().AsTask();
+        foreach (var link in dialled)
+            _ = link?.DisposeAsync().AsTask();
         _ = acceptor.CloseAsync(new CancellationToken(canceled: true));
     }
 

@@ -41,6 +41,27 @@ public sealed class PeerLinkTests : IAsyncDisposable
         Assert.Equal(Client, (await agent.Opened.Reader.ReadAsync(TestContext.Current.CancellationToken)).Open.ClientAddress);
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task Links_ThatAreDisposedOf_EndTheirOpenStreams()
+    {
+        await using var c = new LinkedNode("node-c");
+        var streams = new List<TunnelStream>();
+        foreach (var other in new[] { _b, c })
+        {
+            _a.MeetEachOther(other);
+            await other.ServeAsync(other.Life.NodeId, TestAgent.EchoAsync);
+            _a.Hear(other, other.Life.NodeId);
+            streams.Add((await _a.ConnectAsync(other.Life.NodeId)).Stream!);
+            // While the routes of the second node are removed, the first link has time to notice that it is left.
+            for (var i = 0; i < 2000; i++)
+                _a.Hear(other, $"idle-{i}");
+        }
+
+        _a.Get<PeerLinks>().Dispose();
+
+        await Eventually.TrueAsync(() => streams.TrueForAll(stream => stream.Error == StreamError.TunnelLost));
+    }
+
     [Fact]
     public async Task Relay_ResetByTheService_ReachesTheClientWithItsCode()
     {
