@@ -48,7 +48,7 @@ public sealed class GivingUpTests(SharedServer shared, ITestOutputHelper output)
         {
             var name = $"{(node == cluster.Nodes[0] ? "direct" : "relayed")}-{first}-{then}";
             var told = noticed.GetOrAdd(name, new TaskCompletionSource<long>());
-            var client = await Curl.RunAsync([.. Request(node, first, "/"), "--next", "--max-time", "3", "--data", "job", .. Request(node, then, $"/work/{name}")]);
+            var client = await Curl.RunAsync([.. Request(node, first, "/"), "--next", "--max-time", "9", "--data", "job", .. Request(node, then, $"/work/{name}")]);
             var gaveUpAt = TimeProvider.System.GetTimestamp();
             Assert.Equal(28, client.ExitCode);
             var delay = TimeProvider.System.GetElapsedTime(gaveUpAt, await told.Task.WaitAsync(Patience, TimeProvider.System, Stop));

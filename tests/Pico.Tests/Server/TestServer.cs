@@ -60,7 +60,7 @@ internal sealed class TestServer : IAsyncDisposable
     {
         var links = AppOf(Server).Services.GetRequiredService<PeerLinks>();
         links.Dispose();
-        await links.CloseAsync(TestContext.Current.CancellationToken);
+        await links.CloseAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(30), TimeProvider.System);
         await Server.DisposeAsync();
     }
 

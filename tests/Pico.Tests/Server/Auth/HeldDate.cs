@@ -4,8 +4,9 @@ using Pico.Server.Cluster.Relaying;
 namespace Pico.Tests.Server.Auth;
 
 /// <summary>
-/// A clock whose date stands still until the test moves it, so that no token expires before the test is ready. Timers run as always, but for
-/// <see cref="RuleNotices.TimeToJudge"/>: a node that misses it has all its streams to an endpoint cut, also those that a test expects to stay.
+/// A clock whose date stands still until the test moves it, so that no token expires before the test is ready.
+/// Timers run as always, but those as long as <see cref="RuleNotices.TimeToJudge"/> get the time of a whole question.
+/// A node that misses that time has all its streams to an endpoint cut, also those that a test expects to stay.
 /// </summary>
 internal sealed class HeldDate : TimeProvider
 {

@@ -15,9 +15,9 @@ internal sealed class TestCluster : IAsyncDisposable
 
     /// <summary>
     /// Completes when two nodes of this process have talked over a link. The runtime compiles all code for the first link, and on a busy machine
-    /// that takes longer than the seconds for which a node waits for another.
+    /// that takes longer than the seconds for which a node waits for another. It never fails, since all tests share it.
     /// </summary>
-    public static Task WarmUpAsync() => FirstLink.Value;
+    public static async Task WarmUpAsync() => await FirstLink.Value.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     /// <summary>Starts <paramref name="count"/> nodes, <c>node-0</c> and so on, and waits until each is ready and knows the others.</summary>
     public static async Task<TestCluster> StartAsync(int count, Action<ServerOptions>? configure = null, ILoggerFactory? loggers = null, TimeProvider? time = null)

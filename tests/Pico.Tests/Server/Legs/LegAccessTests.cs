@@ -119,7 +119,7 @@ public sealed class LegAccessTests
             await Eventually.TrueAsync(() => session.Leg.Error == StreamError.AccessWithdrawn);
         else
             Assert.Equal(StreamError.AccessWithdrawn, await session.AskAsync(tunnel));
-        await Eventually.TrueAsync(() => scene.Ended == 1);
+        await Eventually.TrueAsync(() => scene.Ended == scene.Served);
         Assert.Equal(($"{session.Ticket.Number:x16}", cause), await scene.FirstLineAsync(LegScene.Spare));
     }
 

@@ -190,9 +190,8 @@ internal sealed class LegScene : IAsyncDisposable
     {
         var balancers = TakeOut(node);
         Array.ForEach(balancers, balancer => balancer.Hold());
-        var ending = Nodes[node].Server.DisposeAsync();
+        await Nodes[node].KillAsync();
         Array.ForEach(balancers, balancer => balancer.Cut());
-        await ending;
     }
 
     /// <summary>The service takes no further connections. Those that it has stay.</summary>

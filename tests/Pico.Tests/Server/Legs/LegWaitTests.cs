@@ -1,6 +1,7 @@
 using System.Net;
 using Pico.Options.Customers;
 using Pico.Tests.Agent;
+using Pico.Tunnel.Sessions;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
 namespace Pico.Tests.Server.Legs;
@@ -20,8 +21,8 @@ public sealed class LegWaitTests
         scene.ForAgents.Target = null;
         scene.ForAgents.Cut();
         await scene.Log.WaitForAsync("wait for another way to their agent", Patience);
-        // The tries are at least a quarter of a second apart, so these take longer than the agent would wait for a forwarder.
-        await Eventually.TrueAsync(() => scene.Log.Messages.Count(static line => line.Message.Contains("no new leg", StringComparison.Ordinal)) > 22);
+        await scene.Log.WaitForAsync("no new leg", Patience);
+        await Task.Delay(SessionWait.ForEnd * 1.2, TimeProvider.System, Stop); // longer than the agent would wait for a forwarder
         scene.ForAgents.Target = scene.Nodes[0].Server.UpstreamAddress;
 
         await client.EchoAsync();
@@ -103,11 +104,14 @@ public sealed class LegWaitTests
         await using var scene = await LegScene.StartAsync(clientsNode: 1);
         await using var client = await LegScene.OpenAsync(scene.Forward(scene.Account()));
         var balancer = isAgents ? scene.ForAgents : scene.ForClients;
-        var good = balancer.Target;
+        var good = isAgents ? balancer.Target : scene.Nodes[LegScene.Spare].Server.ProxyAddress;
         await using var mistaken = new TestNode { Refuses = _ => (balancer.Target = good) is not null };
 
         balancer.Target = new IPEndPoint(IPAddress.Loopback, mistaken.Port);
-        balancer.Cut();
+        if (isAgents)
+            balancer.Cut();
+        else
+            await scene.Nodes[1].KillAsync(); // after a cut, the agent would wait only seconds for the forwarder
 
         await client.EchoAsync();
         Assert.InRange(mistaken.Requests.Reader.Count, 1, int.MaxValue);

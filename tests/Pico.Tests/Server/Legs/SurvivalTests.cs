@@ -160,7 +160,7 @@ public sealed class SurvivalTests
         scene.ForClients.Target = null;
         scene.ForClients.Cut();
 
-        await Eventually.TrueAsync(() => scene.Ended == 1); // that gives up long before the minute of a lost node
+        await Eventually.TrueAsync(() => scene.Ended == scene.Served); // that gives up long before the minute of a lost node
         Assert.Equal("client_gone", (await scene.FirstLineAsync(1)).Error);
     }
 
