@@ -48,7 +48,8 @@ public sealed class LateNodeTests(ITestOutputHelper output)
         await using var scene = await AccessScene.StartAsync(isRelayed: true);
         await using var session = new WayIn(scene, WayIn.ConnectTcp, scene.Token("jobs/sync"));
         await using var other = new WayIn(scene, WayIn.ConnectTcp, scene.Token("jobs/other"));
-        Assert.True(await session.TryConnectAsync() && await session.TryUseAsync() && await other.TryConnectAsync() && await other.TryUseAsync(), $"{change}: at first\n{scene.Door.Log}");
+        foreach (var client in new[] { session, other })
+            Assert.True(await client.TryConnectAsync() && await client.TryUseAsync(), $"{change}: at first\n{scene.Door.Log}");
 
         scene.Change(ChangeOf(change), isAtTunnelsNode, !isAtTunnelsNode);
         await Eventually.TrueAsync(async () => !await session.TryUseAsync());

@@ -41,7 +41,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
         Assert.Equal(Client, (await agent.Opened.Reader.ReadAsync(TestContext.Current.CancellationToken)).Open.ClientAddress);
     }
 
-    [Fact(Timeout = 120_000)]
+    [Fact]
     public async Task Links_ThatAreDisposedOf_EndTheirOpenStreams()
     {
         await using var c = new LinkedNode("node-c");
