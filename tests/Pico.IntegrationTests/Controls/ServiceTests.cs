@@ -129,6 +129,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     [InlineData(ReleasedPrograms.Fourth)]
     [InlineData(ReleasedPrograms.Fifth)]
     [InlineData(ReleasedPrograms.Sixth)]
+    [InlineData(ReleasedPrograms.Seventh)]
     public async Task Agent_OfARelease_IsAskedStoppedAndUpgraded_AndItsLimitsStay(string release)
     {
         const string Installed = "/etc/pico-agent/acme.yaml";

@@ -16,6 +16,8 @@ public sealed class MixedRestartTests
     [InlineData(ReleasedPrograms.Fifth, false)]
     [InlineData(ReleasedPrograms.Sixth, true)]
     [InlineData(ReleasedPrograms.Sixth, false)]
+    [InlineData(ReleasedPrograms.Seventh, true)]
+    [InlineData(ReleasedPrograms.Seventh, false)]
     public async Task Server_ThatIsKilledAndStarted_GetsBothTunnelsBack_WithARelease(string release, bool isServerOld)
     {
         var old = await ReleasedPrograms.GetAsync(release);

@@ -38,10 +38,12 @@ public sealed class MixedSessionTests
         }
     }
 
-    [Fact(Timeout = 900_000)]
-    public async Task Connection_OfTheLastRelease_GoesOnWhileItsClusterIsUpgraded()
+    [Theory(Timeout = 900_000)]
+    [InlineData(ReleasedPrograms.Sixth)]
+    [InlineData(ReleasedPrograms.Seventh)]
+    public async Task Connection_OfARelease_GoesOnWhileItsClusterIsUpgraded(string release)
     {
-        var old = await ReleasedPrograms.GetAsync(ReleasedPrograms.Sixth);
+        var old = await ReleasedPrograms.GetAsync(release);
         await using var service = RawService.Echoing();
         await using var cluster = await ClusterProcesses.StartAsync(old);
         await using var agent = await cluster.StartAgentAsync("agent", $"db/tcp://127.0.0.1:{service.Port}", old);

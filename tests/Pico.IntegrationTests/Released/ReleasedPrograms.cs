@@ -27,10 +27,13 @@ internal static class ReleasedPrograms
     /// <summary>The commit of the sixth release, 0.5.0.</summary>
     public const string Sixth = "99ce212";
 
+    /// <summary>The commit of the seventh release, 0.6.0.</summary>
+    public const string Seventh = "1ba07b5";
+
     private const int NotAvailable = 3;
 
     /// <summary>The commits of all releases.</summary>
-    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth];
+    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth, Seventh];
 
     /// <summary>The same, as the rows of a theory.</summary>
     public static TheoryData<string> Releases => [.. All];

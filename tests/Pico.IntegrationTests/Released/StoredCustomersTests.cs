@@ -14,6 +14,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Fourth)]
     [InlineData(ReleasedPrograms.Fifth)]
     [InlineData(ReleasedPrograms.Sixth)]
+    [InlineData(ReleasedPrograms.Seventh)]
     public async Task Files_OfARelease_AdmitItsAgentAndTodays_AndRevokeAsBefore(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);
@@ -44,6 +45,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Fourth)]
     [InlineData(ReleasedPrograms.Fifth)]
     [InlineData(ReleasedPrograms.Sixth)]
+    [InlineData(ReleasedPrograms.Seventh)]
     public async Task DoorKeyAndTokens_OfARelease_OpenOnlyTheirEndpoint_AndKeepTheirCutOff(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);

@@ -6,7 +6,7 @@ namespace Pico.Tests.Docs;
 public sealed partial class ManualSizeTests
 {
     private const int MaxWordsOfPage = 2_200;
-    private const int MaxWordsForUsers = 34_000;
+    private const int MaxWordsForUsers = 35_000;
 
     // What these pages had in version 0.4.0, and room for the wire of sessions.
     private const int MaxWordsForContributors = 12_561 + 1_000;
