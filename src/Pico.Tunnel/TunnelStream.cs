@@ -129,7 +129,8 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
 
     internal StreamInput Received => _input;
 
-    internal bool HasReceived => Volatile.Read(ref _received) > 0;
+    /// <summary>True once the peer has sent a byte.</summary>
+    public bool HasReceived => Volatile.Read(ref _received) > 0;
 
     // Guarded by the gate; InputClosed is read without it.
     internal bool InputClosed;

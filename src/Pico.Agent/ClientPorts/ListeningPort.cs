@@ -29,6 +29,9 @@ internal sealed class ListeningPort(ForwardedPort port, TimeProvider time, ILogg
     /// <summary>Its own, so that one port's failure or success hides nothing of another's.</summary>
     public RepeatedMessage Failure { get; init; } = new(time);
 
+    /// <summary>Warns if its first clients wait for a greeting in vain.</summary>
+    public SilentClients Silence { get; } = new(port.Target, time, logger);
+
     /// <summary>What became of its last connection; null for a fixed port, about which nobody can ask.</summary>
     public PortOutcome? Outcome { get; init; }
 

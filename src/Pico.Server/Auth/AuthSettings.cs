@@ -19,6 +19,9 @@ internal sealed record AuthSettings(
     /// <summary>The audience of the ServiceAccount tokens that count as clients'; empty if none do.</summary>
     public string ClientAudience { get; init; } = "";
 
+    /// <summary>The options that were given empty, and whose ports therefore ask for no credential.</summary>
+    public IReadOnlyList<string> EmptyKeys { get; init; } = [];
+
     /// <summary>True if the admin port verifies the controller's ServiceAccount token.</summary>
     public bool AdmitsController { get; init; }
 }

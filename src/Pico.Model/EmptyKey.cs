@@ -1,0 +1,16 @@
+namespace Pico.Model;
+
+/// <summary>An option with a port's keys that was given empty, as an unset variable leaves it. The status and <c>pico check</c> warn of it.</summary>
+public static class EmptyKey
+{
+    /// <summary>The response header in which the upstream port names such options to <c>pico check</c>.</summary>
+    public const string Header = "Pico-Empty-Keys";
+
+    /// <summary>The warning for <paramref name="option"/>, such as <c>proxy.auth.secret</c>.</summary>
+    public static string Explain(string option)
+    {
+        var port = option.Split('.')[0];
+        var effect = port == "cluster" ? "the gossip port asks for no key" : $"the {port} port asks for no token";
+        return $"{option} was given empty, so {effect}. Give it a value, or leave it out.";
+    }
+}
