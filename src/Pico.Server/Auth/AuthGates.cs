@@ -16,8 +16,8 @@ internal sealed class AuthGates : IAsyncDisposable
         _logger = logger;
         var takesAccounts = settings.ClientAudience.Length > 0;
         Proxy = new(settings.Proxy, "proxy.auth", time, logger) { LendsRevokedList = takesAccounts };
-        Upstream = new(settings.Upstream, "upstream.auth", time, logger, settings.Issuers, settings.PlatformKeys);
-        Admin = new(settings.Admin, "admin.auth", time, logger);
+        Upstream = new(settings.Upstream, "upstream.auth", time, logger, settings.Issuers, settings.PlatformKeys) { CachesTokens = false };
+        Admin = new(settings.Admin, "admin.auth", time, logger) { CachesTokens = false };
         Controller = new(
             new(), "admin.controller-account", time, logger,
             settings.AdmitsController ? [IssuerOptions.OfThisCluster(AuthSettings.ControllerAudience)] : null, settings.PlatformKeys);

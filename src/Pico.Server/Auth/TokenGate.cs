@@ -45,6 +45,9 @@ internal sealed class TokenGate : IAsyncDisposable
     /// <summary>True if its revoked list also holds for tokens that another gate verifies.</summary>
     public bool LendsRevokedList { get; init; }
 
+    /// <summary>False for a gate that verifies a token each time, so that nobody calls <see cref="Find"/>.</summary>
+    public bool CachesTokens { get; init; } = true;
+
     /// <summary>The customers whose secrets it admits. Only the upstream port has any.</summary>
     public CustomerBook Customers { get; }
 
@@ -136,6 +139,7 @@ internal sealed class TokenGate : IAsyncDisposable
     /// <inheritdoc/>
     public ValueTask DisposeAsync()
     {
+        _cache.Dispose();
         Revoked.Dispose();
         Customers.Dispose();
         return _issuers.DisposeAsync();
@@ -181,7 +185,7 @@ internal sealed class TokenGate : IAsyncDisposable
 
         var keysVersion = _issuers.KeysVersion;
         var result = await _issuers.VerifyAsync(token, cancellationToken);
-        if (result.IsValid)
+        if (result.IsValid && CachesTokens)
             _cache.Add(Encoding.UTF8.GetBytes(token), result.Token, keysVersion);
         // Another spelling of exp may be the reason for a refusal.
         if ((result.Token ?? result.Holder) is { Fingerprint.Length: > 0 } signed)

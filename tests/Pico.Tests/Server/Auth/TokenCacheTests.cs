@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Server.Auth;
@@ -13,7 +14,7 @@ public sealed class TokenCacheTests
     [Fact]
     public void Find_HoldsUntilTheTokenExpires()
     {
-        var cache = new TokenCache(Skew, _time);
+        using var cache = new TokenCache(Skew, _time);
         var token = Token(_time.GetUtcNow() + TimeSpan.FromMinutes(1));
         cache.Add("a"u8, token, keysVersion: 3);
 
@@ -28,7 +29,7 @@ public sealed class TokenCacheTests
     [Fact]
     public void Find_AfterTheKeysChanged_ForgetsWhatTheyVerified()
     {
-        var cache = new TokenCache(Skew, _time);
+        using var cache = new TokenCache(Skew, _time);
         cache.Add("a"u8, Token(null), keysVersion: 1);
 
         Assert.Null(cache.Find("a"u8, keysVersion: 2));
@@ -39,10 +40,10 @@ public sealed class TokenCacheTests
     [Fact]
     public void Add_MoreThanThereIsRoomFor_KeepsWhatIsInUse()
     {
-        var cache = new TokenCache(Skew, _time);
+        using var cache = new TokenCache(Skew, _time);
         var used = Token(null);
         cache.Add("used"u8, used, 0);
-        for (var i = 0; i < TokenCache.GenerationSize * 5; i++)
+        for (var i = 0; i < 100_000; i++)
         {
             cache.Add(Encoding.ASCII.GetBytes($"{i}"), Token(null), 0);
             if (i % 100 == 0)
@@ -50,6 +51,52 @@ public sealed class TokenCacheTests
         }
 
         Assert.Null(cache.Find("0"u8, 0));
+    }
+
+    [Fact]
+    public void Tokens_WithManyEndpoints_AreBoundedByTheirBytes()
+    {
+        using var cache = new TokenCache(Skew, _time);
+        Assert.True(EndpointPatterns.TryParse([.. Enumerable.Range(0, 600).Select(static i => $"customer-{i:D4}-db")], out var endpoints, out _));
+        const long BytesOfOne = 600 * (56 + 20); // a string of that length, and its place in a set
+        var texts = Enumerable.Range(0, 2000).Select(BitConverter.GetBytes).ToList();
+
+        texts.ForEach(text => cache.Add(text, Token(null) with { Endpoints = endpoints }, 0));
+
+        Assert.InRange(texts.Count(text => cache.Find(text, 0) is not null) * BytesOfOne, TokenCache.Capacity / 2, TokenCache.Capacity);
+        Assert.NotNull(cache.Find(texts[^1], 0));
+    }
+
+    [Fact]
+    public void Tokens_ThatHaveExpiredOrAreIdle_AreFreed_AndOneInUseStays()
+    {
+        using var cache = new TokenCache(Skew, _time);
+        var (expired, idle) = (Add(cache, "expired"u8, _time.GetUtcNow()), Add(cache, "idle"u8, expires: null));
+        Add(cache, "used"u8, expires: null);
+
+        _time.Pass(2 * Skew);
+        GC.Collect();
+        Assert.Equal((false, true), (expired.IsAlive, idle.IsAlive));
+
+        for (var i = 0; i < 4; i++)
+        {
+            _time.Pass(TokenCache.IdleTimeout / 2);
+            Assert.NotNull(cache.Find("used"u8, 0));
+        }
+
+        GC.Collect();
+        Assert.False(idle.IsAlive);
+        _time.Pass(2 * TokenCache.IdleTimeout);
+        Assert.Empty(_time.Timers);
+    }
+
+    [Fact]
+    public void Find_OfAKnownToken_AllocatesNothing()
+    {
+        using var cache = new TokenCache(Skew, _time);
+        Add(cache, "a"u8, _time.GetUtcNow());
+
+        Allocations.AssertNone(() => Assert.NotNull(cache.Find("a"u8, 0)));
     }
 
     [Fact]
@@ -73,6 +120,14 @@ public sealed class TokenCacheTests
         Assert.Equal(TokenFailure.Signature, (await gate.VerifyAsync(authorization[..^10] + "AAAAAAAAAA", TestContext.Current.CancellationToken)).Failure);
         Assert.Null(gate.Find(Encoding.ASCII.GetBytes(authorization)));
         Assert.False((await gate.VerifyAsync(authorization, TestContext.Current.CancellationToken)).IsValid);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static WeakReference Add(TokenCache cache, ReadOnlySpan<byte> text, DateTimeOffset? expires)
+    {
+        var token = Token(expires);
+        cache.Add(text, token, keysVersion: 0);
+        return new(token);
     }
 
     private static VerifiedToken Token(DateTimeOffset? expires) => new() { Identity = "test", Endpoints = EndpointPatterns.All, Expires = expires };

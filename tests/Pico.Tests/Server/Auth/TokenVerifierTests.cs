@@ -279,7 +279,7 @@ public sealed class TokenVerifierTests
     {
         var result = await VerifyAsync(Sign(payload));
         Assert.True(result.IsValid, result.Reason);
-        var cache = new TokenCache(TimeSpan.FromMinutes(10), _time);
+        using var cache = new TokenCache(TimeSpan.FromMinutes(10), _time);
 
         cache.Add("token"u8, result.Token, keysVersion: 1);
 
