@@ -45,12 +45,22 @@ public static class ClusterHealth
     /// </summary>
     public static DateTimeOffset? IngressEnd(IEnumerable<SeenCertificate> sightings)
     {
-        var all = Join(sightings);
+        var reported = sightings.ToList();
+        var all = Join(reported);
         var common = all.MaxBy(static seen => (seen.Witnesses, seen.SeenAt));
         if (common is null || all.Any(seen => seen.EndsAt == SeenCertificate.Own && seen.Witnesses == common.Witnesses))
             return null;
-        var successors = all.Where(seen => seen.EndsAt != SeenCertificate.Own && seen.Replaces == common.EndsAt && seen.SeenAt >= common.SeenAt);
-        return successors.Append(common).Max(static seen => seen.EndsAt);
+
+        // A tunnel can outlast several renewals, so a successor's successor counts too.
+        var predecessors = reported.ToLookup(static seen => seen.EndsAt, static seen => seen.Replaces);
+        List<SeenCertificate> chain = [common];
+        foreach (var later in all.Where(seen => seen.EndsAt > common.EndsAt && seen.EndsAt != SeenCertificate.Own).OrderBy(static seen => seen.EndsAt))
+        {
+            if (chain.Exists(earlier => predecessors[later.EndsAt].Contains(earlier.EndsAt) && later.SeenAt >= earlier.SeenAt))
+                chain.Add(later);
+        }
+
+        return chain[^1].EndsAt;
     }
 
     /// <summary>Joins the sightings of each certificate.</summary>

@@ -1,0 +1,88 @@
+using System.Text.RegularExpressions;
+using Pico.Model;
+using Pico.Server.Admin.Fleet;
+using Pico.Server.Auth;
+using Pico.Tests.Server.Auth;
+
+namespace Pico.Tests.Server.Admin.Fleet;
+
+/// <summary>A certificate that the ingress has replaced does not outvote the present one.</summary>
+public sealed class CertificateWitnessesTests
+{
+    private readonly TestClock _clock = new();
+    private readonly CertificateWitnesses _witnesses;
+
+    public CertificateWitnessesTests() => _witnesses = new(_clock);
+
+    [Fact]
+    public async Task Agent_ThatRenewsItsToken_HasOneVote()
+    {
+        await using var server = await TestServer.StartAsync(options => options.Upstream.Auth.Secret = TokenMint.Secret);
+        var now = TimeProvider.System.GetUtcNow();
+        foreach (var (i, days) in Enumerable.Repeat(5, 3).Append(90).Index())
+        {
+            await using var agent = await TestAgent.ConnectAsync(
+                server.Server.UpstreamAddress, new() { Id = $"agent-{i}", Name = "test", Software = "test/1" },
+                token: TokenMint.Create("HS256", now, lifetime: TimeSpan.FromHours(1 + i)),
+                configure: socket => socket.SetRequestHeader("Pico-Certificate-End", $"{now.AddDays(days).ToUnixTimeSeconds()}"));
+
+            using var response = await server.AdminAsync("/metrics");
+            var remaining = Regex.Match(await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken), @"port=""ingress""\} (\d+)");
+            Assert.Equal(days, Math.Round(TimeSpan.FromSeconds(long.Parse(remaining.Groups[1].Value, provider: null)).TotalDays));
+        }
+    }
+
+    [Fact]
+    public void Customers_ThatHaveLeft_LoseTheirVotes_ButNotWhileTheyReconnect()
+    {
+        See(endsOnDay: 5, "a", "b");
+        Leave("a", "b");
+        See(endsOnDay: 90, "c");
+        Assert.Equal(5, EndDay("c"));
+
+        _clock.Advance(TimeSpan.FromMinutes(1));
+
+        Assert.Equal(90, EndDay("c"));
+        Assert.Equal(90, EndDay());
+    }
+
+    [Fact]
+    public void Customers_ThatAnEndedCertificateKeepsOut_StillOutvoteOneBehindItsOwnProxy()
+    {
+        See(endsOnDay: 5, "a", "b");
+        See(endsOnDay: 90, "proxied");
+        _clock.Advance(TimeSpan.FromDays(6));
+        Leave("a", "b");
+        _clock.Advance(TimeSpan.FromHours(2));
+
+        Assert.Equal(5, EndDay("proxied"));
+    }
+
+    [Fact]
+    public void Tunnels_ThatOutlastSeveralRenewals_DoNotBringTheFirstCertificateBack_ButARollbackDoes()
+    {
+        See(endsOnDay: 5, "a", "b", "c");
+        for (var day = 60; day <= 360; day += 60)
+        {
+            See(day, "c");
+            Assert.Equal(day, EndDay("a", "b", "c"));
+        }
+
+        See(endsOnDay: 5, "a");
+
+        Assert.Equal(5, EndDay("a", "b", "c"));
+    }
+
+    private static VerifiedToken Secret(string customer) => VerifiedToken.Anonymous with { Customer = customer };
+
+    private void See(int endsOnDay, params string[] customers)
+    {
+        _clock.Advance(TimeSpan.FromSeconds(1));
+        foreach (var customer in customers)
+            _witnesses.Record(Secret(customer), _clock.Start.AddDays(endsOnDay));
+    }
+
+    private void Leave(params string[] customers) => Array.ForEach(customers, customer => _witnesses.RecordDeparture(Secret(customer)));
+
+    private int? EndDay(params string[] connected) => (ClusterHealth.IngressEnd(_witnesses.Count(connected.Select(Secret))) - _clock.Start)?.Days;
+}
