@@ -13,7 +13,9 @@ internal sealed class Expectations(CustomerBook customers, IPortList ports, Rout
     /// <summary>A sidecar learns from a ConfigMap that its PicoEndpoint is gone, for which the kubelet can take two minutes.</summary>
     private static readonly TimeSpan TimeToWithdraw = TimeSpan.FromMinutes(3);
 
-    private readonly RecentMap<StrongBox<DateTimeOffset>> _claimChanges = new(OfflineEndpoints.Capacity);
+    private readonly RecentMap<StrongBox<DateTimeOffset>> _claimChanges =
+        new(OfflineEndpoints.Capacity, new(time, TimeToWithdraw, id => routes.Offline.Find(id) is not null));
+
     private readonly Lock _refreshing = new();
     private Dictionary<string, string> _protocols = []; // under _refreshing
     private int _isStale;

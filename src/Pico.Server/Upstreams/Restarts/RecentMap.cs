@@ -2,14 +2,22 @@ using System.Collections.Concurrent;
 
 namespace Pico.Server.Upstreams.Restarts;
 
+/// <summary>When the entries of a <see cref="RecentMap{T}"/> may be dropped before it is full.</summary>
+/// <param name="Time">The clock.</param>
+/// <param name="After">How long each entry stays at least.</param>
+/// <param name="IsNeeded">True for a key that stays longer. It runs under the map's lock, so it must take no lock itself.</param>
+internal sealed record MapExpiry(TimeProvider Time, TimeSpan After, Func<string, bool>? IsNeeded = null);
+
 /// <summary>The last <paramref name="capacity"/> values that were set, by names in either case. Any thread; readers take no lock.</summary>
+/// <remarks>An <paramref name="expiry"/> only saves memory. Expired entries are dropped as new ones come, so a reader can still find one.</remarks>
 /// <typeparam name="T">The values.</typeparam>
-internal sealed class RecentMap<T>(int capacity)
+internal sealed class RecentMap<T>(int capacity, MapExpiry? expiry = null)
     where T : class
 {
-    private readonly ConcurrentDictionary<string, LinkedListNode<(string Key, T Value)>> _entries = new(StringComparer.OrdinalIgnoreCase);
-    private readonly LinkedList<(string Key, T Value)> _order = []; // the oldest first; under _writing
+    private readonly ConcurrentDictionary<string, LinkedListNode<(string Key, T Value, long SetAt)>> _entries = new(StringComparer.OrdinalIgnoreCase);
+    private readonly LinkedList<(string Key, T Value, long SetAt)> _order = []; // the oldest first; under _writing
     private readonly Lock _writing = new();
+    private int _setsSinceSweep; // under _writing
 
     /// <summary>The values, in no order.</summary>
     public IEnumerable<T> Values => _entries.Select(static entry => entry.Value.Value.Value);
@@ -24,7 +32,10 @@ internal sealed class RecentMap<T>(int capacity)
         {
             if (_entries.TryGetValue(key, out var former))
                 _order.Remove(former);
-            _entries[key] = _order.AddLast((key, value));
+            _entries[key] = _order.AddLast((key, value, expiry?.Time.GetTimestamp() ?? 0));
+            // On average, a call then examines at most eight entries.
+            if (expiry is not null && ++_setsSinceSweep > _order.Count / 8)
+                Sweep(expiry);
             if (_order.Count > capacity)
                 Remove(_order.First!.Value.Key);
         }
@@ -37,6 +48,19 @@ internal sealed class RecentMap<T>(int capacity)
         {
             if (_entries.TryRemove(key, out var node))
                 _order.Remove(node);
+        }
+    }
+
+    private void Sweep(MapExpiry rule)
+    {
+        _setsSinceSweep = 0;
+        var node = _order.First;
+        while (node is not null && rule.Time.GetElapsedTime(node.Value.SetAt) >= rule.After)
+        {
+            var key = node.Value.Key;
+            node = node.Next;
+            if (rule.IsNeeded?.Invoke(key) != true)
+                Remove(key);
         }
     }
 }

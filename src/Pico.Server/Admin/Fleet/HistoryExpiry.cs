@@ -1,0 +1,21 @@
+using Pico.Server.Auth.Customers;
+using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Restarts;
+
+namespace Pico.Server.Admin.Fleet;
+
+/// <summary>When a node forgets why agents left or were refused: once the status no longer shows their customer or endpoint.</summary>
+internal static class HistoryExpiry
+{
+    /// <summary>A record that is deleted and restored at once keeps its history.</summary>
+    public static readonly TimeSpan Shortest = TimeSpan.FromMinutes(5);
+
+    /// <summary>For a map whose keys are customers' names.</summary>
+    public static MapExpiry OfCustomers(CustomerBook customers, TimeProvider time) =>
+        new(time, Shortest, name => !customers.IsKnown || customers.List.Find(name) is not null);
+
+    /// <summary>For a map whose keys are endpoints' IDs, or prefixes with a star.</summary>
+    public static MapExpiry OfEndpoints(RouteTable routes, CustomerBook customers, TimeProvider time) => new(
+        time, Shortest,
+        id => id.EndsWith('*') || routes.TryGet(id, out _) || routes.Offline.Find(id) is not null || customers.List.FindEndpoint(id) is not null);
+}
