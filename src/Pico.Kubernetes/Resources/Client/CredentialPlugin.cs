@@ -27,13 +27,17 @@ internal sealed class CredentialPlugin(KubeConfigPart exec, TimeProvider time) :
             configuration.TokenProvider = this;
         if (credential is { Certificate: { } certificate, Key: { } key })
             (configuration.ClientCertificateData, configuration.ClientCertificateKeyData) = (Base64(certificate), Base64(key));
-
-        static string Base64(string text) => Convert.ToBase64String(Encoding.UTF8.GetBytes(text));
     }
+
+    /// <summary>Puts the program's certificate into <paramref name="others"/>, if it gives one. It runs again when its last answer expires.</summary>
+    public async Task<KubeCertificates> AddCertificateAsync(KubeCertificates others) =>
+        await CurrentAsync() is { Certificate: { } certificate, Key: { } key } ? others with { Certificate = Base64(certificate), Key = Base64(key) } : others;
 
     /// <inheritdoc/>
     public async Task<AuthenticationHeaderValue> GetAuthenticationHeaderAsync(CancellationToken cancellationToken) =>
         new("Bearer", (await CurrentAsync().WaitAsync(cancellationToken)).Token);
+
+    private static string Base64(string text) => Convert.ToBase64String(Encoding.UTF8.GetBytes(text));
 
     private Task<Credential> CurrentAsync()
     {

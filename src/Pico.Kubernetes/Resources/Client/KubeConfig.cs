@@ -13,7 +13,7 @@ internal static class KubeConfig
     /// <summary>As with kubectl, the first file that has a name decides, and missing files of a list are skipped. Throws <see cref="FormatException"/> or <see cref="IOException"/>.</summary>
     public static KubeSettings Read(IReadOnlyList<string> paths)
     {
-        var files = paths.Where(path => paths.Count == 1 || File.Exists(path)).Select(KubeConfigPart.Read).ToArray();
+        var files = ReadFiles();
         var current = files.Select(file => file["current-context"].Text).FirstOrDefault(name => name is not null)
             ?? throw Wrong("no current-context; choose one with kubectl config use-context");
         var context = Find("context", current);
@@ -27,11 +27,28 @@ internal static class KubeConfig
             Namespace = context["namespace"].Text,
             TlsServerName = cluster["tls-server-name"].Text,
             SkipTlsVerify = bool.TryParse(cluster["insecure-skip-tls-verify"].Text, out var skips) && skips,
-            SslCaCerts = Data(cluster, "certificate-authority") is { } authorities ? PemCertificates.Read(Convert.FromBase64String(authorities)) : null,
         };
-        if (context["user"].Text is { } user)
-            SetCredentials(configuration, Find("user", user));
-        return new(configuration, new(cluster["proxy-url"].Text ?? ""));
+        var authorities = Data(cluster, "certificate-authority");
+        if (authorities is not null)
+            _ = PemCertificates.Read(Convert.FromBase64String(authorities)); // a damaged file is an error of the configuration
+        var userName = context["user"].Text;
+        var plugin = userName is null ? null : SetCredentials(configuration, Find("user", userName));
+        var first = new KubeCertificates(authorities, configuration.ClientCertificateData, configuration.ClientCertificateKeyData);
+        return new(configuration, new(cluster["proxy-url"].Text ?? ""), first, ReadCertificatesAsync);
+
+        // The cluster and the user stay those of the start, also if somebody has chosen another context since.
+        async Task<KubeCertificates> ReadCertificatesAsync()
+        {
+            files = ReadFiles();
+            var present = Find("cluster", context["cluster"].Text);
+            if (present["server"].Text != cluster["server"].Text)
+                throw Wrong("another server than at the start");
+            var user = userName is null ? default : Find("user", userName);
+            var read = new KubeCertificates(Data(present, "certificate-authority"), Data(user, "client-certificate"), Data(user, "client-key"));
+            return plugin is null ? read : await plugin.AddCertificateAsync(read);
+        }
+
+        KubeConfigPart[] ReadFiles() => [.. paths.Where(path => paths.Count == 1 || File.Exists(path)).Select(KubeConfigPart.Read)];
 
         KubeConfigPart Find(string kind, string? name) =>
             files.SelectMany(file => file[kind + "s"].Items()).FirstOrDefault(item => item["name"].Text == name) is { Node: not null } found ? found[kind] : throw Wrong($"no {kind} '{name}'");
@@ -39,7 +56,8 @@ internal static class KubeConfig
         FormatException Wrong(string what) => new($"the kubeconfig {string.Join(Path.PathSeparator, paths)} has {what}");
     }
 
-    private static void SetCredentials(KubernetesClientConfiguration configuration, KubeConfigPart user)
+    /// <summary>Returns the user's plugin, if it has one.</summary>
+    private static CredentialPlugin? SetCredentials(KubernetesClientConfiguration configuration, KubeConfigPart user)
     {
         var provider = user["auth-provider"]["config"];
         configuration.AccessToken = user["token"].Text ?? provider["id-token"].Text;
@@ -49,12 +67,13 @@ internal static class KubeConfig
             configuration.TokenProvider = new TokenFileAuth(file);
         if (provider["id-token"].Text is { } token && provider["refresh-token"].Text is { } refresh && provider["idp-issuer-url"].Text is { } issuer)
             configuration.TokenProvider = new OidcTokenProvider(provider["client-id"].Text, provider["client-secret"].Text, issuer, token, refresh);
-        if (user["exec"]["command"].Text is not null)
-            new CredentialPlugin(user["exec"], TimeProvider.System).Configure(configuration);
+        var plugin = user["exec"]["command"].Text is null ? null : new CredentialPlugin(user["exec"], TimeProvider.System);
+        plugin?.Configure(configuration);
         if ((configuration.ClientCertificateData is null) != (configuration.ClientCertificateKeyData is null))
             throw new FormatException("the kubeconfig's user needs both client-certificate and client-key");
         if (user["auth-provider"]["name"].Text is { } name && configuration is { AccessToken: null, TokenProvider: null, ClientCertificateData: null })
             throw new FormatException($"the kubeconfig's auth-provider {name} has no id-token; use your platform's credential plugin (exec)");
+        return plugin;
     }
 
     // In base64, from NAME-data or else from the file NAME.

@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using k8s;
 using k8s.Exceptions;
+using Pico.Options.Files;
 using Pico.Options.Net;
 
 namespace Pico.Kubernetes.Resources.Client;
@@ -10,6 +11,8 @@ namespace Pico.Kubernetes.Resources.Client;
 /// <summary>How the API server is reached: in a pod by its ServiceAccount, else by a kubeconfig file.</summary>
 internal static class KubeConnection
 {
+    private const string AuthoritiesOfThePod = "/var/run/secrets/kubernetes.io/serviceaccount/ca.crt";
+
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
     // A connection that was cut without a word is found dead within half a minute, and its watches begin anew.
@@ -27,7 +30,7 @@ internal static class KubeConnection
             string[] usual = Environment.GetEnvironmentVariable("KUBECONFIG") is { Length: > 0 } list
                 ? list.Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
                 : File.Exists(KubernetesClientConfiguration.KubeConfigDefaultLocation) ? [KubernetesClientConfiguration.KubeConfigDefaultLocation] : [];
-            var settings = (kubeConfigFile.Length > 0 ? [kubeConfigFile] : usual) is { Length: > 0 } files ? KubeConfig.Read(files) : new(OfThePod(), new());
+            var settings = (kubeConfigFile.Length > 0 ? [kubeConfigFile] : usual) is { Length: > 0 } files ? KubeConfig.Read(files) : OfThePod();
             // The HTTP client would ignore a wrong proxy in silence.
             _ = settings.Proxy.For(new Uri(settings.Client.Host));
             return settings;
@@ -48,7 +51,7 @@ internal static class KubeConnection
     public static KubeClient Connect(KubeSettings settings, TimeProvider time)
     {
         var configuration = settings.Client;
-        var handler = new SocketsHttpHandler
+        SocketsHttpHandler CreatePool(KubeCertificates certificates) => new()
         {
             Proxy = new ChosenWebProxy(settings.Proxy),
             ConnectTimeout = ConnectTimeout,
@@ -61,9 +64,9 @@ internal static class KubeConnection
             AutomaticDecompression = System.Net.DecompressionMethods.GZip,
             UseCookies = false,
             AllowAutoRedirect = false,
-            SslOptions = Tls(configuration),
+            SslOptions = Tls(configuration, certificates),
         };
-        var http = new HttpClient(handler)
+        var http = new HttpClient(new RenewingHandler(settings, CreatePool, time))
         {
             BaseAddress = new Uri(configuration.Host),
             Timeout = Timeout.InfiniteTimeSpan, // each call has its own
@@ -73,26 +76,32 @@ internal static class KubeConnection
         return new KubeClient(http, k8s.Kubernetes.CreateCredentials(configuration), time);
     }
 
-    // kubectl has the same last resort.
-    private static KubernetesClientConfiguration OfThePod() =>
-        KubernetesClientConfiguration.IsInCluster() ? KubernetesClientConfiguration.InClusterConfig() : new() { Host = "http://localhost:8080" };
+    private static KubeSettings OfThePod()
+    {
+        // kubectl has the same last resort.
+        var isPod = KubernetesClientConfiguration.IsInCluster();
+        var configuration = isPod ? KubernetesClientConfiguration.InClusterConfig() : new() { Host = "http://localhost:8080" };
+        return new(configuration, new(), Read(), () => Task.FromResult(Read()));
 
-    private static SslClientAuthenticationOptions Tls(KubernetesClientConfiguration configuration)
+        KubeCertificates Read() => new(isPod ? Convert.ToBase64String(InputFile.ReadBytes(AuthoritiesOfThePod)) : null);
+    }
+
+    private static SslClientAuthenticationOptions Tls(KubernetesClientConfiguration configuration, KubeCertificates certificates)
     {
         var tls = new SslClientAuthenticationOptions();
         if (configuration.TlsServerName is { Length: > 0 } name)
             tls.TargetHost = name;
-        if (ClientCertificate(configuration) is { } certificate)
+        if (ClientCertificate(certificates) is { } certificate)
             SentChain.Show(tls, certificate);
         tls.RemoteCertificateValidationCallback = (_, _, _, errors) => errors == SslPolicyErrors.None || configuration.SkipTlsVerify;
-        if (configuration is { SslCaCerts: { } authorities, SkipTlsVerify: false })
-            TrustAnchors.TrustOnly(tls, authorities);
+        if (certificates.Authorities is { } authorities && !configuration.SkipTlsVerify)
+            TrustAnchors.TrustOnly(tls, PemCertificates.Read(Convert.FromBase64String(authorities)));
         return tls;
     }
 
-    private static SslStreamCertificateContext? ClientCertificate(KubernetesClientConfiguration configuration)
+    private static SslStreamCertificateContext? ClientCertificate(KubeCertificates certificates)
     {
-        if (configuration is not { ClientCertificateData: { Length: > 0 } data, ClientCertificateKeyData: { Length: > 0 } key })
+        if (certificates is not { Certificate: { Length: > 0 } data, Key: { Length: > 0 } key })
             return null;
         var chain = new X509Certificate2Collection();
         chain.ImportFromPem(Text(data));

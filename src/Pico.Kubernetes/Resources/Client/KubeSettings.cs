@@ -4,9 +4,12 @@ using Pico.Options.Net;
 namespace Pico.Kubernetes.Resources.Client;
 
 /// <summary>How the API server is reached.</summary>
-/// <param name="Client">Its address, authorities and the credentials for it.</param>
+/// <param name="Client">Its address, and the credentials for it.</param>
 /// <param name="Proxy">The kubeconfig's <c>proxy-url</c>, else the environment's proxy.</param>
-internal sealed record KubeSettings(KubernetesClientConfiguration Client, ProxyChoice Proxy)
+/// <param name="Certificates">The certificates at the start.</param>
+/// <param name="ReadCertificatesAsync">Reads them again.</param>
+internal sealed record KubeSettings(
+    KubernetesClientConfiguration Client, ProxyChoice Proxy, KubeCertificates Certificates, Func<Task<KubeCertificates>> ReadCertificatesAsync)
 {
     /// <summary>The namespace of the pod or of the kubeconfig's context, else <c>default</c>.</summary>
     public string Namespace => Client.Namespace is { Length: > 0 } own ? own : "default";
