@@ -25,6 +25,9 @@ public sealed partial class ServerPods
     private readonly Dictionary<string, string> _zones = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ServerPod> _told = new(StringComparer.Ordinal);
 
+    // The UIDs of reported pods that the watch no longer shows. No event says when such a pod is deleted.
+    private readonly HashSet<string> _unwatched = [];
+
     /// <summary>Asks nothing yet.</summary>
     /// <param name="access">The API server; it stays the caller's.</param>
     /// <param name="query">Which pods.</param>
@@ -92,15 +95,36 @@ public sealed partial class ServerPods
     {
         await foreach (var (before, after) in changed.ReadAllAsync(stop))
         {
-            if (before is not null && before.Uid != after?.Uid && _told.ContainsKey(before.Uid) && await IsGoneAsync(before, stop) && _told.Remove(before.Uid, out var gone))
-                observer.OnGone(gone);
+            if (before is not null && before.Uid != after?.Uid && _told.ContainsKey(before.Uid))
+                await ConfirmAsync(before.Uid, observer, stop);
             if (after is null)
                 continue;
+            _unwatched.Remove(after.Uid);
             var pod = after with { Zone = await ZoneAsync(after.NodeName, stop) };
             if (_told.TryGetValue(pod.Uid, out var known) && known.IsSameAs(pod))
                 continue;
             _told[pod.Uid] = pod;
             observer.OnPod(pod);
+        }
+    }
+
+    // The pods that were relabelled earlier are checked too, so that they do not pile up.
+    private async Task ConfirmAsync(string vanished, IServerPodObserver observer, CancellationToken stop)
+    {
+        string[] uids = [vanished, .. _unwatched];
+        _unwatched.Clear();
+        foreach (var pod in uids.Select(uid => _told[uid]))
+        {
+            if (!await IsGoneAsync(pod, stop))
+            {
+                _unwatched.Add(pod.Uid);
+                continue;
+            }
+
+            _told.Remove(pod.Uid);
+            if (!_told.Values.Any(other => other.NodeName == pod.NodeName))
+                _zones.Remove(pod.NodeName);
+            observer.OnGone(pod);
         }
     }
 

@@ -47,8 +47,8 @@ internal sealed partial class LeaderTerm(
         releases.Changed += planner.AddAll;
         view.Endpoints.Changed += (_, before, after) =>
         {
-            if (after is null)
-                gateways.Forget(before!.Metadata.Uid);
+            if (before is not null && before.Metadata.Uid != after?.Metadata.Uid)
+                gateways.Forget(before.Metadata.Uid);
         };
         metrics.QueueDepth = () => queue.Depth;
         metrics.MissedPods = auditor.CountMissed;

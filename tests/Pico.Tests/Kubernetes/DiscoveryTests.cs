@@ -99,7 +99,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
     }
 
     [Fact]
-    public async Task Pod_ThatIsOutOfSight_IsNotGone()
+    public async Task Pod_ThatIsOutOfSight_IsNotGone_UntilItIsFoundDeleted()
     {
         Put("server-0", "uid-a", "10.0.0.1");
         Start();
@@ -112,6 +112,16 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
         Put("server-1", "uid-b", "10.0.0.2");
 
         Assert.Equal("server-1 uid-b 10.0.0.2 zone=eu-1 False", await NextAsync());
+
+        _api.Remove(Pods + "server-0");
+        _api.Remove(Pods + "server-1");
+        Assert.Equal("gone server-1 uid-b", await NextAsync());
+        Assert.Equal("gone server-0 uid-a", await NextAsync());
+
+        // Its machine is forgotten too.
+        _api.Put("/api/v1/nodes/machine", """{"metadata": {"labels": {"topology.kubernetes.io/zone": "eu-2"}}}""");
+        Put("server-2", "uid-c", "10.0.0.3");
+        Assert.Equal("server-2 uid-c 10.0.0.3 zone=eu-2 False", await NextAsync());
     }
 
     [Fact]
