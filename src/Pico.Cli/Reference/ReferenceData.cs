@@ -10,6 +10,7 @@ using Pico.Configuration.Commands;
 using Pico.Configuration.Loading;
 using Pico.Configuration.Reference;
 using Pico.Kubernetes;
+using Pico.Server.Admin.Metrics;
 using Pico.Server.Hosting;
 
 namespace Pico.Cli.Reference;
@@ -46,8 +47,8 @@ internal static class ReferenceData
             ["api"] = Keyed(server.Schemas, s => s.Key, s => SchemaNames.Of(s.Value!.AsObject(), server.Schemas)),
             ["metrics"] = new JsonObject
             {
-                ["server"] = Keyed(await PicoServer.DescribeInstrumentsAsync(), MetricsPage.NameOf, Describe),
-                ["controller"] = Keyed(PicoController.DescribeInstruments(), MetricsPage.NameOf, Describe),
+                ["server"] = Keyed(await PicoServer.DescribeInstrumentsAsync(), MetricNames.NameOf, Describe),
+                ["controller"] = Keyed(PicoController.DescribeInstruments(), MetricNames.NameOf, Describe),
                 ["agent"] = Keyed(AgentMetrics.All, m => m.Name, m => Metric(m.Type, m.Labels)),
             },
             ["annotations"] = Names(PicoController.DescribeAnnotations(Verbs.ControllerVerb.AgentOptions)),
@@ -59,7 +60,7 @@ internal static class ReferenceData
         return document.ToJsonString(Format) + "\n";
     }
 
-    private static JsonObject Describe(Instrument instrument) => Metric(MetricsPage.TypeOf(instrument), MetricLabels.Of(instrument.Name));
+    private static JsonObject Describe(Instrument instrument) => Metric(MetricNames.TypeOf(instrument), MetricLabels.Of(instrument.Name));
 
     private static JsonObject Metric(string type, IEnumerable<string> labels) => new() { ["type"] = type, ["labels"] = Names(labels) };
 

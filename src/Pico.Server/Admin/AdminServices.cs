@@ -13,7 +13,6 @@ using Pico.Server.Admin.Runtime;
 using Pico.Server.Admin.Status;
 using Pico.Server.Admin.Streaming;
 using Pico.Server.Auth;
-using Pico.Server.Auth.Customers;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Errors;
 using Pico.Server.Node;
@@ -77,11 +76,14 @@ internal static class AdminServices
             .AddSingleton<ChangeStream>()
             .AddTransient<StreamPacer>()
             .AddSingleton<LiveAnswers>();
-        services.AddOpenTelemetry()
-            .WithMetrics(metrics => metrics.AddMeter(ServerMeter.Name, RuntimeMeter).SetExemplarFilter(ExemplarFilterType.TraceBased).AddPrometheusExporter());
+        // With its cache, the exporter's part of a page could be older than the rest.
+        services.AddSingleton<MetricsEndpoint>().AddOpenTelemetry().WithMetrics(metrics => metrics
+            .AddMeter(ServerMeter.Name, RuntimeMeter)
+            .SetExemplarFilter(ExemplarFilterType.TraceBased)
+            .AddPrometheusExporter(exporter => exporter.ScrapeResponseCacheDurationMilliseconds = 0));
         services.ConfigureOpenTelemetryMeterProvider((provider, metrics) => metrics
             .ConfigureResource(resource => NodeResource.Describe(resource, provider.GetRequiredService<NodeIdentity>()))
-            .AddView(OwnMeters(provider.GetRequiredService<IMeterFactory>(), provider.GetRequiredService<CustomerBook>().IsEnabled)));
+            .AddView(OwnMeters(provider.GetRequiredService<IMeterFactory>())));
         return services;
     }
 
@@ -94,7 +96,9 @@ internal static class AdminServices
             await next(context);
         });
         admin.Use(Authenticate);
-        admin.UseOpenTelemetryPrometheusScrapingEndpoint("/metrics");
+        admin.Map("/metrics", metrics => metrics
+            .Use(admin.ApplicationServices.GetRequiredService<MetricsEndpoint>().AnswerAsync)
+            .UseOpenTelemetryPrometheusScrapingEndpoint(static _ => true));
         admin.RunPaths(paths => paths
             .Get("/health", context => Say(context, "alive"))
             .Get("/ready", Ready)
@@ -106,9 +110,10 @@ internal static class AdminServices
     }
 
     // Meters are found by name in the whole process: another server's in the same process have another factory.
-    private static Func<Instrument, MetricStreamConfiguration?> OwnMeters(IMeterFactory meters, bool hasCustomers) => instrument =>
-        instrument.Meter.Scope == meters || (instrument.Meter.Name == RuntimeMeter && !Unscraped.Contains(instrument.Name))
-            ? new MetricStreamConfiguration { CardinalityLimit = SeriesLimits.Of(instrument, hasCustomers) }
+    private static Func<Instrument, MetricStreamConfiguration?> OwnMeters(IMeterFactory meters) => instrument =>
+        (instrument.Meter.Scope == meters && !SeriesLimits.HasChangingLabels(instrument))
+        || (instrument.Meter.Name == RuntimeMeter && !Unscraped.Contains(instrument.Name))
+            ? new MetricStreamConfiguration { CardinalityLimit = SeriesLimits.OfFixedLabels }
             : MetricStreamConfiguration.Drop;
 
     /// <summary>Asks for a client certificate and a token, if the port does; probes need neither, and the status page's own files no token.</summary>

@@ -2,6 +2,8 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Runtime.CompilerServices;
 using Pico.Server.Errors;
+using Pico.Server.Node;
+using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Streams;
 
 namespace Pico.Server.Upstreams.Metrics;
@@ -14,12 +16,20 @@ internal sealed class EndpointCounters(string label)
 {
     private readonly ConcurrentDictionary<(int Status, ProxyError Error), StrongBox<long>> _requests = new();
     private readonly ConcurrentDictionary<(int Status, ProxyError Error), StrongBox<long>> _connections = new();
+    private ConcurrentDictionary<StreamError, long>? _ejections; // most endpoints never have one
+    private long _recoveries;
 
     /// <summary>The value of the label <c>endpoint</c>.</summary>
     public string Label { get; } = label;
 
     /// <summary>What streams to its services carry.</summary>
     public StreamTraffic Traffic { get; } = new();
+
+    /// <summary>The times from a request's head to its response's end.</summary>
+    public DurationHistogram Durations { get; } = new();
+
+    /// <summary>The times from a request's head to its response's head.</summary>
+    public DurationHistogram TimesToHead { get; } = new();
 
     /// <summary>The timestamp at which the endpoint was found to have no upstream any more; 0 while it has some. <see cref="EndpointSeries"/> keeps it.</summary>
     public long GoneSince { get; set; }
@@ -29,6 +39,20 @@ internal sealed class EndpointCounters(string label)
 
     /// <summary>Counts a TCP connection.</summary>
     public void Connection(ProxyError error) => Count(_connections, (0, error));
+
+    /// <summary>Counts an upstream that was ejected.</summary>
+    public void Ejection(StreamError error) =>
+        LazyInitializer.EnsureInitialized(ref _ejections, static () => new()).AddOrUpdate(error, 1, static (_, count) => count + 1);
+
+    /// <summary>Counts an ejected upstream that has recovered.</summary>
+    public void Recovery() => Interlocked.Increment(ref _recoveries);
+
+    /// <summary>The ejections counted so far.</summary>
+    public IEnumerable<Measurement<long>> MeasureEjections() =>
+        Volatile.Read(ref _ejections)?.Select(each => new Measurement<long>(each.Value, Endpoint, MetricLabel.Of("error", each.Key))) ?? [];
+
+    /// <summary>The recoveries counted so far.</summary>
+    public IEnumerable<Measurement<long>> MeasureRecoveries() => Volatile.Read(ref _recoveries) is > 0 and var count ? [new(count, Endpoint)] : [];
 
     /// <summary>The requests counted so far.</summary>
     public IEnumerable<Measurement<long>> MeasureRequests()

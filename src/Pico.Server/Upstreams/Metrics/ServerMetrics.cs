@@ -12,18 +12,11 @@ namespace Pico.Server.Upstreams.Metrics;
 /// </summary>
 internal sealed class ServerMetrics
 {
-    private static readonly InstrumentAdvice<double> DurationBuckets = new()
-    {
-        HistogramBucketBoundaries = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60],
-    };
-
     private readonly EndpointSeries _endpoints;
     private readonly TimeProvider _time;
     private readonly Histogram<double> _durations;
     private readonly Histogram<double> _heads;
     private readonly Counter<long> _streamsRefused;
-    private readonly Counter<long> _ejections;
-    private readonly Counter<long> _recoveries;
     private readonly Counter<long> _resumes;
     private long _inFlight;
     private long _retries;
@@ -37,8 +30,8 @@ internal sealed class ServerMetrics
         meter.CreateObservableCounter("pico.requests", () => _endpoints.All().SelectMany(e => e.MeasureRequests()), "{request}", "Finished client requests.");
         meter.CreateObservableGauge("pico.requests.in_flight", () => InFlight, "{request}", "Client requests in flight.");
         meter.CreateObservableCounter("pico.request.retries", () => Volatile.Read(ref _retries), "{retry}", "Request retries on another stream.");
-        _durations = meter.CreateHistogram("pico.request.duration", "s", "Time from request head to response end, excluding upgraded connections.", tags: null, DurationBuckets);
-        _heads = meter.CreateHistogram("pico.request.time_to_head", "s", "Time from request head to response head.", tags: null, DurationBuckets);
+        _durations = meter.CreateHistogram<double>("pico.request.duration", "s", "Time from request head to response end, excluding upgraded connections.");
+        _heads = meter.CreateHistogram<double>("pico.request.time_to_head", "s", "Time from request head to response head.");
         meter.CreateObservableCounter("pico.tcp.connections", () => _endpoints.All().SelectMany(e => e.MeasureConnections()), "{connection}", "Client connections to TCP endpoints, including refused ones.");
         meter.CreateObservableCounter("pico.endpoint.bytes", () => _endpoints.All().SelectMany(e => e.MeasureBytes()), "By", "Bytes that this node's clients sent to or received from services.");
         meter.CreateObservableGauge("pico.endpoint.in_flight", MeasureInFlight, "{request}", "Requests and streams in flight from this node to the endpoint.");
@@ -46,12 +39,24 @@ internal sealed class ServerMetrics
         meter.CreateObservableCounter("pico.streams.opened", () => Volatile.Read(ref _streamsOpened), "{stream}", "Streams opened to services.");
         _streamsRefused = meter.CreateCounter<long>("pico.streams.refused", "{stream}", "Failed attempts to open a stream.");
         _resumes = meter.CreateCounter<long>("pico.session.resumes", "{attempt}", "Attempts of forward clients to go on with a session at this node.");
-        _ejections = meter.CreateCounter<long>("pico.upstream.ejections", "{upstream}", "Upstreams temporarily ejected after failed opens.");
-        _recoveries = meter.CreateCounter<long>("pico.upstream.recoveries", "{upstream}", "Ejected upstreams that recovered.");
+        meter.CreateObservableCounter(
+            "pico.upstream.ejections", () => _endpoints.All().SelectMany(e => e.MeasureEjections()), "{upstream}",
+            "Upstreams temporarily ejected after failed opens.");
+        meter.CreateObservableCounter(
+            "pico.upstream.recoveries", () => _endpoints.All().SelectMany(e => e.MeasureRecoveries()), "{upstream}", "Ejected upstreams that recovered.");
     }
 
     /// <summary>Requests that are being served.</summary>
     public long InFlight => Volatile.Read(ref _inFlight);
+
+    /// <summary>The histograms, by the label <c>endpoint</c>. Their instruments only describe them, since .NET has no observable histogram.</summary>
+    public IReadOnlyList<(Instrument Instrument, ILookup<string, DurationHistogram> Series)> MeasureHistograms()
+    {
+        return [(_durations, Measure(static e => e.Durations)), (_heads, Measure(static e => e.TimesToHead))];
+
+        ILookup<string, DurationHistogram> Measure(Func<EndpointCounters, DurationHistogram> histogramOf) =>
+            _endpoints.All().Where(e => !histogramOf(e).IsEmpty).ToLookup(static e => e.Label, histogramOf);
+    }
 
     /// <summary>A request's head was read. Every call is paired with one of <see cref="RequestEnded"/>.</summary>
     public void RequestStarted() => Interlocked.Increment(ref _inFlight);
@@ -65,11 +70,10 @@ internal sealed class ServerMetrics
         var now = _time.GetTimestamp();
         var elapsed = outcome.IsUpgraded ? -1 : now - outcome.StartedAt;
         outcome.Traffic?.Count(now, _time.TimestampFrequency, elapsed, outcome.Status, outcome.Error);
-        var label = new KeyValuePair<string, object?>("endpoint", endpoint.Label);
         if (outcome.HeadAt != 0)
-            _heads.Record(_time.GetElapsedTime(outcome.StartedAt, outcome.HeadAt).TotalSeconds, label);
+            endpoint.TimesToHead.Record(_time.GetElapsedTime(outcome.StartedAt, outcome.HeadAt), _time);
         if (!outcome.IsUpgraded)
-            _durations.Record(_time.GetElapsedTime(outcome.StartedAt, now).TotalSeconds, label);
+            endpoint.Durations.Record(_time.GetElapsedTime(outcome.StartedAt, now), _time);
     }
 
     /// <summary>A client's connection to a TCP endpoint has its stream, or was refused it.</summary>
@@ -91,12 +95,10 @@ internal sealed class ServerMetrics
     public void StreamRefused(StreamError error) => _streamsRefused.Add(1, MetricLabel.Of("error", error));
 
     /// <summary>An upstream is left out from now on.</summary>
-    public void Ejected(string endpointId, StreamError error) => _ejections.Add(1, LabelOf(endpointId), MetricLabel.Of("error", error));
+    public void Ejected(string endpointId, StreamError error) => _endpoints.Of(endpointId).Ejection(error);
 
     /// <summary>An upstream that was left out is used again.</summary>
-    public void Recovered(string endpointId) => _recoveries.Add(1, LabelOf(endpointId));
-
-    private KeyValuePair<string, object?> LabelOf(string endpointId) => new("endpoint", _endpoints.Of(endpointId).Label);
+    public void Recovered(string endpointId) => _endpoints.Of(endpointId).Recovery();
 
     private IEnumerable<Measurement<long>> MeasureInFlight()
     {

@@ -3,6 +3,7 @@ using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
+using Pico.Server.Admin.Metrics;
 using Pico.Server.Errors;
 using Pico.Server.Node;
 using Pico.Server.Upstreams;
@@ -26,7 +27,6 @@ public sealed class ServerMetricsTests : IDisposable
         _provider = Sdk.CreateMeterProviderBuilder()
             .AddMeter(ServerMeter.Name)
             .AddView(i => i.Meter.Scope == meters ? new MetricStreamConfiguration() : MetricStreamConfiguration.Drop)
-            .SetExemplarFilter(ExemplarFilterType.TraceBased)
             .AddReader(new BaseExportingMetricReader(new CollectingExporter(_exported)))
             .Build();
         _metrics = new ServerMetrics(meters, _routes, _time);
@@ -91,13 +91,13 @@ public sealed class ServerMetricsTests : IDisposable
         using var activity = new Activity("request") { ActivityTraceFlags = ActivityTraceFlags.Recorded }.SetIdFormat(ActivityIdFormat.W3C).Start();
         Request("orders");
 
-        _provider.ForceFlush();
-        var points = _exported.Single(m => m.Name == "pico.request.duration").GetMetricPoints().GetEnumerator();
-        Assert.True(points.MoveNext());
-        Assert.True(points.Current.TryGetExemplars(out var exemplars));
-        var found = exemplars.GetEnumerator();
-        Assert.True(found.MoveNext());
-        Assert.Equal(activity.TraceId, found.Current.TraceId);
+        var (instrument, series) = _metrics.MeasureHistograms()[0];
+
+        var exemplar = $$"""le="0.001"} 1 # {trace_id="{{activity.TraceId}}",span_id="{{activity.SpanId}}"} 0 946684800""";
+        Assert.EndsWith(exemplar, FirstBucket(isOpenMetrics: true), StringComparison.Ordinal);
+        Assert.EndsWith("} 1", FirstBucket(isOpenMetrics: false), StringComparison.Ordinal);
+
+        string FirstBucket(bool isOpenMetrics) => new SeriesText(isOpenMetrics, _time.Start).Format(instrument, series).ElementAt(1);
     }
 
     private void Request(string endpoint, int status = 200, ProxyError error = ProxyError.None)
