@@ -1,3 +1,5 @@
+using System.Runtime;
+using System.Runtime.InteropServices;
 using System.Text;
 using Pico.Agent;
 using Pico.Agent.Dialing;
@@ -52,10 +54,8 @@ internal static class InstallVerb
         if (InstalledAgent.OfFile(install.File) is not { } agent)
             return context.Fail($"the file's name becomes the service's, so rename {install.File} to one such as acme.yaml: {EndpointId.Rule}", ExitCode.Usage);
         var setup = createSetup(agent);
-        if (setup.FindObstacle() is { } problem)
+        if ((setup.FindObstacle() ?? FindProgramProblem()) is { } problem)
             return context.Fail(problem);
-        if (File.Exists(Path.Combine(AppContext.BaseDirectory, "pico-agent.dll")))
-            return context.Fail("this program needs .NET and other files; install the one of the release's archive for this system");
 
         setup.ProtectExistingFiles();
         var config = InputFile.ReadBytes(install.File, YamlText.MaxSize); // (1)
@@ -168,6 +168,22 @@ internal static class InstallVerb
         else if (awaitsOperator)
             await context.Out.WriteLineAsync("It connects within a minute after the operator has added the hash.");
         return ExitCode.Clean;
+    }
+
+    // The service gets a copy of this one file, and systemd's unit forbids it to make code at run time.
+    // RuntimeFeature cannot tell whether there is a JIT compiler, because PublishAot turns its switches off in managed builds too.
+    private static string? FindProgramProblem()
+    {
+        if (OperatingSystem.IsLinux() && JitInfo.GetCompiledMethodCount() > 0)
+        {
+            var architecture = RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "x64";
+            return "this build of the program needs .NET's JIT compiler, which the hardened service forbids. "
+                + $"Ask your vendor for pico-agent-VERSION-linux-{architecture}.tar.gz, and run install with the program in it.";
+        }
+
+        return File.Exists(Path.Combine(AppContext.BaseDirectory, "pico-agent.dll"))
+            ? "this program needs .NET and other files. Ask your vendor for pico-agent-VERSION-win-x64.zip, and run install with the program in it."
+            : null;
     }
 
     // The server of the installed agent, if the new file has none of its servers. Two vendors may well send files of one name.
