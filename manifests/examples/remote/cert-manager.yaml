@@ -6,7 +6,7 @@ metadata:
   namespace: pico
   annotations: {cert-manager.io/cluster-issuer: letsencrypt}
 spec:
-  ingressClassName: nginx
+  ingressClassName: traefik
   tls: [{hosts: [portal.example.com], secretName: acme-web-tls}]
   rules:
     - host: portal.example.com
