@@ -14,6 +14,10 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
     /// <summary>What is said of a service that does not choose <c>h2</c>.</summary>
     public const string NoHttp2 = "it does not offer HTTP/2 over TLS (ALPN h2): give https:// for HTTP/1.1";
 
+    /// <summary>What is said if the certificate may not be the server's at all. Whoever trusted it would send the token to a stranger.</summary>
+    private const string Intercepted =
+        "A login page of this network, as in a hotel, may answer in the server's place: log in with a browser, and do not trust it";
+
     private const string NoAuthorities = ". This system knows no authorities: /etc/ssl/certs/ca-certificates.crt is missing. Install ca-certificates, or set SSL_CERT_FILE";
 
     private const string WindowsCiphers = "Windows chooses them, and Get-TlsCipherSuite lists those that it allows";
@@ -29,14 +33,21 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
             Client = "add ?client-certificate=FILE&client-key=FILE",
         };
 
-    public static TlsAdvice Server { get; } = new("add --server-tls.ca-file FILE, or --server-tls.insecure to try", "add --server-tls.server-name NAME", "ws://");
+    public static TlsAdvice Server { get; } = new(
+        "add --server-tls.ca-file FILE, or --server-tls.insecure to try", "add --server-tls.server-name NAME", "ws://")
+    {
+        MayBeIntercepted = true,
+    };
 
-    public static TlsAdvice HttpPort { get; } = Server with { Plain = "http://" };
+    public static TlsAdvice HttpPort { get; } = Server with { Plain = "http://", MayBeIntercepted = false };
 
     public static TlsAdvice Proxy { get; } = new("add --http-proxy-ca-file FILE", "give the proxy by that name", "http://")
     {
         Client = "Pico shows none to a proxy",
     };
+
+    /// <summary>True if the way to the peer leaves the local network, whose gateway may answer instead.</summary>
+    public bool MayBeIntercepted { get; init; }
 
     /// <summary>How older cipher suites are allowed.</summary>
     public string Ciphers { get; init; } = OperatingSystem.IsWindows()
@@ -95,11 +106,17 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
         var lack = isUnknown && settings.TrustsSystem && !OperatingSystem.IsWindows() && SystemAuthorities.AreMissing() ? NoAuthorities : "";
         var text = refused.Fault switch
         {
+            _ when MayBeIntercepted && isUnknown && refused.HasOtherName =>
+                $"{refused.Message}. It is also for another name. {Intercepted}. Otherwise check the server's address{lack}",
+            CertificateFault.NotTrusted when MayBeIntercepted =>
+                $"{refused.Message}. {Intercepted}. If the authority is the operator's or your own firewall's, "
+                + $"{(settings.TrustsSystem ? Trust : "add its certificate to the CA file")}{lack}",
             CertificateFault.NotTrusted when settings.TrustsSystem => $"its certificate is not trusted: {Trust}{lack}",
             CertificateFault.NotTrusted => $"{refused.Message}. Add the certificate of that authority to the CA file",
             CertificateFault.IncompleteChain => $"{refused.Message}. Its operator must add the intermediate certificates{lack}",
             CertificateFault.OtherName when settings.ServerName is [_, ..] name =>
                 $"its certificate is for another name than {name}, which is set as the server name",
+            CertificateFault.OtherName when MayBeIntercepted => $"{refused.Message}. {Intercepted}. If it is the server's own certificate, {Name}",
             CertificateFault.OtherName => $"its certificate is for another name: {Name}",
             _ => refused.Message,
         };

@@ -66,6 +66,9 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
         TlsException { Fault: TlsFault.Configuration } => OfOpenSsl,
         TlsException { Refusal: { Fault: CertificateFault.Expired, Certificate: { } certificate } } => OfDates(certificate),
         TlsException when step == CheckStep.Proxy => "Correct http-proxy or http-proxy-ca-file in the file, or ask the proxy's operator.",
+        TlsException { Refusal: { HasOtherName: true, Certificate: { } certificate } } =>
+            $"The certificate is for {NameOf(certificate)}. If that is not the server, log in to this network, or let its firewall pass {server.Host}. "
+            + "Otherwise correct server or server-tls.server-name in the file, or ask the server's operator.",
         TlsException { Refusal: { Certificate: { } certificate } refusal } => OfCertificate(refusal.Fault, certificate),
         TlsException { Fault: TlsFault.ClientCertificate } => OfClientCertificate,
         TlsException { Fault: TlsFault.NoTls } => "Check the port of server in the file. If it is right, ask the server's operator.",
@@ -117,8 +120,6 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
         CertificateFault.IncompleteChain =>
             "Ask the server's operator to send the whole chain, with the intermediate certificates. "
             + $"If {certificate.Issuer} is an authority of your own, trust it with server-tls.ca-file.",
-        CertificateFault.OtherName =>
-            $"The certificate is for {NameOf(certificate)}. Correct server or server-tls.server-name in the file, or ask the server's operator.",
         _ => $"Ask the server's operator to replace the certificate {certificate.Subject}, which is issued by {certificate.Issuer}.",
     };
 

@@ -40,6 +40,9 @@ public sealed class RefusedCertificateException(CertificateFault fault, string m
     /// <summary>Why the certificate was refused.</summary>
     public CertificateFault Fault => fault;
 
+    /// <summary>True if the certificate is for another name, whatever else is wrong with it.</summary>
+    public bool HasOtherName { get; init; }
+
     /// <summary>The peer's certificate; for <see cref="CertificateFault.Expired"/>, the one of its chain that is out of date.</summary>
     public X509Certificate2? Certificate { get; init; }
 }

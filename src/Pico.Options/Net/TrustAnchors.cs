@@ -38,7 +38,7 @@ public static class TrustAnchors
             var hasGap = fault is CertificateFault.NotTrusted or CertificateFault.IncompleteChain;
             if (hasGap && own is X509Certificate2 leaf && TryFillGap(chain!, leaf, findIssuers?.Invoke() ?? []))
                 fault = Verify(chain, errors);
-            return Decide(fault, chain, "the CA file", onTrusted);
+            return Decide(fault, chain, errors, "the CA file", onTrusted);
         };
     }
 
@@ -50,7 +50,7 @@ public static class TrustAnchors
         options.CertificateChainPolicy = authorities is null ? SystemPolicy() : Policy(authorities);
         options.CertificateChainPolicy.DisableCertificateDownloads = false;
         options.RemoteCertificateValidationCallback = (_, _, chain, errors) =>
-            Decide(FindFault(chain, errors, VerifyUpToRoot), chain, "this system's authorities", onTrusted);
+            Decide(FindFault(chain, errors, VerifyUpToRoot), chain, errors, "this system's authorities", onTrusted);
     }
 
     /// <summary>The framework's own policy, with a bound for downloads. Windows keeps its 15 s, since it also downloads roots that it lacks.</summary>
@@ -102,7 +102,7 @@ public static class TrustAnchors
     }
 
     // The framework's own exception would only say that the callback has refused.
-    private static bool Decide(CertificateFault fault, X509Chain? chain, string authorities, Action<X509Chain>? onTrusted)
+    private static bool Decide(CertificateFault fault, X509Chain? chain, SslPolicyErrors errors, string authorities, Action<X509Chain>? onTrusted)
     {
         if (fault == CertificateFault.None)
         {
@@ -113,6 +113,7 @@ public static class TrustAnchors
         var blamed = fault == CertificateFault.Expired ? chain?.ChainElements.FirstOrDefault(IsOutOfDate) : null;
         throw new RefusedCertificateException(fault, Explain(fault, chain, authorities))
         {
+            HasOtherName = errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch),
             Certificate = (blamed ?? chain?.ChainElements.FirstOrDefault())?.Certificate,
         };
 
