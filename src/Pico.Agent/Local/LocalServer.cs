@@ -25,6 +25,7 @@ internal readonly record struct LocalResponse(int Status, string ContentType, st
 internal sealed partial class LocalServer : IDisposable
 {
     private const int MaxRequestHead = 8 * 1024;
+    private const int MaxDiscarded = 1024 * 1024;
     private const int UsualConnections = 32;
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
@@ -120,6 +121,11 @@ internal sealed partial class LocalServer : IDisposable
             var response = await AnswerAsync(head, IsLocal(socket), stop);
             await InTimeAsync(token => socket.SendAsync(Write(response), SocketFlags.None, token).AsTask(), stop);
             socket.Shutdown(SocketShutdown.Send);
+            if (head.Length > 0 && !HasField(head, "Transfer-Encoding") && !HasField(head, "Content-Length"))
+                return;
+            // The client may still send its request, and a close would reset it. When all connections are taken, it is dropped like an idle one.
+            _withoutRequest.TryAdd(socket, 0);
+            await InTimeAsync(token => DiscardAsync(socket, token), stop);
         }
         catch (Exception e)
         {
@@ -163,6 +169,15 @@ internal sealed partial class LocalServer : IDisposable
         using var timeout = new CancellationTokenSource(RequestTimeout, _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stop);
         return await exchange(either.Token);
+    }
+
+    /// <summary>Reads until the client closes, and gives the number of bytes.</summary>
+    private static async Task<int> DiscardAsync(Socket socket, CancellationToken cancellationToken)
+    {
+        var (buffer, total) = (new byte[MaxRequestHead], 0);
+        while (total < MaxDiscarded && await socket.ReceiveAsync(buffer, SocketFlags.None, cancellationToken) is > 0 and var received)
+            total += received;
+        return total;
     }
 
     private static bool IsLocal(Socket socket) =>
