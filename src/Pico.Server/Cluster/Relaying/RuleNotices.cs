@@ -1,4 +1,3 @@
-using System.Text;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Cluster.Members;
@@ -21,6 +20,9 @@ internal sealed partial class RuleNotices
 
     /// <summary>A withdrawal is promised to act within 2 s.</summary>
     public static readonly TimeSpan TimeToJudge = TimeSpan.FromSeconds(1.5);
+
+    /// <summary><see cref="TimeToJudge"/> is counted in so many rounds of a timer. A pause of this node then uses up only one of them.</summary>
+    private const int Rounds = 6;
 
     private const int Judged = 200;
     private const int CannotJudge = 501;
@@ -47,22 +49,41 @@ internal sealed partial class RuleNotices
             await PeerQuestion.AnswerAsync(stream, new Receiver(_streams, stream.Tunnel.Remote.Id), _time);
     }
 
-    private static IEnumerable<string> Notices(IEnumerable<RelayedRule> rules)
+    /// <summary>Gives the other node <see cref="TimeToJudge"/> for its <paramref name="answer"/>. If a link is dialled first, that has as long again.</summary>
+    internal static async Task WaitForAnswerAsync(Task answer, Func<bool> hasLink, TimeProvider time)
     {
-        var notice = new StringBuilder();
-        foreach (var line in rules.Select(rule => rule.ToLine(PeerQuestion.MaxQuestion)))
+        await WaitUntilAsync(hasLink);
+        if (hasLink())
+            await WaitUntilAsync(static () => false);
+
+        async Task WaitUntilAsync(Func<bool> isDone)
         {
-            if (notice.Length + line.Length > PeerQuestion.MaxQuestion)
+            for (var round = 0; round < Rounds && !answer.IsCompleted && !isDone(); round++)
+                await answer.WaitAsync(TimeToJudge / Rounds, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Divides <paramref name="rules"/> into groups that each fit one question.</summary>
+    private static IEnumerable<List<RelayedRule>> Notices(IEnumerable<RelayedRule> rules)
+    {
+        var (notice, length) = (new List<RelayedRule>(), 0);
+        foreach (var rule in rules)
+        {
+            var line = LineOf(rule);
+            if (length + line.Length > PeerQuestion.MaxQuestion && notice.Count > 0)
             {
-                yield return notice.ToString();
-                notice.Clear();
+                yield return notice;
+                (notice, length) = ([], 0);
             }
 
-            notice.Append(line);
+            notice.Add(rule);
+            length += line.Length;
         }
 
-        yield return notice.ToString();
+        yield return notice;
     }
+
+    private static string LineOf(RelayedRule rule) => rule.ToLine(PeerQuestion.MaxQuestion);
 
     private async Task SendAsync(string[] endpointIds, IReadOnlySet<string> narrowed)
     {
@@ -72,15 +93,15 @@ internal sealed partial class RuleNotices
             await Task.Delay(pause, _time);
             var nodes = endpointIds.SelectMany(_streams.RulesForRelays).GroupBy(relay => relay.NodeId, relay => relay.Rule);
             await Task.WhenAll(nodes.Select(node => pause == Pauses[0]
-                ? SendOrEndAsync(node.Key, node, narrowed)
+                ? Task.WhenAll(Notices(node).Select(notice => SendOrEndAsync(node.Key, notice, narrowed))) // a late one ends only its own endpoints
                 : TrySendAsync(node.Key, node, isLast: pause == Pauses[^1])));
         }));
     }
 
-    private async Task SendOrEndAsync(string nodeId, IEnumerable<RelayedRule> rules, IReadOnlySet<string> narrowed)
+    private async Task SendOrEndAsync(string nodeId, List<RelayedRule> rules, IReadOnlySet<string> narrowed)
     {
         var sending = TrySendAsync(nodeId, rules, isLast: false);
-        await ((Task)sending).WaitAsync(TimeToJudge, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await WaitForAnswerAsync(sending, hasLink: () => _peers.FindNode(nodeId)?.Link.Current is not null, _time);
         if (sending.IsCompletedSuccessfully && await sending)
             return;
         foreach (var rule in rules.Where(rule => narrowed.Contains(rule.EndpointId)))
@@ -95,7 +116,7 @@ internal sealed partial class RuleNotices
             return false;
         try
         {
-            foreach (var notice in Notices(rules))
+            foreach (var notice in Notices(rules).Select(static group => string.Concat(group.Select(LineOf))))
             {
                 if (await PeerQuestion.AskAsync(peer, notice, _time, CancellationToken.None, EndpointId) is { Status: not Judged and var status })
                     throw new QuestionException(status, "not_judged", "It has no customers' records and reads no PicoEndpoints: give all nodes the same.");

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Numerics;
 using Pico.Model.Customers;
 using Pico.Options.Endpoints;
 
@@ -12,6 +14,26 @@ internal sealed record ClientTerms(AccessRule Rule, bool IsPublic, IReadOnlyList
     /// <summary>True if these terms could refuse a client that <paramref name="earlier"/> has admitted.</summary>
     public bool IsNarrowerThan(ClientTerms earlier) =>
         (earlier.IsPublic && !IsPublic)
-        || (Rule.Restricts && !earlier.Rule.And(Rule).Equals(earlier.Rule))
+        || (earlier.Rule.Networks is not [] && (AsksMoreTokensThan(earlier.Rule) || HasFewerAddressesThan(earlier.Rule)))
         || (earlier.Clients ?? []).Any(item => !CustomerClients.Admit(Clients ?? [], item));
+
+    private static bool IsWithin(IPNetwork inner, IPNetwork outer) =>
+        inner.BaseAddress.AddressFamily == outer.BaseAddress.AddressFamily && outer.PrefixLength <= inner.PrefixLength && outer.Contains(inner.BaseAddress);
+
+    /// <summary>True if each address of <paramref name="whole"/> is in one of <paramref name="networks"/>, which may divide it among them.</summary>
+    private static bool IsCovered(IPNetwork whole, IReadOnlyList<IPNetwork> networks)
+    {
+        if (networks.Any(network => IsWithin(whole, network)))
+            return true;
+        var parts = networks.Where(network => IsWithin(network, whole)).ToArray();
+        var outermost = parts.Where(part => !parts.Any(other => other != part && IsWithin(part, other)));
+        return outermost.Aggregate(BigInteger.Zero, static (sum, part) => sum + SizeOf(part)) == SizeOf(whole);
+
+        // Only the ratios matter, so IPv4 can count with the bits of IPv6.
+        static BigInteger SizeOf(IPNetwork network) => BigInteger.One << (128 - network.PrefixLength);
+    }
+
+    private bool AsksMoreTokensThan(AccessRule earlier) => Rule.NeedsToken && (!earlier.NeedsToken || (earlier.PassesPreflights && !Rule.PassesPreflights));
+
+    private bool HasFewerAddressesThan(AccessRule earlier) => Rule.Networks is { } now && earlier.Networks?.All(network => IsCovered(network, now)) != true;
 }
