@@ -17,11 +17,15 @@ internal sealed class RepeatedMessage(TimeProvider time, Func<string, bool>? isA
     private int _cleared; // how many of them came before the last success
     private bool _hasSaid; // since the last success
 
+    /// <summary>How many failures there were, said or not. A success shows nothing about those that came after its own start.</summary>
+    public int Count { get; private set; }
+
     /// <summary>True if a failure of this kind should be said now.</summary>
     public bool ShouldSay(string kind)
     {
         lock (_lock)
         {
+            Count++;
             _cleared = Math.Max(0, _cleared - _said.RemoveAll(line => time.GetElapsedTime(line.At) >= Pause));
             if (_said.Count >= MaxLines || _said.FindIndex(_cleared, line => line.Kind == kind) >= 0 || isAllowed?.Invoke(kind) == false)
                 return false;

@@ -1,7 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Pico.Options;
-using Pico.Tunnel.Protocol;
-using Pico.Tunnel.Sessions;
 
 namespace Pico.Agent.ClientPorts;
 
@@ -55,16 +53,6 @@ internal sealed partial class CutReport : IDisposable
         Write();
         _timer.Dispose();
     }
-
-    /// <summary>The reason for a stream that is no session, from how it broke and the words that came with that.</summary>
-    public static string Explain(StreamError error, string message) => error switch
-    {
-        StreamError.Draining => "the server stops",
-        StreamError.ServiceReset => "the service has reset, or the way to it broke behind the server. The server's log says which",
-        StreamError.Cancelled => SessionRules.Of(StreamError.AccessWithdrawn).Reason,
-        StreamError.IdleTimeout or StreamError.AccessWithdrawn or StreamError.CustomerSuspended => SessionRules.Of(error).Reason,
-        _ => message,
-    };
 
     private void Write()
     {

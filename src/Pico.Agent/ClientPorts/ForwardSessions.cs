@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Pico.Agent.Dialing;
 using Pico.Agent.Forwarding;
 using Pico.Options;
 using Pico.Tunnel;
@@ -23,6 +24,7 @@ internal sealed partial class ForwardSessions : IDisposable
     private readonly ExpiryWarning _expiry;
     private readonly CutNotices _cuts;
     private readonly ILogger _logger;
+    private Credential? _lastCredential;
 
     public ForwardSessions(ForwardTunnel tunnel, TimeProvider time, ILogger logger)
     {
@@ -33,6 +35,7 @@ internal sealed partial class ForwardSessions : IDisposable
         _cuts = new CutNotices(() => tunnel.Current is { } current ? current.OpenAsync : null, time, logger);
         tunnel.FellSilent += OnSilent;
         tunnel.Connected += () => _ = _cuts.SendAsync();
+        tunnel.Connected += WarnOfOtherSubject;
     }
 
     /// <summary>Where legs are opened.</summary>
@@ -56,7 +59,7 @@ internal sealed partial class ForwardSessions : IDisposable
             return stream;
         var session = new Session(stream, _keeper, answer.Room, isAgent: false, open.EndpointId);
         var name = asked with { Number = answer.Number, Agent = answer.Agent, FirstToken = answer.FirstToken };
-        var resumer = new SessionResumer(this, session.Legs, open, name, proof: answer.Secret, _logger);
+        var resumer = new SessionResumer(this, session, open, name, proof: answer.Secret, _logger);
         session.Legs.Troubled = resumer.Request;
         if (session.Legs.NeedsLeg)
             resumer.Request();
@@ -92,14 +95,8 @@ internal sealed partial class ForwardSessions : IDisposable
             LogLost(printable);
     }
 
-    /// <summary>
-    /// Tells a node of <paramref name="session"/> if that has found no further leg, which no node can see. It dials no tunnel for that, but waits for the next.
-    /// </summary>
-    public void RecordCut(Session session, string endpointId)
-    {
-        if (session.Error == StreamError.TunnelLost)
-            _cuts.Add(new(endpointId, session.Legs.Current.Error == StreamError.EndLost ? CutCause.AgentLost : CutCause.NodeLost, 1));
-    }
+    /// <summary>Tells a node of a cut that no node can see. It dials no tunnel for that, but waits for the next.</summary>
+    public void RecordCut(string endpointId, CutCause cause) => _cuts.Add(new(endpointId, cause, 1));
 
     /// <summary>Resets the sessions that are left, so that their agents need not wait for them.</summary>
     public void Dispose()
@@ -116,6 +113,20 @@ internal sealed partial class ForwardSessions : IDisposable
         foreach (var session in _keeper.All.Where(session => session.Tunnel == tunnel))
             session.Legs.Troubled?.Invoke();
     }
+
+    private void WarnOfOtherSubject()
+    {
+        if (Tunnel.Credential is not { } now || Interlocked.Exchange(ref _lastCredential, now) is not { } former || former.Subject == now.Subject)
+            return;
+        var (open, subject, formerSubject) = (_keeper.Count, PrintableText.Of(now.Subject.Name), PrintableText.Of(former.Subject.Name));
+        if (open > 0)
+            LogOtherSubject(subject, formerSubject, open);
+    }
+
+    [LoggerMessage(3637, LogLevel.Warning,
+        "The new token has another subject or issuer ('{Subject}', before '{Former}'). The open connections ({Count}) end with their server, as in a roll. "
+        + "Open them again, or renew tokens with the same sub and iss")]
+    private partial void LogOtherSubject(string subject, string former, int count);
 
     [LoggerMessage(3626, LogLevel.Information, "Open connections wait for another way to their agent: {Reason}")]
     private partial void LogLost(string reason);

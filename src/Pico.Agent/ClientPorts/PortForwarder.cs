@@ -8,7 +8,7 @@ using Pico.Agent.Net;
 using Pico.Options;
 using Pico.Options.Addresses;
 using Pico.Tunnel;
-using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Ends;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Sessions;
 using Pico.Tunnel.Streams;
@@ -204,6 +204,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
     {
         using var client = new SocketConnection(socket, _sockets);
         IByteStream? opened = null;
+        var (earlierRefusals, earlierFailure, began) = (port.Failure.Count, port.Outcome?.LastFailure, _time.GetTimestamp());
         try
         {
             if (!FileDescriptors.MayKeep(socket, SocketPriority.Low))
@@ -219,35 +220,18 @@ public sealed partial class PortForwarder : IAsyncDisposable
                 return;
             }
 
-            port.Outcome?.RecordOpen(opened = stream);
-            if (port.Failure.Clear())
+            port.Outcome?.RecordOpen(opened = stream, earlierFailure, began);
+            if (port.Failure.Count == earlierRefusals && port.Failure.Clear())
                 LogRecovered(port.Target);
-            var spliced = await _splicer.RunAsync(stream, client);
-            if (spliced.Failure is { } broken && Cause.Of(broken) is var cause)
-            {
-                LogBroken(cause);
-                // The forwarder's own reset of a stalled transfer. A client's reset is a SocketException, or holds one.
-                if (broken is IOException { InnerException: null } and not StreamException)
-                    port.Outcome?.RecordFailure(cause);
-            }
-
-            // A service such as PostgreSQL resets after its client's farewell.
-            var wasOver = spliced.IsFarewell || stream is Session { HasEndedInOrder: true };
-            if (!wasOver && !_sessions.Over.IsCancellationRequested && stream.PeerReason is { } reason)
-            {
-                var logged = stream is Session ? reason : CutReport.Explain(stream.Error, reason);
-                _cuts.Record(port.Target, stream.Tunnel.Remote.Id, logged);
-                port.Outcome?.RecordFailure(logged);
-                if (stream is Session session)
-                    _sessions.RecordCut(session, port.Open.EndpointId);
-            }
+            using var silence = port.Silence.Watch(stream);
+            ReportEnd(port, stream, await _splicer.RunAsync(stream, client));
         }
         catch (Exception e)
         {
             var cause = Cause.Of(e);
             port.Outcome?.RecordFailure(cause);
             client.Abort();
-            if (!stop.IsCancellationRequested && port.Failure.ShouldSay(KindOf(e)))
+            if (!stop.IsCancellationRequested && port.Failure.ShouldSay(RepeatKeyOf(e)))
                 LogRefused(port.Target, cause);
             else
                 LogRefusedAgain(cause);
@@ -283,11 +267,24 @@ public sealed partial class PortForwarder : IAsyncDisposable
         return null;
     }
 
-    // A refusal of the client and an agent that is away have one code, and differ only in the server's words.
-    private static string KindOf(Exception failure) => failure switch
+    private void ReportEnd(ListeningPort port, IByteStream stream, in SpliceOutcome end)
     {
-        StreamException { Error: StreamError.UnknownEndpoint } => failure.Message,
-        StreamException stream => stream.Error.ToString(),
+        if (end.Failure is { } broken && Cause.Of(broken) is var cause)
+            LogBroken(cause);
+        var verdict = EndTable.Judge(end.Facts);
+        if (_sessions.Over.IsCancellationRequested || EndWords.ForForwarder(verdict, end) is not { } reason)
+            return;
+        _cuts.Record(port.Target, stream.Tunnel.Remote.Id, reason);
+        port.Outcome?.RecordFailure(reason);
+        if (verdict.CountsAs is { } cut)
+            _sessions.RecordCut(port.Open.EndpointId, cut);
+    }
+
+    /// <summary>Refusals with the same key share one line of the log in each minute.</summary>
+    private static string RepeatKeyOf(Exception failure) => failure switch
+    {
+        // A node explains this verdict in several ways, and the user needs each of them once.
+        StreamException stream => EndTable.JudgeRefusal(stream.Error).Reason is not EndReason.NotServed and var reason ? reason.ToString() : stream.Message,
         TunnelException tunnel => tunnel.Error.ToString(),
         _ => failure.GetType().Name,
     };

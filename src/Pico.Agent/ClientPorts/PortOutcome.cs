@@ -1,5 +1,6 @@
 using Pico.Options;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
 using Pico.Tunnel.Streams;
 
 namespace Pico.Agent.ClientPorts;
@@ -10,21 +11,34 @@ internal sealed class PortOutcome
     /// <summary>A broken connection lasts longer only while its client is slow to read the last bytes.</summary>
     private static readonly TimeSpan LongestEnd = TimeSpan.FromSeconds(2);
 
+    /// <summary>In a roll, sessions find their agent again well within this time.</summary>
+    private static readonly TimeSpan UsualSearch = TimeSpan.FromSeconds(5);
+
     private readonly Lock _lock = new();
     private readonly HashSet<IByteStream> _open = []; // under _lock
     private readonly ChangeSignal _ended = new();
-    private volatile string? _failure;
+    private Failure? _failure;
+    private long _lastSuccessBegan = long.MinValue; // under _lock
+
+    /// <summary>The last refusal or cut; null if a connection that began later has reached its service.</summary>
+    public Failure? LastFailure => Volatile.Read(ref _failure);
 
     /// <summary>A connection has reached its service. Call <see cref="RecordEnd"/> when all is recorded of it.</summary>
-    public void RecordOpen(IByteStream stream)
+    /// <param name="stream">Its stream.</param>
+    /// <param name="earlier">The <see cref="LastFailure"/> at its start. A newer one stays, because a refusal comes back sooner than a success.</param>
+    /// <param name="began">The timestamp of its start.</param>
+    public void RecordOpen(IByteStream stream, Failure? earlier, long began)
     {
-        _failure = null;
+        Interlocked.CompareExchange(ref _failure, null, earlier);
         lock (_lock)
+        {
             _open.Add(stream);
+            _lastSuccessBegan = Math.Max(_lastSuccessBegan, began);
+        }
     }
 
     /// <summary>A connection was refused or cut. Record a refusal before the client is reset.</summary>
-    public void RecordFailure(string reason) => _failure = reason;
+    public void RecordFailure(string reason) => Volatile.Write(ref _failure, new(reason));
 
     /// <summary>Ends a call of <see cref="RecordOpen"/>.</summary>
     public void RecordEnd(IByteStream stream)
@@ -34,7 +48,7 @@ internal sealed class PortOutcome
         _ended.Raise();
     }
 
-    /// <summary>Why the last connection was refused or cut; null if it was not.</summary>
+    /// <summary>Why the last connection was refused or cut, or why open ones hang; null if all is well.</summary>
     public async Task<string?> FindFailureAsync(TimeProvider time, CancellationToken cancellationToken)
     {
         // A client learns of a cut before its reason is recorded, and may ask at once.
@@ -42,16 +56,35 @@ internal sealed class PortOutcome
         lock (_lock)
             broken = [.. _open.Where(stream => stream.Error != StreamError.None)];
         if (broken.Length == 0)
-            return _failure;
+            return LastFailure?.Reason ?? FindHang(time);
         using var timeout = new CancellationTokenSource(LongestEnd, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         await _ended.WaitUntilAsync(() => HaveEnded(broken), either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return _failure;
+        return LastFailure?.Reason ?? FindHang(time);
+    }
+
+    private string? FindHang(TimeProvider time)
+    {
+        Session[] sessions;
+        long lastSuccess;
+        lock (_lock)
+            (sessions, lastSuccess) = ([.. _open.OfType<Session>()], _lastSuccessBegan);
+        return Array.Exists(sessions, Hangs) ? "the agent does not answer, or no server leads to it. Open connections wait for it" : null;
+
+        bool Hangs(Session session) => session.NoWaySince is { } since && since >= lastSuccess && time.GetElapsedTime(since) >= UsualSearch;
     }
 
     private bool HaveEnded(IByteStream[] streams)
     {
         lock (_lock)
             return !_open.Overlaps(streams);
+    }
+
+    /// <summary>One refusal or cut. Each has an object of its own, also if their words are the same.</summary>
+    /// <param name="reason">Why it has happened.</param>
+    internal sealed class Failure(string reason)
+    {
+        /// <summary>Why it has happened.</summary>
+        public string Reason => reason;
     }
 }

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
 using Pico.Options;
 using Pico.Tunnel;
+using Pico.Tunnel.Ends;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;
 
@@ -17,12 +18,12 @@ namespace Pico.Agent.ClientPorts;
 /// The session ends by itself when it has waited for too long. One that its client has reset tries too, until its agent says that it is gone. Any thread.
 /// </summary>
 /// <param name="sessions">What the forwarder's sessions share.</param>
-/// <param name="legs">The session's.</param>
+/// <param name="session">The session.</param>
 /// <param name="open">What its first leg has asked for.</param>
 /// <param name="name">Names it to the agent.</param>
 /// <param name="proof">What only its agent can answer with.</param>
 /// <param name="logger">Where tries are logged.</param>
-internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLegs legs, StreamOpen open, SessionTicket name, UInt128 proof, ILogger logger)
+internal sealed partial class SessionResumer(ForwardSessions sessions, Session session, StreamOpen open, SessionTicket name, UInt128 proof, ILogger logger)
 {
     /// <summary>A node that drains asks all of its sessions at once. Their moves begin a millisecond apart, but within this many.</summary>
     private const int LongestSpread = 2000;
@@ -38,6 +39,8 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
     /// <summary>A reset gets this time to arrive before the agent is asked.</summary>
     private static readonly TimeSpan ResetHeadStart = TimeSpan.FromSeconds(1);
 
+    private readonly SessionLegs _legs = session.Legs;
+    private readonly (string Issuer, string Name)? _subject = sessions.Tunnel.Credential?.Subject;
     private int _requests;
 
     // Used by the one run of tries.
@@ -57,29 +60,30 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
         {
             using var over = CancellationTokenSource.CreateLinkedTokenSource(sessions.Over);
             var resuming = ResumeAsync(over.Token);
-            for (var changed = legs.Changed; !resuming.IsCompleted && !legs.IsOver; changed = legs.Changed)
+            for (var changed = _legs.Changed; !resuming.IsCompleted && !_legs.IsOver; changed = _legs.Changed)
                 await Task.WhenAny(resuming, changed);
             // The agent may have taken a try that is under way, and hears of a reset only on that leg.
             await resuming.WaitAsync(SessionWait.ForEnd, sessions.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await over.CancelAsync();
             await resuming.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            session.NoWaySince = null;
         }
     }
 
     private async Task ResumeAsync(CancellationToken over)
     {
-        if (!legs.NeedsLeg)
+        if (!_legs.NeedsLeg)
             return;
-        if (legs.Error != StreamError.None)
+        if (_legs.Error != StreamError.None)
             await Task.Delay(ResetHeadStart, sessions.Time, over);
-        else if (!legs.IsWaiting)
+        else if (!_legs.IsWaiting)
             await Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.Next(Math.Min(sessions.Keeper.Count, LongestSpread) + 1)), sessions.Time, over);
-        while (legs.NeedsLeg)
+        while (_legs.NeedsLeg)
         {
-            if (legs.IsWaiting && legs.PeerReason is { } reason)
+            if (_legs.IsWaiting && _legs.PeerReason is { } reason)
                 sessions.RecordLoss(reason);
             await PaceAsync(over);
-            var way = new ForwardSessions.Way(name.Agent, open.EndpointId, IsMove: !legs.IsWaiting);
+            var way = new ForwardSessions.Way(name.Agent, open.EndpointId, IsMove: !_legs.IsWaiting);
             var search = sessions.JoinSearch(way);
             try
             {
@@ -106,12 +110,18 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
     private async Task<bool> TryInTurnsAsync(AgentSearch search, bool isMove, CancellationToken over)
     {
         var turns = search.Turns;
-        for (var count = 1; legs.NeedsLeg && legs.IsWaiting != isMove; count++)
+        for (var count = 1; _legs.NeedsLeg && _legs.IsWaiting != isMove; count++)
         {
             turns.RecordDial();
+            var noWaySince = session.NoWaySince ?? sessions.Time.GetTimestamp();
+            if (!isMove)
+                session.NoWaySince = noWaySince;
             var failure = await TryAsync(over);
             var code = failure is null ? StreamError.None : (failure as StreamException)?.Error ?? StreamError.TunnelLost;
             search.Record(code);
+            // A move can fail while its leg works. Only these codes say that no node has got an answer from the agent.
+            var hasNoWay = failure is not null && (!isMove || code is StreamError.UnknownEndpoint or StreamError.Cancelled);
+            session.NoWaySince = hasNoWay ? noWaySince : null;
             if (failure is null)
             {
                 turns.Restart(); // 1
@@ -122,7 +132,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
             LogFailed(name.Number, open.EndpointId, cause);
             var isBehind = code == StreamError.SessionBehind;
             // Only a closed connection makes it likely that the agent was killed. After the loss of a node, it may just be slower than the other.
-            var isVerdict = SessionRules.Of(code).IsVerdict || (search.IsAgentReplaced && legs.Current.Error == StreamError.EndLost);
+            var isVerdict = SessionRules.Of(code).IsVerdict || (search.IsAgentReplaced && _legs.Current.Error == StreamError.EndLost);
             if (isBehind || isVerdict)
                 turns.Restart(); // there is a way, and each session has to get its own answer
             // A move goes on trying, slowly. Its token may be renewed before its leg ends.
@@ -130,7 +140,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
             if (isVerdict || (isShutOut && !isMove)) // 2
             {
                 if (!isMove)
-                    legs.GiveUp(cause);
+                    GiveUp(code, (failure as TunnelException)?.Error, cause);
                 return false;
             }
 
@@ -141,13 +151,21 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
                 ? Task.Delay(GrowingPause(count), sessions.Time, paused.Token)
                 : turns.Plan(isHurried: () => !isShutOut).WaitAsync(paused.Token);
             // A move that loses its leg meanwhile must not wait for the turns of other moves.
-            for (var changed = legs.Changed; !pausing.IsCompleted && legs.IsWaiting != isMove; changed = legs.Changed)
+            for (var changed = _legs.Changed; !pausing.IsCompleted && _legs.IsWaiting != isMove; changed = _legs.Changed)
                 await Task.WhenAny(pausing, changed);
             await paused.CancelAsync();
             over.ThrowIfCancellationRequested();
         }
 
         return true;
+    }
+
+    private void GiveUp(StreamError refusal, TunnelError? dial, string cause)
+    {
+        var decision = EndTable.JudgeLastResume(refusal, dial, hasOtherSubject: sessions.Tunnel.Credential?.Subject != _subject);
+        if (_legs.Error == StreamError.None) // its client may have reset it first
+            session.GivenUpFor = decision;
+        _legs.GiveUp(decision == EndReason.OtherSubject ? "the forwarder's token has another subject or issuer than the one that opened it" : cause);
     }
 
     /// <summary>Null if the session needs no further try.</summary>
@@ -157,16 +175,16 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
         {
             // A silent tunnel may be heard again while another is dialled.
             await sessions.Tunnel.GetAsync(TimeSpan.MaxValue, isResume: true, over);
-            if (!legs.NeedsLeg)
+            if (!_legs.NeedsLeg)
                 return null;
-            var leg = await OpenAsync(legs.Ask(name), over);
+            var leg = await OpenAsync(_legs.Ask(name), over);
             if (leg.Leg?.Ticket is not { } answer || !SessionSecret.AreEqual(answer.Secret, proof))
             {
                 await leg.DisposeAsync();
                 return new StreamException(StreamError.UnknownEndpoint, "another agent has answered");
             }
 
-            legs.Resume(leg);
+            _legs.Resume(leg);
             _legBegan = sessions.Time.GetTimestamp();
             LogResumed(name.Number, open.EndpointId, leg.Tunnel.Remote.Id);
             return null;
@@ -177,7 +195,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, SessionLe
         }
         finally
         {
-            legs.EndAsking();
+            _legs.EndAsking();
         }
     }
 

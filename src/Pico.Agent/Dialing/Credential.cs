@@ -15,7 +15,10 @@ internal sealed class Credential(string token)
     public string Token { get; } = token;
 
     /// <summary>When it expires by its own word, which only the server can verify; null if that is not known.</summary>
-    public DateTimeOffset? Expires { get; } = TokenExpiry.Read(token);
+    public DateTimeOffset? Expires { get; } = UnverifiedClaims.ReadExpiry(token);
+
+    /// <summary>Whose token it is by its own word. A session goes on only with tokens of the subject that has opened it.</summary>
+    public (string Issuer, string Name) Subject { get; } = UnverifiedClaims.ReadSubject(token);
 
     /// <summary>Completes when the source has another token.</summary>
     public Task Replaced => _replaced.Task;

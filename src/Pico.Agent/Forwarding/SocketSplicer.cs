@@ -1,6 +1,8 @@
 using System.Net.Sockets;
 using Pico.Tunnel;
+using Pico.Tunnel.Ends;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
 using Pico.Tunnel.Splicing;
 using Pico.Tunnel.Streams;
 using Pico.Tunnel.Transports;
@@ -8,10 +10,11 @@ using Pico.Tunnel.Transports;
 namespace Pico.Agent.Forwarding;
 
 /// <summary>How the splice of a TCP connection has ended.</summary>
-/// <param name="Failure">The TCP connection's own failure, if that has ended it.</param>
-/// <param name="IsFarewell">Its reset has only followed the client's farewell.</param>
+/// <param name="Facts">What <see cref="EndTable"/> judges.</param>
+/// <param name="Failure">The TCP connection's own failure, if that has ended it. It is only for messages.</param>
+/// <param name="PeerReason">The stream's <see cref="IByteStream.PeerReason"/>. It is only for messages.</param>
 /// <param name="HasServiceEnded">The service has ended its direction in order.</param>
-internal readonly record struct SpliceOutcome(Exception? Failure, bool IsFarewell, bool HasServiceEnded);
+internal readonly record struct SpliceOutcome(EndFacts Facts, Exception? Failure, string? PeerReason, bool HasServiceEnded);
 
 /// <summary>Joins streams and sessions with TCP connections by a <see cref="StreamSplice"/>, and has what all <see cref="SocketEnd"/>s share.</summary>
 /// <param name="buffers">What is received goes there.</param>
@@ -51,7 +54,7 @@ internal sealed class SocketSplicer(
             await LingerAsync(stream);
         await socket.CloseAsync();
         await stream.DisposeAsync();
-        return new(socket.Failure, pair.HasEndedByFarewell, pair.HasServiceEnded);
+        return new(CollectFacts(stream, connection, socket, pair), socket.Failure, stream.PeerReason, pair.HasServiceEnded);
     }
 
     /// <summary>Throws away what still comes, for a while, then resets; a reset at once could overtake the answer at the peer.</summary>
@@ -77,5 +80,24 @@ internal sealed class SocketSplicer(
         {
             stream.Abort(StreamError.ServiceReset);
         }
+    }
+
+    private EndFacts CollectFacts(IByteStream stream, ServiceConnection connection, SocketEnd socket, EndPair pair)
+    {
+        var (witness, ofSocket, ofStream) = servesClients
+            ? (EndWitness.Forwarder, EndSource.Client, EndSource.NodeTowardService)
+            : (EndWitness.Agent, EndSource.Service, EndSource.NodeTowardClient);
+        var source = stream.PeerReason is not null ? ofStream : socket.Failure is not null ? ofSocket : EndSource.Witness;
+        var session = stream as Session;
+        return new(witness, stream.Error, source)
+        {
+            IsSession = session is not null,
+            Decision = connection.Share is { WasResetForMemory: true } ? EndReason.OutOfMemory : session?.GivenUpFor,
+            IsComplete = session is { HasEndedInOrder: true },
+            IsFarewell = pair.Farewell.IsSaid,
+            IsAgentGone = session?.Legs.Current is { Error: StreamError.ServiceReset, PeerWords: not null }, // only a node adds words to this code
+            TunnelEnd = stream.Tunnel.End?.Error,
+            LastLeg = session?.Legs.Current.Error ?? StreamError.None,
+        };
     }
 }

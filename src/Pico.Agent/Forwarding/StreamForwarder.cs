@@ -5,6 +5,7 @@ using Pico.Agent.Proxying;
 using Pico.Options;
 using Pico.Options.Addresses;
 using Pico.Tunnel;
+using Pico.Tunnel.Ends;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Sessions;
@@ -115,21 +116,12 @@ internal sealed partial class StreamForwarder(
                 log!.RecordConnected(entry);
             }
 
-            var (failure, isFarewell, hasServiceEnded) = await splicer.RunAsync(stream, service, delivered);
-            if (failure is not null && Cause.Of(failure) is var cause)
+            var end = await splicer.RunAsync(stream, service, delivered);
+            if (end.Failure is { } failure && Cause.Of(failure) is var cause)
                 LogBroken(endpoint.Spec, cause);
-            return stream.Error switch
-            {
-                StreamError.None => new(ConnectionResult.Closed),
-                _ when stream is Session { HasEndedInOrder: true } => new(ConnectionResult.Closed),
-                StreamError.TunnelLost when stream is Session { PeerReason: { } reason } => new(ConnectionResult.Reset, reason),
-                StreamError.TunnelLost => new(ConnectionResult.Reset, "the tunnel has ended"),
-                // That is how a node lets go of a stream that its clients have shared, or of an upgraded connection that the service has ended.
-                StreamError.Cancelled when kind is { IsLong: false } || (kind is { IsTcp: false } && hasServiceEnded) => new(ConnectionResult.Closed),
-                StreamError.ServiceReset when isFarewell => new(ConnectionResult.Closed),
-                StreamError.ServiceReset when failure is not null => new(ConnectionResult.Reset, Cause.Of(failure)),
-                _ => new(ConnectionResult.Reset, "the caller or the server broke it off"),
-            };
+            // That is how a node lets go of a stream that its clients have shared, or of an upgraded connection that the service has ended.
+            var endsByCancel = kind is { IsLong: false } || (kind is { IsTcp: false } && end.HasServiceEnded);
+            return EndWords.ForAgent(EndTable.Judge(end.Facts with { EndsByCancel = endsByCancel }), end);
         }
         catch (Exception e)
         {

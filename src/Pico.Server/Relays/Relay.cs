@@ -5,6 +5,7 @@ using Pico.Server.Relays.Outcomes;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Tunnel;
+using Pico.Tunnel.Ends;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
 
@@ -54,19 +55,27 @@ internal sealed partial class Relay(
                 var end = await raw.SpliceAsync(connection, relayed.Link?.Kind ?? RawKind.Tcp, session is null ? cancellationToken : CancellationToken.None);
 
                 // 5.
-                (error, var cause) = connection.Explain(end);
-                relayed.Watch?.Explain(cause);
-                if (error != ProxyError.None)
-                {
-                    LogBroken(upstream.EndpointId, end);
-                    outcomes.RecordBreak(connection, cause);
-                }
+                error = ReportEnd(connection, end);
             }
         }
         finally
         {
             CountOut(relayed, connection.Bytes, error); // 6.
         }
+    }
+
+    private ProxyError ReportEnd(RelayedConnection connection, StreamError end)
+    {
+        var (relayed, endpointId) = (connection.Relayed, connection.Upstream.EndpointId);
+        var verdict = EndTable.Judge(connection.CollectFacts(end, out var decided));
+        var (error, cause) = LoggedEnds.Of(verdict.Reason, decided);
+        relayed.Watch?.Explain(cause);
+        if (verdict.Kind != EndKind.InOrder)
+            LogBroken(endpointId, end);
+        var isTcp = relayed.Link is null or { Open: { Protocol: EndpointProtocol.Tcp, CarriesRequests: false } };
+        if (isTcp && verdict.CountsAs is { } cut)
+            outcomes.RecordCuts(new(endpointId, cut, 1));
+        return error;
     }
 
     private OpenConnection List(RelayedConnection connection, ulong? session)

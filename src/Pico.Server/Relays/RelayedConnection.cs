@@ -3,6 +3,7 @@ using Pico.Server.Proxy;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Tunnel;
+using Pico.Tunnel.Ends;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
 
@@ -40,20 +41,33 @@ internal class RelayedConnection : EndPair, IDisposable
         Watch(streams);
     }
 
-    /// <summary>What the access log says of a connection whose splice has given <paramref name="end"/>.</summary>
-    public virtual (ProxyError Error, EndCause Cause) Explain(StreamError end)
+    /// <summary>What this node knows of a connection whose splice has given <paramref name="end"/>.</summary>
+    /// <param name="end">The result of the splice.</param>
+    /// <param name="decided">The decision of a node that has ended it, if any.</param>
+    public virtual EndFacts CollectFacts(StreamError end, out EndCause decided)
     {
-        if (end == StreamError.None)
-            return default;
-        var cause = end == StreamError.Draining ? EndCause.NodeStopped : ExchangeRules.FindCause(Permission, Service.Error, Relayed.Caller.Work);
-        var isPeersReset = cause == EndCause.None && end == StreamError.ServiceReset;
-        if (isPeersReset && HasEndedByFarewell && Relayed.Link is null) // a lost link counts as a cut even then
-            return default;
-        return HasClientBroken ? (ProxyError.ClientGone, cause) : (StreamErrors.OfEnd(end), isPeersReset ? EndCause.UpstreamReset : cause);
+        decided = end switch
+        {
+            StreamError.None => EndCause.None,
+            StreamError.Draining => EndCause.NodeStopped,
+            _ => ExchangeRules.FindCause(Permission, Service.Error, Relayed.Caller.Work),
+        };
+        // The splice passes the loss of a tunnel on as a reset, so only the streams still tell of it.
+        var (isServiceLost, isLinkLost) = (Service.Error == StreamError.TunnelLost, Relayed.Link is not null && Client.Error == StreamError.TunnelLost);
+        var code = end != StreamError.None && (isServiceLost || isLinkLost) ? StreamError.TunnelLost : end;
+        return FactsOf(code, isClients: !isServiceLost && (isLinkLost || HasClientBroken), decided);
     }
 
     /// <inheritdoc/>
     public void Dispose() => Leave();
+
+    /// <summary>The facts of a break with <paramref name="code"/>, which has come from the client's side if <paramref name="isClients"/>.</summary>
+    protected EndFacts FactsOf(StreamError code, bool isClients, EndCause decided)
+    {
+        var (witness, ofClient) = Relayed.Link is null ? (EndWitness.ClientsNode, EndSource.Client) : (EndWitness.TunnelsNode, EndSource.NodeTowardClient);
+        var ofService = Upstream.Proximity == Proximity.Here ? EndSource.Agent : EndSource.NodeTowardService;
+        return new(witness, code, isClients ? ofClient : ofService) { Decision = LoggedEnds.DecisionOf(decided), IsFarewell = Farewell.IsSaid };
+    }
 
     /// <summary>Ends the connection when its permission is withdrawn, which may be at once.</summary>
     protected void Watch(OpenStreams streams)
@@ -67,7 +81,8 @@ internal class RelayedConnection : EndPair, IDisposable
     /// <summary>Resets both ends for good.</summary>
     protected virtual void Withdraw(EndCause cause)
     {
-        Client.Abort(Relayed.Link is null ? StreamError.Cancelled : EndCauses.ToStreamError(cause)); // the client's node logs the cause
+        var forNode = cause == EndCause.NodeLost ? StreamError.PathLost : EndCauses.ToStreamError(cause);
+        Client.Abort(Relayed.Link is null ? StreamError.Cancelled : forNode); // the client's node logs the cause
         Service.Abort(StreamError.Cancelled);
     }
 

@@ -61,6 +61,9 @@ public sealed class SocketShare : IDisposable
         _maxSize = IsSteered ? wanted : LeastSize;
     }
 
+    /// <summary>True if the budget has reset the connection, because it stalled while memory was short.</summary>
+    public bool WasResetForMemory { get; private set; }
+
     /// <summary>True if the kernel holds more for the peer than a few small messages. After a close, no budget would count that.</summary>
     public bool HasBacklog => KernelBuffer.MeasureQueued(_socket) > WindowBytes;
 
@@ -163,6 +166,7 @@ public sealed class SocketShare : IDisposable
 
     internal void ResetForMemory()
     {
+        WasResetForMemory = true;
         Dispose();
         _owner.Watch?.Fire(new IOException("it stalled while the process was near its memory limit"));
         _owner.Reset();

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
+using Pico.Tunnel.Ends;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Streams;
 
@@ -76,6 +77,25 @@ public sealed class Session : IByteStream
         {
             lock (_lock)
                 return _state.HaveBothEnded && _state.Acknowledged >= _state.Written;
+        }
+    }
+
+    /// <summary>In a forwarder: the <see cref="EndFacts.Decision"/> for which it has given the session up, if any.</summary>
+    public EndReason? GivenUpFor { get; set; }
+
+    /// <summary>In a forwarder: the timestamp since which its tries have found no way to the agent; null while it knows of no such trouble.</summary>
+    public long? NoWaySince
+    {
+        get
+        {
+            lock (_lock)
+                return field;
+        }
+
+        set
+        {
+            lock (_lock)
+                field = value;
         }
     }
 

@@ -53,11 +53,8 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     /// <summary>True once all bytes of the service, and its end, are passed on.</summary>
     public bool HasServiceEnded { get; private set; }
 
-    /// <summary>True if the reset has only followed the client's farewell (5).</summary>
-    public bool HasEndedByFarewell => Farewell.IsSaid && (service.Error is StreamError.None ? Error : service.Error) == StreamError.ServiceReset;
-
-    /// <summary>Whether the client has said its last words.</summary>
-    protected Farewell Farewell { get; } = new();
+    /// <summary>Whether client and service have said their last words (5).</summary>
+    public Farewell Farewell { get; } = new();
 
     // What a lost client sent is not passed on: its service may take nothing, for ever.
     private bool HasLastWords => _readsService && ErrorOf(service) is StreamError.ServiceReset or StreamError.TunnelLost;
@@ -82,10 +79,11 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     internal void RecordRead(bool isClients, in ReadOnlySequence<byte> piece, bool isLast)
     {
         RecordActivity();
+        var isClose = isLast || Farewell.EndsWithAlert(piece);
         if (isClients)
-            Farewell.RecordClient(piece.Length, isLast);
+            Farewell.RecordClient(piece.Length, isClose);
         else
-            Farewell.RecordService(piece.Length);
+            Farewell.RecordService(piece.Length, isClose);
         if (!piece.IsEmpty)
             Bytes.Begin(isClients, piece.FirstSpan);
     }

@@ -164,7 +164,7 @@ public sealed class ForwardOutageTests : IAsyncDisposable
 
         for (var tenth = 0; tenth < 110; tenth++)
         {
-            report.Record(tenth % 2 == 0 ? "db" : "cache", "node-1", CutReport.Explain(StreamError.Draining, ""));
+            report.Record(tenth % 2 == 0 ? "db" : "cache", "node-1", "the server stops");
             clock.Advance(TimeSpan.FromSeconds(0.1));
         }
 

@@ -208,14 +208,14 @@ public sealed class TokenRotationTests : IDisposable
     [InlineData("""[1893456000]""", null)]
     [InlineData("""{"exp":""", null)]
     public void Expiry_IsReadFromTheClaims(string claims, long? expected) =>
-        Assert.Equal(expected, TokenExpiry.Read($"e30.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}.x")?.ToUnixTimeSeconds());
+        Assert.Equal(expected, UnverifiedClaims.ReadExpiry($"e30.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}.x")?.ToUnixTimeSeconds());
 
     [Theory]
     [InlineData("")]
     [InlineData("opaque")]
     [InlineData("a.b")]
     [InlineData("a.*.c")]
-    public void Expiry_OfWhatIsNoJwt_IsNotKnown(string token) => Assert.Null(TokenExpiry.Read(token));
+    public void Expiry_OfWhatIsNoJwt_IsNotKnown(string token) => Assert.Null(UnverifiedClaims.ReadExpiry(token));
 
     private static AgentOptions Options(TestNode node, string tokenFile, TestService service) => new()
     {

@@ -2,6 +2,7 @@ using Pico.Server.Errors;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Tunnel;
+using Pico.Tunnel.Ends;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
 
@@ -76,21 +77,17 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
     }
 
     /// <inheritdoc/>
-    public override (ProxyError Error, EndCause Cause) Explain(StreamError end)
+    public override EndFacts CollectFacts(StreamError end, out EndCause decided)
     {
+        // The half-closes of a session travel in PROGRESS, which the splice does not see.
         Farewell.RecordClient(bytes: 0, _hasClientEnded);
-        return Break switch
+        Farewell.RecordService(bytes: 0, isEnd: Volatile.Read(ref _serviceEnd) != 0);
+        var how = Break;
+        decided = how?.Cause ?? EndCause.None;
+        return FactsOf(how?.Code ?? StreamError.None, how is { IsClients: true }, decided) with
         {
-            null => default,
-            { Code: StreamError.Moved } => (ProxyError.None, EndCause.Moved),
-            { Cause: not EndCause.None and var cause } => (ProxyError.UpstreamUnreachable, cause),
-            { Code: StreamError.ServiceReset } when Farewell.IsSaid => default,
-            { Code: StreamError.PathLost, IsClients: var isClients } when isClients || ServiceSide == LegSide.Agent =>
-                (ProxyError.UpstreamUnreachable, EndCause.NodeStopped),
-            { IsClients: true } => (ProxyError.ClientGone, EndCause.None),
-            { Code: StreamError.PathLost or StreamError.PathSilent } => (ProxyError.UpstreamUnreachable, EndCause.NodeLost),
-            { Code: StreamError.ServiceReset or StreamError.EndLost } => (ProxyError.UpstreamUnreachable, EndCause.UpstreamReset),
-            { Code: var code } => (StreamErrors.OfEnd(code), EndCause.None),
+            IsSession = true,
+            IsAgentGone = how is { Code: StreamError.ServiceReset, IsClients: false, Reason: not null }, // only a node adds words to this code
         };
     }
 

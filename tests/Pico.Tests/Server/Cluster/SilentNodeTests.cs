@@ -6,6 +6,7 @@ using Pico.Server.Upstreams.Access;
 using Pico.Tests.Agent;
 using Pico.Tests.Server.Auth.Issuers;
 using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
 namespace Pico.Tests.Server.Cluster;
@@ -41,7 +42,8 @@ public sealed class SilentNodeTests
         await stream.EchoAsync();
         Change("access=198.51.100.0/24");
 
-        await Assert.ThrowsAnyAsync<IOException>(() => stream.ReadAsync(new byte[1], TestContext.Current.CancellationToken).AsTask());
+        var cut = await Assert.ThrowsAsync<StreamException>(() => stream.ReadAsync(new byte[1], TestContext.Current.CancellationToken).AsTask());
+        Assert.Equal(StreamError.PathLost, cut.Error); // no rule is known to refuse this client, so it is no withdrawal
         await log.WaitForAsync("Ended 1 open streams to db: it admits fewer clients now, and the client's node does not answer", Patience);
 
         void Change(string settings)
@@ -49,6 +51,27 @@ public sealed class SilentNodeTests
             claims.Declare("db", settings);
             far.Get<OpenStreams>().Review(["db"]);
         }
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(0, 0, 1500)]
+    [InlineData(1000, 0, 2500)]
+    [InlineData(int.MaxValue, 0, 1500)]
+    [InlineData(0, 5000, 6250)]
+    public async Task TimeToJudge_IncludesNeitherTheDial_NorThisNodesOwnPause(int linkedAt, int pause, int givenUpAt)
+    {
+        var clock = new TestClock();
+        var waiting = RuleNotices.WaitForAnswerAsync(new TaskCompletionSource().Task, hasLink: () => Elapsed() >= linkedAt, clock);
+
+        for (var step = TimeSpan.FromMilliseconds(pause); !waiting.IsCompleted; step = clock.Timers is [var next] ? next : default)
+        {
+            clock.Advance(step);
+            await Eventually.TrueAsync(() => waiting.IsCompleted || clock.Timers.Count > 0);
+        }
+
+        Assert.Equal(givenUpAt, Elapsed());
+
+        int Elapsed() => (int)(clock.GetUtcNow() - clock.Start).TotalMilliseconds;
     }
 
     [Theory]
@@ -63,6 +86,13 @@ public sealed class SilentNodeTests
     [InlineData("10.1.0.0/16 private jobs/a", "10.0.0.0/8 private jobs/a", false)]
     [InlineData("10.0.0.0/8 private jobs/a", "10.1.0.0/16 private jobs/a", true)]
     [InlineData("open private jobs/a", "- private jobs/a", false)]
+    [InlineData("10.0.0.0/8 private jobs/a", "10.0.0.0/8+10.1.0.0/16 private jobs/a", false)]
+    [InlineData("10.0.0.0/8 private jobs/a", "10.0.0.0/9+10.128.0.0/9 private jobs/a", false)]
+    [InlineData("10.0.0.0/8 private jobs/a", "10.0.0.0/9+10.0.0.0/10+10.64.0.0/10 private jobs/a", true)]
+    [InlineData("10.0.0.0/8 private jobs/a", "::/0 private jobs/a", true)]
+    [InlineData("- private jobs/a", "10.0.0.0/8 private jobs/a", true)]
+    [InlineData("token+preflight+10.0.0.0/8 private jobs/a", "10.0.0.0/8 private jobs/a", false)]
+    [InlineData("token+preflight private jobs/a", "token private jobs/a", true)]
     public void Terms_AreNarrower_IfTheyCouldRefuseAnEarlierClient(string earlier, string later, bool isNarrower)
     {
         Assert.Equal(isNarrower, Read(later).IsNarrowerThan(Read(earlier)));

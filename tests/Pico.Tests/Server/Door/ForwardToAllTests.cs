@@ -5,6 +5,7 @@ using Pico.Agent.ClientPorts;
 using Pico.Options.Addresses;
 using Pico.Tests.Agent;
 using Pico.Tests.Cli;
+using Pico.Tunnel.Protocol;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
 namespace Pico.Tests.Server.Door;
@@ -79,6 +80,51 @@ public sealed class ForwardToAllTests : IAsyncDisposable
         await _log.WaitForAsync($": {reason[4..]}", DoorScene.Patience);
         await other.EchoAsync();
         Assert.Equal("200 ok", await AskAsync("GET", staying));
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Success_ClearsOnlyARefusalThatIsOlderThanItsStart()
+    {
+        await using var node = new TestNode();
+        Start(new IPEndPoint(IPAddress.Loopback, node.Url.Port));
+        var address = await PostAsync("db");
+        await using var first = await OpenAsync(address, greeting: "");
+        var (_, server) = await node.NextTunnelAsync(Stop);
+        await server.Opened.Reader.ReadAsync(Stop);
+        server.AutoAccept = false;
+        await using var slow = await OpenAsync(address, greeting: "");
+        var (ofSlow, _) = await server.Opened.Reader.ReadAsync(Stop);
+        await using var refused = await OpenAsync(address, greeting: "");
+        var (ofRefused, _) = await server.Opened.Reader.ReadAsync(Stop);
+        ofRefused.Refuse(StreamError.TooManyStreams, "full");
+        await _log.WaitForAsync("to db: full", DoorScene.Patience);
+
+        ofSlow.Accept();
+        _ = TestAgent.EchoAsync(ofSlow);
+        await slow.EchoAsync();
+
+        Assert.Equal("502 full", await AskAsync("GET", "db"));
+        Assert.DoesNotContain("work again", _log.ToString(), StringComparison.Ordinal);
+        server.AutoAccept = true;
+        await using var later = await OpenAsync(address, greeting: "");
+        await _log.WaitForAsync("work again", DoorScene.Patience);
+        Assert.Equal("200 ok", await AskAsync("GET", "db"));
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData("Transfer-Encoding: chunked")]
+    [InlineData("Content-Length: 600")]
+    public async Task Post_WhoseBodyComesAfterTheAnswer_IsNotReset(string framing)
+    {
+        Start();
+        await using var worker = await ConnectAsync(ProbeAddress.Port);
+        await worker.WriteAsync(Encoding.ASCII.GetBytes($"POST /ports/{Key}/db HTTP/1.1\r\n{framing}\r\n\r\n"), Stop);
+        await worker.ExpectAsync("HTTP/1.1 200");
+        await worker.CopyToAsync(Stream.Null, Stop);
+        Assert.Equal("200 ok", await AskAsync("GET", "db")); // the forwarder has had the time to close
+
+        for (var i = 0; i < 100; i++)
+            await worker.WriteAsync("1\r\nx\r\n"u8.ToArray(), Stop);
     }
 
     [Fact(Timeout = 180_000)]

@@ -46,7 +46,7 @@ public sealed partial class TcpOutcomesTests
     }
 
     [Fact(Timeout = 180_000)]
-    public async Task Strangers_MadeUpIds_AndClientsThatReset_CountNowhere()
+    public async Task Strangers_MadeUpIds_AndClientsThatReset_CountForNoEndpoint()
     {
         await using var scene = await StartWithPortsAsync();
         var (forwarded, own) = (scene.Forward(scene.Account()), (await scene.Nodes[1].PortAsync(LegScene.Endpoint)).Port);
@@ -168,6 +168,42 @@ public sealed partial class TcpOutcomesTests
         await session.EchoAsync();
 
         await AssertCountsAsync(scene, Cuts, "acme node_stopped 3", [.. AllNodes.Except([stopped])]);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Token_ThatIsRevoked_CountsEachConnectionOnce_AsWithdrawn()
+    {
+        await using var scene = await LegScene.StartAsync(clientsNode: 1);
+        var port = scene.Forward(scene.Jwt(id: "old"));
+        var clients = await OpenAsync([.. Enumerable.Repeat(port, 50)]);
+        scene.WriteToken(port, scene.Jwt(id: "renewed"));
+        await using var kept = await LegScene.OpenAsync(port);
+
+        scene.Revoke("old");
+        await AssertCutAsync(clients);
+        await scene.Log.WaitForAsync("to acme-db through node-1", TimeSpan.FromMinutes(1));
+        await kept.EchoAsync(); // the forwarder's notice of cuts would have gone before this
+
+        await AssertCountsAsync(scene, Cuts, "acme withdrawn 50");
+        Assert.DoesNotContain("another subject", scene.Log.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Token_OfAnotherSubject_IsWarnedOf_AndIsNamedWhenTheServerGoes()
+    {
+        await using var scene = await LegScene.StartAsync(clientsNode: 1);
+        var port = scene.Forward(scene.Jwt("ann"));
+        var clients = await OpenAsync([port]);
+        scene.WriteToken(port, scene.Jwt("robert"));
+        await using var kept = await LegScene.OpenAsync(port);
+        await scene.Log.WaitForAsync("another subject or issuer ('robert', before 'ann'). The open connections (1)", TimeSpan.FromMinutes(1));
+
+        await scene.LoseAsync(1);
+        await AssertCutAsync(clients);
+
+        await scene.Log.WaitForAsync("cannot go on: the forwarder's token has another subject", TimeSpan.FromMinutes(1));
+        await kept.EchoAsync();
+        await AssertCountsAsync(scene, Cuts, "", [0, LegScene.Spare]);
     }
 
     private static Task<LegScene> StartWithPortsAsync(string settings = "", TimeSpan? grace = null) =>

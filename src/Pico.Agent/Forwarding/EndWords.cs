@@ -1,0 +1,47 @@
+using Pico.Options;
+using Pico.Tunnel.Ends;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
+
+namespace Pico.Agent.Forwarding;
+
+/// <summary>Puts a verdict of <see cref="EndTable"/> into the words of the agent's connection log, and into those of <c>forward</c>.</summary>
+internal static class EndWords
+{
+    private const string OutOfMemory = "it stalled while the process was near its memory limit";
+
+    /// <summary>The line of the agent's connection log.</summary>
+    /// <param name="verdict">How the connection has ended.</param>
+    /// <param name="end">What the splice has seen.</param>
+    public static Outcome ForAgent(EndVerdict verdict, in SpliceOutcome end) =>
+        verdict.Kind == EndKind.InOrder ? new(ConnectionResult.Closed) : new(ConnectionResult.Reset, verdict.Reason switch
+        {
+            _ when end is { Facts: { IsSession: true, Code: StreamError.TunnelLost }, PeerReason: { } history } => history,
+            EndReason.ServiceReset when end.Failure is { } failure => Cause.Of(failure),
+            EndReason.Aborted => "the agent broke it off",
+            EndReason.NodeLost => "the tunnel has ended",
+            var reason => FindShared(reason) ?? "the caller or the server broke it off",
+        });
+
+    /// <summary>The reason for the log and the GET of <c>forward</c>. Null if the connection has ended in order, or by its own client.</summary>
+    /// <param name="verdict">How the connection has ended.</param>
+    /// <param name="end">What the splice has seen.</param>
+    public static string? ForForwarder(EndVerdict verdict, in SpliceOutcome end) => verdict.Reason switch
+    {
+        EndReason.Closed or EndReason.Moved or EndReason.ClientReset or EndReason.Aborted => null,
+        _ when end is { Facts.IsSession: true, PeerReason: { } history } => history,
+        EndReason.ServiceReset => "the service has reset, or the way to it broke behind the server. The server's log says which",
+        EndReason.NodeLost when end.Facts.Code == StreamError.PathLost => SessionRules.Of(StreamError.PathLost).Reason,
+        var reason => FindShared(reason) ?? end.PeerReason ?? SessionRules.Of(end.Facts.Code).Reason,
+    };
+
+    private static string? FindShared(EndReason reason) => reason switch
+    {
+        EndReason.AccessWithdrawn => SessionRules.Of(StreamError.AccessWithdrawn).Reason,
+        EndReason.CustomerSuspended => SessionRules.Of(StreamError.CustomerSuspended).Reason,
+        EndReason.IdleTimeout => SessionRules.Of(StreamError.IdleTimeout).Reason,
+        EndReason.NodeStopped => "the server stops",
+        EndReason.OutOfMemory => OutOfMemory,
+        _ => null,
+    };
+}

@@ -1,0 +1,72 @@
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Tunnel.Ends;
+
+/// <summary>The program that has seen a connection end.</summary>
+public enum EndWitness
+{
+    /// <summary><c>forward</c>.</summary>
+    Forwarder,
+
+    /// <summary>The node at which the client has come in.</summary>
+    ClientsNode,
+
+    /// <summary>The node with the agent's tunnel, if it relays for another node.</summary>
+    TunnelsNode,
+
+    /// <summary>The agent.</summary>
+    Agent,
+}
+
+/// <summary>The neighbour from which the break of a connection has reached its <see cref="EndWitness"/>.</summary>
+public enum EndSource
+{
+    /// <summary>The witness has reset the connection itself, or nobody has.</summary>
+    Witness,
+
+    /// <summary>The client's socket, or its forwarder.</summary>
+    Client,
+
+    /// <summary>A node on the way to the client.</summary>
+    NodeTowardClient,
+
+    /// <summary>A node on the way to the service.</summary>
+    NodeTowardService,
+
+    /// <summary>The agent.</summary>
+    Agent,
+
+    /// <summary>The service's socket.</summary>
+    Service,
+}
+
+/// <summary>What one program knows of a connection that has ended. <see cref="EndTable"/> judges it.</summary>
+/// <param name="Witness">Which program that is.</param>
+/// <param name="Code">What the connection has broken with; <see cref="StreamError.None"/> if it has not.</param>
+/// <param name="Source">Where that break has come from.</param>
+public readonly record struct EndFacts(EndWitness Witness, StreamError Code, EndSource Source)
+{
+    /// <summary>True for a session. A node sees only one leg of it, and another may follow.</summary>
+    public bool IsSession { get; init; }
+
+    /// <summary>Why the witness has ended the connection on purpose; null if it has not.</summary>
+    public EndReason? Decision { get; init; }
+
+    /// <summary>True if both directions had ended, and all bytes had arrived. A break can then cost only an acknowledgement.</summary>
+    public bool IsComplete { get; init; }
+
+    /// <summary>True if one side had closed in order, by the rule of <see cref="Relaying.Farewell"/>.</summary>
+    public bool IsFarewell { get; init; }
+
+    /// <summary>True for a stream of HTTP that a node cancels when it needs it no more.</summary>
+    public bool EndsByCancel { get; init; }
+
+    /// <summary>True if a node has reset the session in the place of its agent, which has stopped or was not heard for too long.</summary>
+    public bool IsAgentGone { get; init; }
+
+    /// <summary>In <c>forward</c> and the agent: why the connection's last tunnel has ended, if it has.</summary>
+    public TunnelError? TunnelEnd { get; init; }
+
+    /// <summary>In <c>forward</c> and the agent: what the last leg of a session has broken with.</summary>
+    public StreamError LastLeg { get; init; }
+}
