@@ -11,7 +11,7 @@ public sealed class HiddenCharactersTests(Browser browser)
         await using var pico = await Deployment.StartAsync("web/1", agent: ["--name", "acme\u202Egpj"]);
         await using var page = await browser.OpenAsync(pico.Server.Admin);
 
-        await page.ShowsAsync("text=Agent connected: acme?gpj >> nth=0", TimeSpan.FromMinutes(1));
+        await page.ShowsAsync("text=Agent acme?gpj connected >> nth=0", TimeSpan.FromMinutes(1));
 
         Assert.DoesNotContain('\u202E', await page.Page.ContentAsync());
     }

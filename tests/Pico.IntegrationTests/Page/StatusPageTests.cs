@@ -66,6 +66,47 @@ public sealed class StatusPageTests(Browser browser)
         Task AnsweredAsync(int status) => pico.Server.Process.WaitUntilAsync($"clients get {status}", () => Volatile.Read(ref answer) == status);
     }
 
+    [Fact]
+    public async Task Server_ThatIsKilled_IsInTheHeadline_UntilItIsBack()
+    {
+        await using var server = await ServerProcess.StartAsync();
+        await using var page = await browser.OpenAsync(server.Admin);
+        await page.ShowsAsync("#problems-title:has-text('Everything works')", Patience);
+
+        await server.Process.DisposeAsync();
+
+        await ShowsChangeAsync(page, "#problems-head[data-state=failing]:has-text('No connection to the server')");
+        Assert.DoesNotMatch("Everything works|all ready|all healthy", await page.Page.InnerTextAsync("body"));
+        await page.AssertIsAccessibleAsync("without its server");
+        await server.RestartAsync();
+        await ShowsChangeAsync(page, "body:not(.outdated) #problems-title:has-text('Everything works')");
+    }
+
+    [Fact]
+    public async Task Figures_OnALaptop_StayOnOneLine_AndAnEventNamesItsSubjectOnce()
+    {
+        await using var pico = await Deployment.StartAsync("orders/1");
+        await using var page = await browser.OpenAsync(pico.Server.Admin);
+        await page.Page.SetViewportSizeAsync(1280, 800);
+        await page.ShowsAsync("#events [data-kind=endpointAppeared]", Patience);
+        await page.Page.ClickAsync("#endpoints a:text-is('orders')");
+        await page.ShowsAsync("#details .figures .line", Patience);
+
+        // The longest values are put in, and all six tiles are shown.
+        var lines = await page.Page.EvaluateAsync<int[]>("""
+            () => [[".total:has(.spark.bad) .value", "<0.1 %"], ["#details .figures .line", "unavailable"]].map(([selector, value]) => {
+              document.querySelector(".total").hidden = false;
+              const [text, range] = [new Text(value), new Range()];
+              document.querySelector(selector).lastChild.replaceWith(text);
+              range.selectNode(text);
+              return range.getClientRects().length;
+            })
+            """);
+
+        Assert.Equal([1, 1], lines);
+        Assert.DoesNotMatch("(?s)orders.*orders", await page.Page.InnerTextAsync("#events [data-kind=endpointAppeared]"));
+    }
+
     private static async Task ShowsChangeAsync(StatusPage page, string selector)
     {
         var start = TimeProvider.System.GetTimestamp();

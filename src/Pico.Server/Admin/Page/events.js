@@ -2,13 +2,6 @@ import { KeyedList, make } from "./dom.js";
 import { clock, number } from "./format.js";
 import { secondsSince } from "./parts.js";
 
-const names = {
-  nodeJoined: "Node joined", nodeDraining: "Node draining", nodeLeft: "Node left", nodeFailed: "Node failed",
-  agentConnected: "Agent connected", agentLeft: "Agent left", agentLost: "Agent lost", agentRefused: "Agent refused",
-  endpointAppeared: "Endpoint appeared", endpointDisappeared: "Endpoint offline",
-  upstreamEjected: "Upstream ejected", upstreamRecovered: "Upstream recovered", limitReached: "Limit reached",
-};
-
 /** What happened lately at any node, the latest first, in the list `element`. */
 export class Events {
   #items;
@@ -36,7 +29,16 @@ function itemOf(event) {
   const more = event.suppressed ? ` (and ${number(event.suppressed)} more of the kind before)` : "";
   return make("li", { "data-level": event.level, "data-kind": event.kind, class: secondsSince(event.at) < 5 ? "new" : null },
     make("span", { class: "mark", "aria-hidden": "true" }),
-    make("span", { class: "what", text: `${names[event.kind] ?? event.kind}${event.subject ? `: ${event.subject}` : ""}` }),
-    make("time", { datetime: event.at, text: clock(at), title: `${at.toLocaleString()} at ${event.node}` }),
-    make("span", { class: "message", title: event.message, text: event.message.replace(/ \([0-9a-f]{32}\)/, "") + more }));
+    make("span", { class: "message", title: event.message }, ...sentenceOf(event), more),
+    make("time", { datetime: event.at, text: clock(at), title: `${at.toLocaleString()} at ${event.node}` }));
+}
+
+// The message is a whole sentence, so it needs no headline. Its subject is bold, and comes first if the sentence does not name it.
+function sentenceOf({ message, subject }) {
+  const text = message.replace(/ \([0-9a-f]{32}\)/, "");
+  if (!subject)
+    return [text];
+  const bold = make("strong", { text: subject });
+  const start = ` ${text}`.indexOf(` ${subject} `);
+  return start < 0 ? [bold, `: ${text}`] : [text.slice(0, start), bold, text.slice(start + subject.length)];
 }

@@ -1,7 +1,7 @@
 // The Admin API as streams. Not by EventSource: that cannot send a token.
 
 const tokenName = "pico.token";
-const silence = 40_000; // the node says something every 15 s
+const silence = 25_000; // the node says something every 15 s
 const refresh = 3000;
 
 export const token = {

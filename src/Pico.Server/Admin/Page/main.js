@@ -13,7 +13,7 @@ import { Details } from "./details.js";
 import { find, setAttribute, setText } from "./dom.js";
 import { Endpoints } from "./endpoints.js";
 import { Events } from "./events.js";
-import { number } from "./format.js";
+import { clock, number } from "./format.js";
 import { follow, token } from "./live.js";
 import { shortNames } from "./names.js";
 import { loadCodes, setClock } from "./parts.js";
@@ -43,6 +43,7 @@ const streams = { status: () => {}, list: () => {}, events: () => {} };
 let node = ""; // whose own view is shown; empty for the cluster's
 let tab = ""; // empty until the URL or the first status decides
 let followed = ""; // the tab whose list is followed
+let shownAt = null; // when the last status came
 
 const search = () => find("search").value.trim();
 const scope = () => (node ? { node } : { scope: "cluster" });
@@ -63,7 +64,13 @@ function restart(name, path, show, handlers = {}) {
 function followStatus() {
   const query = endpoints.query(search());
   const isFiltered = Boolean(query.search || query.state || query.protocol);
-  restart("status", pathOf("status", { ...query, ...scope() }), (status) => showStatus(status, isFiltered), { connection: showConnection });
+  const fail = (problem) => {
+    showOutdated("The server gives no status");
+    refuse(problem);
+  };
+  restart("status", pathOf("status", { ...query, ...scope() }), null, {
+    message: (kind, data) => (kind === "status" ? showStatus(data, isFiltered) : fail({ message: data.detail })), problem: fail, connection: showConnection,
+  });
 }
 
 // A tab in the background keeps only the stream for its title: all tabs share a browser's six connections to the node.
@@ -96,6 +103,9 @@ function followAll() {
 }
 
 function showStatus(status, isFiltered) {
+  shownAt = new Date();
+  document.body.classList.remove("outdated");
+  find("details-outdated").hidden = true;
   setClock(status.at);
   loadCodes().catch(() => {}); // until then codes are plain text
   showProblem("");
@@ -120,6 +130,18 @@ function showStatus(status, isFiltered) {
   document.title = `${count ? `(${count}) ` : ""}Pico ${node}`;
 }
 
+// Without a fresh status the page must not say that anything is well. The lists stay, in grey, because they are the last that is known.
+function showOutdated(headline) {
+  const note = shownAt ? `What you see below is from ${clock(shownAt)}, and may no longer be true.` : "";
+  document.body.classList.add("outdated");
+  problems.showUnknown(headline, note);
+  totals.showUnknown();
+  setText(find("announcer"), headline);
+  setText(find("details-outdated"), `${headline}. ${note}`);
+  find("details-outdated").hidden = false;
+  document.title = `(?) Pico ${node}`;
+}
+
 function showNodes(status) {
   const select = find("node");
   const ids = [...new Set([node, ...status.nodes.filter((n) => n.state !== "left" && n.state !== "failed").map((n) => n.id)])].filter(Boolean).sort();
@@ -133,6 +155,8 @@ function showConnection(state) {
   setText(find("connection-text"), state === "live" ? "Live" : "Connection lost, trying again");
   if (state === "live")
     find("sign-out").hidden = !token.get();
+  else
+    showOutdated("No connection to the server");
 }
 
 function showProblem(text) {

@@ -22,6 +22,16 @@ export class Problems {
     setText(find("problems-more"), more > 0 ? `${number(more)} more are at the top of the lists below.` : "");
     find("problems-more").hidden = more <= 0;
   }
+
+  /** Replaces the verdict while there is no status, also in one node's view. */
+  showUnknown(title, note) {
+    find("problems").hidden = false;
+    setAttribute(find("problems-head"), "data-state", "failing");
+    setText(find("problems-title"), title);
+    this.#rows.update([]);
+    setText(find("problems-more"), note);
+    find("problems-more").hidden = !note;
+  }
 }
 
 /** One sentence on what is wrong. It leaves out no problem: those that it does not name, it counts. */

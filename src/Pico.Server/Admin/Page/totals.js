@@ -46,6 +46,12 @@ export class Totals {
       null, unready.some((n) => n.state === "failed") ? "bad" : unready.length ? "warn" : "");
   }
 
+  /** Clears the figures while there is no status. */
+  showUnknown() {
+    for (const key of Object.keys(this.#boxes))
+      this.#set(key, "–", "not known");
+  }
+
   #set(key, value, note, figure = null, level = "") {
     const box = this.#boxes[key];
     setText(box.value, value);
