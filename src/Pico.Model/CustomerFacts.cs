@@ -47,10 +47,10 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
 
     private EndpointHealth Assess(EndpointFacts endpoint, DateTimeOffset now)
     {
-        var health = EndpointHealth.Assess(endpoint, Presence.ServiceErrorOf(endpoint.Id));
+        var health = EndpointHealth.Assess(endpoint, Presence.ServiceErrorOf(endpoint.Id), Presence.IsUnresponsive(endpoint.Id));
         if (Record.IsSuspended)
             return health with { Cause = HealthCause.Suspended };
-        if (Suspension.IsNamedIn(health.Reason))
+        if (!endpoint.IsServed && Suspension.IsNamedIn(health.Reason))
             health = health with { Cause = HealthCause.RecordChanged, Reason = Suspension.Lifted };
         if (endpoint.IsServed || !HasAgent)
             return health;
@@ -92,6 +92,8 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
     {
         if (endpoints.MaxBy(static endpoint => endpoint.State) is { State: not EndpointState.Healthy } worst)
             return (worst.Cause, $"{worst.Id} is {EndpointStates.NameOf(worst.State)}{(worst.Reason is null ? "." : $": {worst.Reason}")}");
+        if (endpoints.Count == 0 && Presence.IsUnresponsive())
+            return (HealthCause.Unresponsive, "Its agents do not answer.");
         return Mistake is { } mistake ? (HealthCause.InvalidRecord, mistake) : null;
     }
 }

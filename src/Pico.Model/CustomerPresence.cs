@@ -30,6 +30,12 @@ public sealed record CustomerPresence(string Name, IReadOnlyList<PresentAgent> A
     /// <summary>True if an agent has registered the endpoint.</summary>
     public bool Serves(string endpointId) => Registrations().Any(each => each.Endpoint.Id == endpointId);
 
+    /// <summary>True if the customer has agents, and all of them are unresponsive.</summary>
+    public bool IsUnresponsive() => AreUnresponsive(AllAgents());
+
+    /// <summary>True if agents have registered the endpoint, and all of those are unresponsive.</summary>
+    public bool IsUnresponsive(string endpointId) => AreUnresponsive(AllAgents().Where(agent => agent.Endpoints.Any(served => served.Id == endpointId)));
+
     /// <summary>Why the endpoint's service does not answer; null unless it failed at every agent that has the endpoint.</summary>
     public string? ServiceErrorOf(string endpointId) =>
         ServiceChange.Merge(Registrations().Where(each => each.Endpoint.Id == endpointId).Select(static each => (each.Agent, each.Endpoint.Service)))?.Error;
@@ -44,10 +50,15 @@ public sealed record CustomerPresence(string Name, IReadOnlyList<PresentAgent> A
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(Name, Agents.Count);
 
-    private IEnumerable<(string Agent, ServedEndpoint Endpoint)> Registrations() =>
-        Agents.Concat(TokenAgents ?? []).SelectMany(static agent => agent.Endpoints, static (agent, endpoint) => (agent.Id, endpoint));
+    private static bool AreUnresponsive(IEnumerable<PresentAgent> agents) => agents.Any() && agents.All(static agent => agent.IsUnresponsive);
 
-    private int CountAnswering() => Registrations().Select(static each => each.Endpoint.Id).Distinct().Count(id => ServiceErrorOf(id) is null);
+    private IEnumerable<PresentAgent> AllAgents() => Agents.Concat(TokenAgents ?? []);
+
+    private IEnumerable<(string Agent, ServedEndpoint Endpoint)> Registrations() =>
+        AllAgents().SelectMany(static agent => agent.Endpoints, static (agent, endpoint) => (agent.Id, endpoint));
+
+    private int CountAnswering() =>
+        Registrations().Select(static each => each.Endpoint.Id).Distinct().Count(id => ServiceErrorOf(id) is null && !IsUnresponsive(id));
 }
 
 /// <summary>A connected agent of a customer.</summary>
@@ -61,8 +72,14 @@ public sealed record CustomerPresence(string Name, IReadOnlyList<PresentAgent> A
 public sealed record PresentAgent(
     string Id, string Name, string Software, string Address, DateTimeOffset ConnectedAt, string Credential, IReadOnlyList<ServedEndpoint> Endpoints)
 {
+    /// <summary>How long an agent may be silent before its endpoints are no longer ready. Most breaks of a line are shorter.</summary>
+    public static readonly TimeSpan UnresponsiveAfter = TimeSpan.FromSeconds(30);
+
     /// <summary>True if none of its tunnels answers. It may be gone, and the nodes still wait for it.</summary>
     public bool IsSilent { get; init; }
+
+    /// <summary>True if each of its tunnels has been silent for <see cref="UnresponsiveAfter"/>. Nodes before 0.7.0 do not report that.</summary>
+    public bool IsUnresponsive { get; init; }
 
     /// <summary>Joins the tunnels of each agent. The newest tunnel gives address and credential.</summary>
     public static IReadOnlyList<PresentAgent> Merge(IEnumerable<PresentAgent> tunnels) =>
@@ -78,7 +95,7 @@ public sealed record PresentAgent(
     public bool Equals(PresentAgent? other) =>
         other is not null
         && (Id, Name, Software, Address, ConnectedAt, Credential) == (other.Id, other.Name, other.Software, other.Address, other.ConnectedAt, other.Credential)
-        && IsSilent == other.IsSilent
+        && (IsSilent, IsUnresponsive) == (other.IsSilent, other.IsUnresponsive)
         && Endpoints.SequenceEqual(other.Endpoints);
 
     /// <inheritdoc/>
@@ -88,6 +105,7 @@ public sealed record PresentAgent(
     {
         ConnectedAt = tunnels.Min(static tunnel => tunnel.ConnectedAt),
         IsSilent = tunnels.All(static tunnel => tunnel.IsSilent),
+        IsUnresponsive = tunnels.All(static tunnel => tunnel.IsUnresponsive),
         Endpoints =
         [
             .. tunnels.SelectMany(static tunnel => tunnel.Endpoints)
@@ -126,7 +144,11 @@ public sealed record ServiceChange(DateTimeOffset At, string? Error)
 /// <param name="Agent">The agent's name.</param>
 /// <param name="Software">Its software and version.</param>
 /// <param name="Address">The IP address that it connected from.</param>
-public sealed record Departure(DateTimeOffset At, string Reason, string Agent, string Software, string Address);
+public sealed record Departure(DateTimeOffset At, string Reason, string Agent, string Software, string Address)
+{
+    /// <summary>True if the agent closed its tunnel in order. Null in the report of a node before 0.7.0.</summary>
+    public bool? IsOrderly { get; init; }
+}
 
 /// <summary>A server refused an agent's tunnel or registration.</summary>
 /// <param name="At">When it began: an agent that retries and gets the same answer does not change it.</param>

@@ -22,20 +22,28 @@ public sealed record EndpointFacts(string Id, bool IsServed)
 /// <param name="Reason">The same for people; null if it is healthy, or nothing more is known.</param>
 public sealed record EndpointHealth(string Id, EndpointState State, HealthCause Cause, string? Reason)
 {
+    /// <summary>The reason for <see cref="HealthCause.Unresponsive"/>.</summary>
+    public const string NoAnswer = "its agents do not answer";
+
     /// <summary>True if it has an agent that reaches its service, as far as is known. What the service answers does not count.</summary>
     public bool IsReady => Cause is HealthCause.None or HealthCause.RequestsFail;
 
     /// <summary>Judges an endpoint. <paramref name="serviceError"/> is null unless the service failed at every agent.</summary>
-    public static EndpointHealth Assess(EndpointFacts facts, string? serviceError)
+    /// <remarks><paramref name="isUnresponsive"/> is true if all of its agents are (<see cref="PresentAgent.IsUnresponsive"/>).</remarks>
+    public static EndpointHealth Assess(EndpointFacts facts, string? serviceError, bool isUnresponsive)
     {
         var (id, state) = (facts.Id, facts.StateByTraffic);
         if (!facts.IsServed)
             return new(id, EndpointState.Offline, CauseOf(facts.Outage), facts.Outage?.Explain());
+        if (isUnresponsive)
+            return new(id, EndpointState.Unavailable, HealthCause.Unresponsive, NoAnswer);
         // Figures fade when clients give up. A service that failed stays so until it accepts a connection.
-        if (serviceError is not null && state < EndpointState.Failing)
-            return new(id, EndpointState.Failing, HealthCause.ServiceUnreachable, serviceError);
         if (serviceError is not null)
-            return new(id, state, HealthCause.ServiceUnreachable, facts.TrafficError ?? serviceError);
+        {
+            var reason = facts.TrafficError is { } ofClients ? $"{ofClients}. {serviceError}" : serviceError;
+            return new(id, state < EndpointState.Failing ? EndpointState.Failing : state, HealthCause.ServiceUnreachable, reason);
+        }
+
         return state == EndpointState.Healthy
             ? new(id, state, HealthCause.None, null)
             : new(id, state, HealthCause.RequestsFail, facts.TrafficError ?? "tunnels to it are left out");

@@ -7,6 +7,7 @@ public sealed class FleetSnapshot
     private readonly ILookup<string, CustomerTraffic> _traffic;
     private readonly ILookup<string, (NodeReport Node, PortStatus Port)> _ports;
     private readonly ILookup<string, TcpTrouble> _troubles;
+    private readonly HashSet<string> _failedServices; // saves lists of endpoints from merging the presence of each healthy customer
     private readonly Dictionary<string, Outage> _outages = new(StringComparer.OrdinalIgnoreCase);
 
     private FleetSnapshot(IReadOnlyList<NodeReport> reports)
@@ -17,6 +18,14 @@ public sealed class FleetSnapshot
         _traffic = reports.SelectMany(static report => report.Traffic ?? []).ToLookup(static part => part.Name);
         _troubles = reports.SelectMany(static report => report.Troubles ?? []).ToLookup(static trouble => trouble.EndpointId);
         _ports = reports.SelectMany(static report => report.Ports ?? [], static (report, port) => (report, port)).ToLookup(static each => each.port.Endpoint);
+        _failedServices =
+        [
+            .. reports.SelectMany(static report => report.Customers)
+                .SelectMany(static part => part.Agents.Concat(part.TokenAgents ?? []))
+                .SelectMany(static agent => agent.Endpoints)
+                .Where(static endpoint => endpoint.Service?.Error is not null)
+                .Select(static endpoint => endpoint.Id),
+        ];
         foreach (var outage in reports.SelectMany(static report => report.Outages))
             _outages[outage.Id] = _outages.TryGetValue(outage.Id, out var known) ? known.Merge(outage) : outage;
     }
@@ -51,6 +60,10 @@ public sealed class FleetSnapshot
     /// <summary>What the nodes know of a customer's agents.</summary>
     public CustomerPresence PresenceOf(string name) => CustomerPresence.Merge(name, [.. _presence[name]]);
 
+    /// <summary>Why the service of a customer's endpoint does not answer; null unless it failed at every agent.</summary>
+    public string? ServiceErrorOf(string customer, string endpointId) =>
+        _failedServices.Contains(endpointId) ? PresenceOf(customer).ServiceErrorOf(endpointId) : null;
+
     /// <summary>What a customer's tunnels have carried at all nodes.</summary>
     public CustomerTraffic TrafficOf(string name)
     {
@@ -81,6 +94,7 @@ public sealed class FleetSnapshot
         return new(agents.DistinctBy(static agent => agent.Id).Count(), seconds is { } end ? DateTimeOffset.FromUnixTimeSeconds(end) : null, openPort, error)
         {
             ServiceError = ServiceChange.Merge(agents.Select(static agent => (agent.Id, agent.Service)))?.Error,
+            IsUnresponsive = agents.TrueForAll(static agent => agent.IsUnresponsive),
         };
     }
 }

@@ -3,7 +3,8 @@ namespace Pico.Model;
 /// <summary>Why something is not well. Every reader of the status puts this closed list into its own words.</summary>
 /// <remarks>
 /// A PicoCustomer's reason is the cause's name, with these exceptions. <c>StillConnected</c> is <c>Suspended</c>, <c>Registering</c> is <c>Pending</c>, and
-/// <c>InvalidRecord</c> is <c>Invalid</c>. <c>RecordChanged</c>, <c>Departed</c> and <c>NeverSeen</c> are <c>NotConnected</c>. <c>RequestsFail</c> has none.
+/// <c>InvalidRecord</c> is <c>Invalid</c>. <c>RecordChanged</c>, <c>Departed</c>, <c>NeverSeen</c> and <c>Unresponsive</c> are <c>NotConnected</c>.
+/// <c>RequestsFail</c> has none.
 /// </remarks>
 public enum HealthCause
 {
@@ -42,6 +43,9 @@ public enum HealthCause
 
     /// <summary>The record has a mistake.</summary>
     InvalidRecord,
+
+    /// <summary>All agents of the endpoint have been silent for a long time. The nodes still keep their tunnels.</summary>
+    Unresponsive,
 
     /// <summary>No agent of the endpoint can connect to its service.</summary>
     ServiceUnreachable,

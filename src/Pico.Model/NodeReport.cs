@@ -34,6 +34,9 @@ public sealed record NodeReport(
     /// <summary>The TCP connections that it has lately refused, or knows to be cut. Nodes before 0.6.0 leave that out.</summary>
     public IReadOnlyList<TcpTrouble>? Troubles { get; init; }
 
+    /// <summary>The clients that it has lately refused because their endpoints do not exist. Nodes before 0.7.0 leave that out.</summary>
+    public IReadOnlyList<UnknownEndpointRefusals>? UnknownEndpoints { get; init; }
+
     /// <summary>Its ports for remote endpoints. Only the controller asks for them, by <see cref="PortChanges"/>.</summary>
     [JsonIgnore]
     public IReadOnlyList<PortStatus>? Ports { get; init; }

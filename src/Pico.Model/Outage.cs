@@ -27,8 +27,11 @@ public sealed record Outage(string Id, string Protocol, DateTimeOffset Since, bo
     /// <summary>True if a record, a port or a PicoEndpoint has its ID, or a client has lately asked for it. Nodes before 0.6.0 do not say.</summary>
     public bool IsWanted { get; init; }
 
+    // Nodes before 0.7.0 report an orderly stop only by this sentence.
+    private bool HasStoppedInOrder => LastSeen is { IsOrderly: true } or { IsOrderly: null, Reason: "The agent closed its connection." };
+
     /// <summary>True if it seems to have been removed on purpose: its agent has stopped in order a while ago, and nobody wants it.</summary>
-    public bool IsAbandoned(DateTimeOffset now) => this is { IsWanted: false, LastRefusal: null, LastSeen.Reason: Closed } && now - Since >= Grace;
+    public bool IsAbandoned(DateTimeOffset now) => HasStoppedInOrder && !IsWanted && LastRefusal is null && now - Since >= Grace;
 
     /// <summary>Why it is offline, as a sentence.</summary>
     public string Explain() => LastRefusal?.Reason ?? LastSeen?.Reason ?? (WasServed ? Vanished : NeverSeen);

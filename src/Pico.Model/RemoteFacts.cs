@@ -16,10 +16,14 @@ public sealed record RemoteFacts(int Agents, DateTimeOffset? TokenExpires, int O
     /// <summary>Why the service does not answer its agents; null if it does, as far as is known.</summary>
     public string? ServiceError { get; init; }
 
+    /// <summary>True if all of its agents are unresponsive (<see cref="PresentAgent.IsUnresponsive"/>).</summary>
+    public bool IsUnresponsive { get; init; }
+
     /// <summary>True if an agent, the port or the service is lost.</summary>
     public static bool IsWorse(RemoteFacts before, RemoteFacts after) =>
-        after.Agents < before.Agents || (after.OpenPort == 0 && before.OpenPort != 0) || (after.ServiceError is not null && before.ServiceError is null);
+        after.Agents < before.Agents || (after.OpenPort == 0 && before.OpenPort != 0) || (after.ServiceError is not null && before.ServiceError is null)
+        || (after.IsUnresponsive && !before.IsUnresponsive);
 
     /// <summary>The verdict on the endpoint.</summary>
-    public EndpointHealth Assess(string endpointId) => EndpointHealth.Assess(new(endpointId, IsServed: Agents > 0), ServiceError);
+    public EndpointHealth Assess(string endpointId) => EndpointHealth.Assess(new(endpointId, IsServed: Agents > 0), ServiceError, IsUnresponsive);
 }

@@ -170,7 +170,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     /// <summary>Registers an endpoint. Returns null if the peer accepts it, otherwise a readable reason.</summary>
     public Task<string?> RegisterAsync(Registration registration, CancellationToken cancellationToken)
     {
-        Span<byte> payload = stackalloc byte[MessageCodec.MaxMessage + 128];
+        Span<byte> payload = stackalloc byte[MessageCodec.MaxMessage + MessageCodec.MaxName + 128];
         var length = MessageCodec.WriteRegister(payload, registration);
         return AskAsync(FrameType.Register, registration.Id, payload[..length], cancellationToken);
     }

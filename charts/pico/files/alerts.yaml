@@ -184,7 +184,7 @@ groups:
           runbook_url: 'runbook.md#picoendpointerrors'
       - alert: PicoConnectionsFail
         expr: >-
-          sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total{cause="not_admitted"}[3m])) > 0
+          sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total{cause=~"not_admitted|unknown_endpoint"}[3m])) > 0
           or sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total[3m])) > 0
           unless sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total[3m]))
           < on (job, endpoint) group_left 0.05 * sum by (job, endpoint) (rate(pico_tcp_connections_total[3m]))
@@ -195,6 +195,7 @@ groups:
           description: 'For several minutes, more than 5 % of them have failed, or a client with a token was refused. The client sees only a reset.'
           cause: >-
             With `not_admitted`, the record's `clients` lack the pod's ServiceAccount, or the endpoint does not admit the client's token.
+            With `unknown_endpoint`, a client asks for a mistyped or deleted ID, and `pico status` names both.
             With `address`, the endpoint's `access` does not admit the address of a client without a token.
             With `unreachable`, there is no agent, or it cannot connect to the service. With `limit`, a [limit](sizing.md#limits) refuses them.
           remedy: >-

@@ -7,7 +7,7 @@ internal sealed class Endpoint(EndpointSpec spec, bool wasHealthy, TimeProvider 
 {
     // Written by the health monitor's loop alone.
     private volatile bool _isHealthy = wasHealthy || spec.Health is null;
-    private volatile bool _isUnreachable;
+    private volatile string? _unreachableDetail;
 
     public EndpointSpec Spec { get; } = spec;
 
@@ -27,9 +27,12 @@ internal sealed class Endpoint(EndpointSpec spec, bool wasHealthy, TimeProvider 
     }
 
     /// <summary>True while the agent has tried the service since it got this address, and has never reached it. It stays registered.</summary>
-    public bool IsUnreachable
+    public bool IsUnreachable => UnreachableDetail is not null;
+
+    /// <summary>The service's address and the error of the first try; null unless it <see cref="IsUnreachable"/>.</summary>
+    public string? UnreachableDetail
     {
-        get => _isUnreachable;
-        set => _isUnreachable = value;
+        get => _unreachableDetail;
+        set => _unreachableDetail = value;
     }
 }

@@ -88,7 +88,7 @@ internal sealed partial class FirstContact(EndpointTable table, ICredentialSourc
             _reached.Add(KeyOf(endpoint));
         if (endpoint.IsUnreachable == failure is not null)
             return;
-        endpoint.IsUnreachable = failure is not null;
+        endpoint.UnreachableDetail = failure is null ? null : $"{endpoint.Spec.Target}: {failure}";
         table.SignalChange();
         if (failure is null)
             LogReached(endpoint.Spec);

@@ -248,7 +248,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
         private volatile Endpoint _endpoint = endpoint;
 
         private readonly EndpointSpec _service = endpoint.Spec;
-        private readonly bool _isUnreachable = endpoint.IsUnreachable;
+        private readonly string? _unreachableDetail = endpoint.UnreachableDetail;
 
         public uint Id { get; } = id;
 
@@ -256,7 +256,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
 
         /// <summary>True if the endpoint's service or policy has changed since registration, or whether the agent reaches the service.</summary>
         public bool HasChanged => Endpoint.Spec.Target != _service.Target || Endpoint.Spec.Tls != _service.Tls || Endpoint.Spec.Policy != _service.Policy
-            || Endpoint.IsUnreachable != _isUnreachable;
+            || Endpoint.UnreachableDetail != _unreachableDetail;
 
         public Endpoint Endpoint
         {
@@ -264,7 +264,12 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
             set => _endpoint = value;
         }
 
-        public Registration Message => _service.ToRegistration(Id) with { IsLeaving = IsLeaving, IsUnreachable = _isUnreachable };
+        public Registration Message => _service.ToRegistration(Id) with
+        {
+            IsLeaving = IsLeaving,
+            IsUnreachable = _unreachableDetail is not null,
+            UnreachableDetail = _unreachableDetail ?? "",
+        };
     }
 
     private sealed record Refused(Endpoint Endpoint, string Reason, long At, TimeSpan Bound, TimeSpan RetryAfter);

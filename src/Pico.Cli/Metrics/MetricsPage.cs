@@ -25,7 +25,8 @@ internal static class MetricsPage
           Requests for an offline endpoint keep its name. Requests for an unknown name have an empty label.
         * Counters forget an endpoint after it has had no upstream and no request for 10 minutes.
           Histograms keep 2,000 names, and count further ones under `otel_metric_overflow="true"`.
-        * `pico_tcp_failures_total` and `pico_tcp_cuts_total` begin at 0: eight series for each of 2,000 TCP endpoints, and for `other`. Unknown names get none.
+        * `pico_tcp_failures_total` and `pico_tcp_cuts_total` begin at 0: eight series for each of 2,000 TCP endpoints, and for `other`.
+          All unknown IDs share one series, with the cause `unknown_endpoint`. The status names the last 100 clients of each node, with three IDs each.
           After 2,500 different IDs in a node's life, further ones can count under `otel_metric_overflow="true"`.
         * A node that stops has another node count its cuts, which are lost if that one stops before a scrape.
           A crash hides the cuts that no other node sees, and a broken link counts at both of its ends.

@@ -33,7 +33,9 @@ internal sealed record CustomerFindings(
     /// <summary>The condition that a record has only while the verdict has a warning. Its reason is the most urgent cause.</summary>
     public const string Warning = "Warning";
 
-    private const string NotConnected = "NotConnected";
+    /// <summary>The reason while no agent is connected, or none answers.</summary>
+    public const string NotConnected = "NotConnected";
+
     private const string NotRegistered = "NotRegistered";
     private const string Ready = StatusWriter.Ready;
     private const string Suspended = "Suspended";
@@ -156,6 +158,8 @@ internal sealed record CustomerFindings(
     {
         if (IsUnknown)
             return ("Unknown", "ServersUnreachable", Servers.Obstacle);
+        if (health.State != CustomerState.Suspended && Presence.IsUnresponsive())
+            return ("False", NotConnected, RemoteStatus.NoAnswer);
         var agents = Presence.Agents.Count + (Presence.TokenAgents?.Count ?? 0);
         if (health.IsServed || health.Cause == HealthCause.StillConnected)
             return ("True", "AgentsConnected", $"{agents} {(agents == 1 ? "agent is" : "agents are")} connected.");
@@ -203,6 +207,8 @@ internal sealed record CustomerFindings(
             return Not(Pending, "Its agent has just connected.");
         if (health.State == EndpointState.Offline)
             return Not(NotRegistered, "No agent has registered it. The agent's file lacks it, its health check fails, or status.lastRefusal says why.");
+        if (health.Cause == HealthCause.Unresponsive)
+            return Not(NotConnected, RemoteStatus.NoAnswer);
         if (found.Facts.Error.Length > 0)
             return Not("PortNotOpen", found.Facts.Error);
         if (health.Cause == HealthCause.ServiceUnreachable)

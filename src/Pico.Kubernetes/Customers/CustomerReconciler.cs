@@ -63,6 +63,9 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
 
     private static V1Condition? Find(PicoCustomerStatus? status, string type) => status?.Conditions?.FirstOrDefault(c => c.Type == type);
 
+    private static bool IsUnresponsive(PicoCustomerStatus? status) =>
+        status?.Agents is [_, ..] && Find(status, RemoteStatus.Connected)?.Reason == CustomerFindings.NotConnected;
+
     private Verdict? FindObstacle(ObjectKey key)
     {
         if (key.Namespace != view.Claims.Home)
@@ -103,10 +106,12 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
             events.Warning(target, refusal.Reason, refusal.Message);
 
         var (connected, wasConnected) = (Find(status, RemoteStatus.Connected), before?.Agents is [_, ..]);
-        if (status.Agents is [var agent, ..] && !wasConnected)
+        if (status.Agents is [var agent, ..] && (!wasConnected || (IsUnresponsive(before) && status.Connected == true)))
             events.Normal(target, RemoteStatus.Connected, $"The agent {agent.Name} ({agent.Version}) has connected from {agent.Address}.");
         else if (connected is { Status: "False" } && status.Agents is not [_, ..] && (wasConnected || Find(before, RemoteStatus.Connected)?.Status == "True"))
             events.Warning(target, "Disconnected", connected.Message);
+        else if (IsUnresponsive(status) && !IsUnresponsive(before))
+            events.Warning(target, "Disconnected", connected!.Message);
 
         // After an upgrade of the servers every agent is old, and that is no news.
         if (Find(status, CustomerFindings.Warning) is { Reason: not nameof(HealthCause.OldAgent) } warning

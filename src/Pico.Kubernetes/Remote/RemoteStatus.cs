@@ -20,6 +20,9 @@ internal sealed record RemoteStatus(Programming Programming, int? Port, ServersS
     /// <summary>The reason while the agents cannot reach their service.</summary>
     public const string ServiceUnreachable = "ServiceUnreachable";
 
+    /// <summary>The message for <see cref="HealthCause.Unresponsive"/>.</summary>
+    public const string NoAnswer = "Its agents do not answer: their machine, their network or your load balancer is down.";
+
     /// <summary>The message for <see cref="ServiceUnreachable"/>. Once a service has been reached, only a client shows that it is back.</summary>
     public static string DescribeService(string error) => $"{error.TrimEnd('.')}. This holds until a connection succeeds.";
 
@@ -30,6 +33,7 @@ internal sealed record RemoteStatus(Programming Programming, int? Port, ServersS
         var health = facts.Assess(endpoint.Spec.EndpointId!);
         var (state, reason, message) = !Servers.IsReachable ? ("Unknown", "ServersUnreachable", Servers.Obstacle)
             : health.State == EndpointState.Offline ? ("False", "NotConnected", DescribeAbsence(endpoint, facts))
+            : health.Cause == HealthCause.Unresponsive ? ("False", "NotConnected", NoAnswer)
             : ("True", "AgentsConnected", $"{facts.Agents} {(facts.Agents == 1 ? "agent is" : "agents are")} connected.");
         var status = StatusWriter.Write(endpoint, verdict, Programming, Readiness(facts, health, reason, message), urlTemplate, now);
         status.Conditions!.Add(StatusWriter.Condition(endpoint.Metadata, endpoint.Status?.Conditions, Connected, (state, reason, message), now));

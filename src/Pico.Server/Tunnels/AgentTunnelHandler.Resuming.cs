@@ -26,7 +26,8 @@ internal sealed partial class AgentTunnelHandler
 
     private void PublishSilence()
     {
-        foreach (var (_, upstream) in _tunnel!.Upstreams)
+        _tunnel!.LongSilence.Record(_tunnel.Connection.IsSilent, time);
+        foreach (var (_, upstream) in _tunnel.Upstreams)
             routes.NoteSilenceChanged(upstream);
     }
 

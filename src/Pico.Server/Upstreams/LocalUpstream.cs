@@ -26,6 +26,9 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
     /// <summary>When the agent said that it has not reached the service; null if it did not.</summary>
     public DateTimeOffset? UnreachableAt { get; } = registration.IsUnreachable ? time.GetUtcNow() : null;
 
+    /// <summary>See <see cref="Registration.UnreachableDetail"/>.</summary>
+    public string UnreachableDetail { get; } = registration.UnreachableDetail;
+
     /// <inheritdoc/>
     public override ulong AgentKey => field != 0 ? field : field = AgentKeys.Of(AgentId, EndpointId);
 

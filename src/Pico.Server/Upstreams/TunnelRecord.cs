@@ -41,6 +41,9 @@ internal sealed class TunnelRecord(TunnelConnection connection, VerifiedToken to
     /// <summary>Sends its sessions to the agent's next tunnel.</summary>
     public LegMoves Moves { get; } = new();
 
+    /// <summary>Tells the status when its agent has not answered for a long time.</summary>
+    public LongSilence LongSilence { get; } = new();
+
     /// <summary>What logs and events call the reason of <paramref name="end"/>. The other parameters name the two sides.</summary>
     public static string NameReason(TunnelEnd? end, string peer = "the agent", string self = "the node") => end?.Error switch
     {

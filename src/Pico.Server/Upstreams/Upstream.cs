@@ -90,6 +90,9 @@ internal abstract class Upstream(string endpointId, EndpointProtocol protocol, T
     /// <summary>True while its agent or node does not answer pings. It is then the last choice, and so are its idle streams.</summary>
     public virtual bool IsSilent => false;
 
+    /// <summary>The agent's words on the failure that last ejected it, such as the service's address and error; empty if there were none.</summary>
+    public string FailureDetail { get; set; } = "";
+
     /// <summary>True while the upstream is to be left out unless there is no other.</summary>
     public virtual bool IsEjected => IsSilent || (Volatile.Read(ref _ejection)?.IsEjected ?? false);
 

@@ -119,10 +119,11 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     /// Records a refused or unanswered open and ejects the upstream temporarily. A full upstream is not ejected, nor one whose
     /// destination has failed; the caller must then call <see cref="Upstream.OpenAbandoned"/>.
     /// </summary>
-    public void Refused(Upstream upstream, StreamError error)
+    public void Refused(Upstream upstream, StreamError error, string detail = "")
     {
         if (Ejects(error) && upstream.OpenFailed(error))
         {
+            upstream.FailureDetail = detail;
             metrics.Ejected(upstream.EndpointId, error);
             Ejected?.Invoke(upstream, error);
         }
@@ -223,7 +224,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     {
         upstream.EndRequest();
         var error = request.ErrorAt(upstream, ErrorOf(failure));
-        Refused(upstream, error);
+        Refused(upstream, error, failure.Message);
         if (!Ejects(error))
             upstream.OpenAbandoned();
         return error;

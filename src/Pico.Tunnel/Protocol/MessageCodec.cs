@@ -33,7 +33,7 @@ internal static class MessageCodec
 
     private static class RegisterField
     {
-        public const byte EndpointId = 1, Protocol = 2, Policy = 3, IsPlain = 4, IsLeaving = 5, Reach = 6, IsUnreachable = 7;
+        public const byte EndpointId = 1, Protocol = 2, Policy = 3, IsPlain = 4, IsLeaving = 5, Reach = 6, IsUnreachable = 7, UnreachableDetail = 8;
     }
 
     private static class OpenField
@@ -63,6 +63,7 @@ internal static class MessageCodec
         if (registration.Reach != EndpointReach.Unknown)
             fields.UInt8(RegisterField.Reach, (byte)registration.Reach);
         fields.Flag(RegisterField.IsUnreachable, registration.IsUnreachable);
+        fields.Text(RegisterField.UnreachableDetail, registration.UnreachableDetail, MaxName);
         return fields.Length;
     }
 
@@ -73,6 +74,7 @@ internal static class MessageCodec
         var protocol = EndpointProtocol.Http;
         var (policy, isPlain, isLeaving, isUnreachable) = ("", false, false, false);
         var reach = EndpointReach.Unknown;
+        var unreachableDetail = "";
         var fields = new FieldReader(payload);
         while (fields.Next())
         {
@@ -85,6 +87,7 @@ internal static class MessageCodec
                 case RegisterField.IsLeaving: isLeaving = fields.Flag(); break;
                 case RegisterField.Reach: reach = (EndpointReach)fields.UInt8(); break;
                 case RegisterField.IsUnreachable: isUnreachable = fields.Flag(); break;
+                case RegisterField.UnreachableDetail: unreachableDetail = fields.Text(MaxName); break;
             }
         }
 
@@ -97,6 +100,7 @@ internal static class MessageCodec
             IsPlain = isPlain,
             IsLeaving = isLeaving,
             IsUnreachable = isUnreachable,
+            UnreachableDetail = unreachableDetail,
             Reach = reach <= EndpointReach.Destinations ? reach : EndpointReach.Unknown,
         };
     }

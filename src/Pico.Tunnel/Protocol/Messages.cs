@@ -114,6 +114,9 @@ public sealed record Registration
 
     /// <summary>The agent has tried the service and has not reached it yet. The node shows that, and routes as usual.</summary>
     public bool IsUnreachable { get; init; }
+
+    /// <summary>With <see cref="IsUnreachable"/>: the service's address and the error. Agents before 0.7.0 leave it empty.</summary>
+    public string UnreachableDetail { get; init; } = "";
 }
 
 /// <summary>What a stream is for (OPEN).</summary>

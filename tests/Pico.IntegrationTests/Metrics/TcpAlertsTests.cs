@@ -16,7 +16,7 @@ public sealed class TcpAlertsTests(Browser browser)
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     [Fact]
-    public async Task Roll_Resets_AndAScan_RaiseNoAlert_ButALockedOutAccount_AndACrash_Do()
+    public async Task Roll_Resets_AndAStrangersScan_RaiseNoAlert_ButALockedOutAccount_AndACrash_Do()
     {
         await using var scene = new WatchedCluster();
         await scene.StartAsync();
@@ -30,6 +30,9 @@ public sealed class TcpAlertsTests(Browser browser)
         Assert.DoesNotContain(fired.Select(alert => alert.Labels["alertname"]), name => name != "PicoNodeFailed" || starved.Count == 0);
         await using var page = await browser.OpenAsync(scene.Nodes[0].Admin);
         await page.ShowsAsync("#problems-head:has-text('Everything works')", Patience);
+
+        await FiresAsync(scene, "PicoConnectionsFail", """cause="unknown_endpoint" """, meanwhile: () => ScanAsync(scene, scene.Token));
+        await page.ShowsAsync("#problem-list li:has-text('jobs/sync'):has-text('made-up-19')", Patience);
 
         await LockOutAsync(scene);
         const string LockedOut = "The account jobs/sync is not among the record's clients";
@@ -72,7 +75,12 @@ public sealed class TcpAlertsTests(Browser browser)
             client.Reset();
         }
 
-        foreach (var login in Enumerable.Range(0, 20).Select(i => $"made-up-{i}:{scene.Token}"))
+        await ScanAsync(scene, password: "a-guess");
+    }
+
+    private static async Task ScanAsync(WatchedCluster scene, string password)
+    {
+        foreach (var login in Enumerable.Range(0, 20).Select(i => $"made-up-{i}:{password}"))
         {
             await using var door = await RawConnection.ConnectAsync(scene.Nodes[0].Proxy);
             var basic = Convert.ToBase64String(Encoding.ASCII.GetBytes(login));

@@ -35,6 +35,10 @@ public sealed class CustomerFactsTests
         { "mistake", CustomerState.Offline, HealthCause.InvalidRecord, HealthCause.NeverSeen },
         { "mistake agent served", CustomerState.Degraded, HealthCause.InvalidRecord, HealthCause.None },
         { "agent served dead-service", CustomerState.Degraded, HealthCause.ServiceUnreachable, HealthCause.ServiceUnreachable },
+        { "agent served silent", CustomerState.Connected, HealthCause.None, HealthCause.None },
+        { "agent served silent for-long", CustomerState.Degraded, HealthCause.Unresponsive, HealthCause.Unresponsive },
+        { "agent served silent for-long dead-service", CustomerState.Degraded, HealthCause.Unresponsive, HealthCause.Unresponsive },
+        { "agent served silent for-long replica", CustomerState.Connected, HealthCause.None, HealthCause.None },
         { "agent served errors", CustomerState.Degraded, HealthCause.RequestsFail, HealthCause.RequestsFail },
     };
 
@@ -64,15 +68,29 @@ public sealed class CustomerFactsTests
     public void Cause_OfACustomer_HasARow() =>
         Assert.Empty(HealthCauses.OfCustomers.Except(AgentWarnings.Causes).Except(TcpWarnings.Causes).Except(Table.Select(row => row.Data.Item3)));
 
+    [Theory]
+    [InlineData(true, "In other words.", true)]
+    [InlineData(false, Outage.Closed, false)]
+    [InlineData(null, "The agent closed its connection.", true)] // from a node before 0.7.0
+    [InlineData(null, "The connection broke.", false)]
+    public void Endpoint_IsAbandoned_OnlyIfItsAgentStoppedInOrder(bool? isOrderly, string reason, bool isAbandoned)
+    {
+        var departure = new Departure(Now, reason, "gateway", "pico/99.0.0", "192.0.2.1") { IsOrderly = isOrderly };
+
+        Assert.Equal(isAbandoned, new Outage("db", "tcp", Now, WasServed: true, departure, null).IsAbandoned(Now + Outage.Grace));
+    }
+
     private static CustomerFacts Facts(string words)
     {
         var record = new CustomerRecord("acme", [new(new string('a', 64), Has("expired") ? Now : null)], [new("db", "acme-db")], Has("suspended"));
         ServedEndpoint[] served = Has("served") ? [new("acme-db", "tcp", Has("dead-service") ? new(Now, "connection refused") : null)] : [];
         var agent = new PresentAgent("1", "gateway", Has("old") ? "pico/0.1.0" : "pico/99.0.0", "192.0.2.1", Now.AddSeconds(Has("new") ? -1 : -60), "a", served);
+        PresentAgent[] replicas = Has("replica") ? [agent with { Id = "3", Name = "replica" }] : [];
+        agent = agent with { IsSilent = Has("silent"), IsUnresponsive = Has("for-long") };
         var reason = Has("as-suspended") ? SuspendedWords : "It has its reasons.";
         var departure = Has("departed") ? new Departure(Now.AddMinutes(-5), reason, "gateway", "pico/99.0.0", "192.0.2.1") : null;
         var refusal = Has("refused") ? new Refusal(Now.AddMinutes(Has("long-ago") ? -60 : -1), reason, "192.0.2.1") { IsOutdated = Has("outdated") } : null;
-        PresentAgent[] agents = Has("clone") ? [agent, agent with { Id = "2", Address = "192.0.2.2" }] : Has("agent") ? [agent] : [];
+        PresentAgent[] agents = Has("clone") ? [agent, agent with { Id = "2", Address = "192.0.2.2" }] : Has("agent") ? [agent, .. replicas] : [];
         var presence = new CustomerPresence("acme", agents, departure, refusal) { TokenAgents = Has("token") ? [agent] : null };
         var endpoint = new EndpointFacts("acme-db", Has("served"))
         {

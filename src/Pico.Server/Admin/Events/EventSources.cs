@@ -2,9 +2,13 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
 using Pico.Server.Admin.Fleet;
+using Pico.Server.Auth.Customers;
 using Pico.Server.Cluster.Members;
+using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Node;
+using Pico.Server.Proxy.Access;
+using Pico.Server.Relays.Outcomes;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
@@ -24,6 +28,9 @@ internal sealed class EventSources(EventLog log)
         services.GetRequiredService<ResumeTable>().OutageBegan += services.GetRequiredService<AgentHistory>().RecordOutage;
         services.GetRequiredService<OwnCustomers>().Listen();
         services.GetRequiredService<OwnLists>().Listen();
+        var outcomes = services.GetRequiredService<TcpOutcomes>();
+        services.GetRequiredService<CustomerBook>().Recreating += outcomes.Forget;
+        services.GetRequiredService<ClientAccess>().RequestNotPermitted += (id, token) => outcomes.RecordOpen(id, ProxyError.EndpointNotPermitted, token);
         var logger = services.GetRequiredService<ILogger<Inheritance>>();
         _ = services.GetRequiredService<Inheritance>().RunAsync().LogFaultAsync(logger, "asking other nodes for their history");
         Listen(services.GetRequiredService<AgentTunnels>());
@@ -81,7 +88,10 @@ internal sealed class EventSources(EventLog log)
     {
         routes.Appeared += endpoint => Add(EventKind.EndpointAppeared, EventLevel.Info, endpoint, "has its first upstream");
         routes.Disappeared += endpoint =>
-            Add(EventKind.EndpointDisappeared, EventLevel.Warning, endpoint, "has lost its last upstream: requests to it get 502");
+        {
+            var effect = endpoint.Protocol == EndpointProtocol.Tcp ? "connections to it are refused" : "requests to it get 502";
+            Add(EventKind.EndpointDisappeared, EventLevel.Warning, endpoint, $"has lost its last upstream: {effect}");
+        };
 
         // The events of a check's agent say enough.
         void Add(EventKind kind, EventLevel level, EndpointUpstreams endpoint, string what)
@@ -93,8 +103,12 @@ internal sealed class EventSources(EventLog log)
 
     private void Listen(UpstreamConnector connector)
     {
-        connector.Ejected += (upstream, error) => log.Add(
-            EventKind.UpstreamEjected, EventLevel.Error, upstream.EndpointId, $"The upstream of {upstream.EndpointId} at {upstream.Description} is left out for now: {Words(error)}.");
+        connector.Ejected += (upstream, error) =>
+        {
+            var detail = upstream.FailureDetail is { Length: > 0 } said ? $" ({said.TrimEnd('.')})" : "";
+            var message = $"The upstream of {upstream.EndpointId} at {upstream.Description} is left out for now: {Words(error)}{detail}.";
+            log.Add(EventKind.UpstreamEjected, EventLevel.Error, upstream.EndpointId, message);
+        };
         connector.Recovered += upstream => log.Add(
             EventKind.UpstreamRecovered, EventLevel.Info, upstream.EndpointId, $"The upstream of {upstream.EndpointId} at {upstream.Description} works again.");
     }

@@ -2,6 +2,7 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using Pico.Model;
 using Pico.Model.Customers;
+using Pico.Options;
 using Pico.Server.Admin.Events;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Tunnels;
@@ -17,7 +18,7 @@ internal sealed class AgentHistory(
     TimeProvider time)
 {
     private const int Capacity = OfflineEndpoints.Capacity;
-    private const string CannotConnect = "The agent cannot connect to the service.";
+    private const string CannotConnect = "The agent cannot connect to the service";
 
     /// <summary>An agent that stops withdraws its endpoints first, and closes its tunnel within this time.</summary>
     private static readonly TimeSpan StopTime = TimeSpan.FromMinutes(1);
@@ -36,6 +37,7 @@ internal sealed class AgentHistory(
     private readonly ConditionalWeakTable<TunnelRecord, StrongBox<Departure?>> _ends = [];
     private readonly ConditionalWeakTable<Upstream, ServiceChange> _services = [];
     private readonly ConditionalWeakTable<Refusal, CustomerRecord> _refusedUnder = []; // the record that held at a customer's refusal
+    private readonly ConditionalWeakTable<TunnelRecord, object?> _ofDeletedRecords = []; // tunnels that were still closing when their name was reused
     private long _outageAt; // a timestamp; 0 if there was none
 
     /// <summary>The IP address in <paramref name="address"/>, without the port, which changes with each connection.</summary>
@@ -44,7 +46,12 @@ internal sealed class AgentHistory(
     /// <summary>Begins to listen, once, before the server starts.</summary>
     public void Listen()
     {
-        tunnels.Added += _ => changes.Raise();
+        customers.Recreating += Forget;
+        tunnels.Added += tunnel =>
+        {
+            tunnel.LongSilence.Changed += changes.Raise;
+            changes.Raise();
+        };
         tunnels.Removed += OnEnded;
         routes.Appeared += _ => changes.Raise();
         routes.Disappeared += _ => changes.Raise();
@@ -87,7 +94,7 @@ internal sealed class AgentHistory(
     public Departure? DepartureOfEndpoint(string endpointId) => _withdrawals.Find(endpointId) switch
     {
         { End.Value: { } end } last when last.IsLeaving || end.At - last.Departure.At < StopTime =>
-            Current(endpointId, last.Departure with { Reason = end.Reason }),
+            Current(endpointId, last.Departure with { Reason = end.Reason, IsOrderly = end.IsOrderly }),
         { } last => Current(endpointId, last.Departure),
         null => null,
     };
@@ -109,8 +116,35 @@ internal sealed class AgentHistory(
 
     /// <summary>The last change of the service behind an upstream of this node; null if it never failed.</summary>
     public ServiceChange? ServiceOf(Upstream upstream) => _services.TryGetValue(upstream, out var change) ? change
-        : upstream is LocalUpstream { UnreachableAt: { } at } ? new ServiceChange(at, CannotConnect)
+        : upstream is LocalUpstream { UnreachableAt: { } at } local ? new ServiceChange(at, ExplainService(CannotConnect, local.UnreachableDetail))
         : null;
+
+    // The agent's own words have the service's address and the system's error.
+    private static string ExplainService(string failure, string detail) =>
+        detail.Length > 0 ? $"{failure}: {PrintableText.Of(EventLog.Cut(detail)).TrimEnd('.')}." : $"{failure}.";
+
+    private static bool HasEndedInOrder(TunnelRecord tunnel) =>
+        tunnel.Connection.Completion is { IsCompletedSuccessfully: true, Result.Error: TunnelError.None };
+
+    // What happened under a deleted record explains nothing about a new record of the same name.
+    private void Forget(IReadOnlyList<CustomerRecord> records)
+    {
+        var names = records.Select(static record => record.Name).ToHashSet();
+        foreach (var tunnel in tunnels.All.Where(tunnel => names.Contains(tunnel.Token.Customer)))
+            _ofDeletedRecords.TryAdd(tunnel, null);
+        foreach (var name in names)
+        {
+            _customerDepartures.Remove(name);
+            _customerRefusals.Remove(name);
+        }
+
+        foreach (var endpoint in records.SelectMany(static record => record.Endpoints))
+        {
+            _withdrawals.Remove(endpoint.Id);
+            _endpointRefusals.Remove(endpoint.Id);
+            routes.Offline.ForgetLoss(endpoint.Id);
+        }
+    }
 
     private string ReasonOf(TunnelRecord tunnel)
     {
@@ -139,19 +173,21 @@ internal sealed class AgentHistory(
             ? departure with { Reason = Suspension.Lifted }
             : departure;
 
-    private Departure DepartureOf(TunnelRecord tunnel, string reason)
+    private Departure DepartureOf(TunnelRecord tunnel, string reason, bool isOrderly = false)
     {
         var agent = tunnel.Connection.Remote;
-        return new Departure(time.GetUtcNow(), reason, agent.Name, agent.Software, HostOf(tunnel.Connection.RemoteAddress));
+        return new Departure(time.GetUtcNow(), reason, agent.Name, agent.Software, HostOf(tunnel.Connection.RemoteAddress)) { IsOrderly = isOrderly };
     }
 
     private void OnEnded(TunnelRecord tunnel)
     {
         var wasReplaced = WasReplaced(tunnel);
-        var departure = DepartureOf(tunnel, wasReplaced ? "The agent moved to another tunnel, which is gone too." : ReasonOf(tunnel));
+        var departure = wasReplaced
+            ? DepartureOf(tunnel, "The agent moved to another tunnel, which is gone too.")
+            : DepartureOf(tunnel, ReasonOf(tunnel), HasEndedInOrder(tunnel));
         _ends.GetOrCreateValue(tunnel).Value = departure;
         // A replaced tunnel can end long after its successor, whose end is the cause.
-        if (tunnel.Token.Customer.Length > 0 && !wasReplaced)
+        if (tunnel.Token.Customer.Length > 0 && !wasReplaced && !_ofDeletedRecords.TryGetValue(tunnel, out _))
             _customerDepartures.Set(tunnel.Token.Customer, departure);
         changes.Raise();
     }
@@ -190,7 +226,7 @@ internal sealed class AgentHistory(
         var answer = $"{(refusals == _customerRefusals ? "customer" : "endpoint")} {key} {refusal.Reason.GetHashCode(StringComparison.Ordinal)}";
         var isRetry = _answers.Find(answer) is { } last && refusal.At - last.At < RetryTime && (departure is null || departure.At < last.At);
         _answers.Set(answer, refusal);
-        if (isRetry && !(refusals.Find(key) is { } known && IsOutdated(known)))
+        if (isRetry && refusals.Find(key) is { } known && !IsOutdated(known))
             return;
         refusals.Set(key, refusal);
         changes.Raise();
@@ -201,9 +237,9 @@ internal sealed class AgentHistory(
     private void OnEjected(Upstream upstream, StreamError error)
     {
         if (error == StreamError.ServiceUnreachable)
-            RecordService(upstream, CannotConnect);
+            RecordService(upstream, ExplainService(CannotConnect, upstream.FailureDetail));
         else if (error == StreamError.ServiceTimeout)
-            RecordService(upstream, "The service accepted no connection in time.");
+            RecordService(upstream, ExplainService("The service accepted no connection in time", upstream.FailureDetail));
     }
 
     private void RecordService(Upstream upstream, string? error)

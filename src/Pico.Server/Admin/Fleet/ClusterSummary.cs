@@ -15,10 +15,14 @@ public sealed record ClusterSummary(
 }
 
 /// <summary>One thing that is wrong. A customer stands for its endpoints.</summary>
-/// <param name="Kind"><c>node</c>, <c>customer</c>, <c>endpoint</c>, <c>port</c>, <c>file</c> or <c>certificate</c>;
+/// <param name="Kind"><c>node</c>, <c>customer</c>, <c>endpoint</c>, <c>client</c>, <c>port</c>, <c>file</c> or <c>certificate</c>;
 /// <c>customers</c> or <c>endpoints</c> for many.</param>
 /// <param name="Name">Its name, or how many they are.</param>
 /// <param name="State">Its state, as in its own list; <c>warning</c> if nothing fails yet.</param>
 /// <param name="Reason">Why, for people; null if that is not known.</param>
 /// <param name="Since">Since when; null if that is not known.</param>
-public sealed record ClusterProblem(string Kind, string Name, string State, string? Reason, DateTimeOffset? Since = null);
+public sealed record ClusterProblem(string Kind, string Name, string State, string? Reason, DateTimeOffset? Since = null)
+{
+    /// <summary>True if no agent was seen or refused. Many such problems are listed as one.</summary>
+    internal bool IsNeverSeen { get; init; }
+}

@@ -74,6 +74,7 @@ internal sealed class OwnCustomers(AgentTunnels tunnels, CustomerBook customers,
         return new PresentAgent(agent.Id, agent.Name, agent.Software, address, tunnel.ConnectedAt, tunnel.Token.Fingerprint, [.. served])
         {
             IsSilent = tunnel.Connection.IsSilent,
+            IsUnresponsive = tunnel.LongSilence.IsReached,
         };
     }
 

@@ -44,6 +44,7 @@ internal sealed class OwnReport(
             Certificates = setup.Certificates.OfPorts(),
             SeenCertificates = setup.Certificates.Seen(),
             Troubles = setup.Outcomes.Troubles,
+            UnknownEndpoints = setup.Outcomes.UnknownEndpoints,
         };
     }
 

@@ -22,10 +22,11 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
         var verdicts = cluster.Customers.All.Select(record => (record.Name, Health: customers.Assess(record, cluster))).ToList();
         var ofEndpoints = unhealthy.Where(view => cluster.CustomerOf(view.Id) is null).Select(view => Of(endpoints.Describe(view, mostUpstreams: 0)));
         var byUnseen = verdicts.SelectMany(static each => Of(each.Name, each.Health)).Concat(ofEndpoints).Concat(OfConnections(cluster))
+            .Concat(OfClients(cluster))
             .OrderBy(static problem => problem.State switch { "offline" => 0, "degraded" => 2, "warning" => 3, _ => 1 })
             .ThenByDescending(static problem => problem.Since)
             .ThenBy(static problem => problem.Name, StringComparer.Ordinal)
-            .ToLookup(static problem => problem.Reason == Outage.NeverSeen);
+            .ToLookup(static problem => problem.IsNeverSeen);
         List<ClusterProblem> all =
         [
             .. nodes.Select(node => Of(node, cluster)).OfType<ClusterProblem>(),
@@ -48,9 +49,10 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
 
     private static IEnumerable<ClusterProblem> Of(string name, CustomerHealth health)
     {
+        var isNeverSeen = health is { State: CustomerState.Offline, Cause: HealthCause.NeverSeen };
         var hasLeft = health is { State: CustomerState.Offline, Cause: not (HealthCause.Registering or HealthCause.NotRegistered) };
         if (health.State is CustomerState.Offline or CustomerState.Degraded)
-            yield return new("customer", name, MetricLabel.Of(health.State), health.Reason, hasLeft ? health.Since : null);
+            yield return new("customer", name, MetricLabel.Of(health.State), health.Reason, hasLeft ? health.Since : null) { IsNeverSeen = isNeverSeen };
         if (health.Cause == HealthCause.StillConnected)
             yield return new("customer", name, "warning", $"It is suspended. {health.Reason}");
         else if (health.State != CustomerState.Offline && Join("customer", name, health.Warnings) is { } warning)
@@ -61,6 +63,10 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
         .Where(id => cluster.CustomerOf(id) is null && cluster.IsServed(id))
         .Select(id => Join("endpoint", id, cluster.WarningsOf(id)))
         .OfType<ClusterProblem>();
+
+    private static IEnumerable<ClusterProblem> OfClients(ClusterView cluster) =>
+        UnknownEndpointRefusals.Merge(cluster.Snapshot.Reports.SelectMany(static report => report.UnknownEndpoints ?? []))
+            .Select(static refusals => new ClusterProblem("client", refusals.Client, "warning", refusals.Explain(), refusals.Since));
 
     /// <summary>One line for all of a subject's warnings; null if none is a problem.</summary>
     private static ClusterProblem? Join(string kind, string name, IEnumerable<HealthFinding> all)
@@ -85,7 +91,10 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
     private static ClusterProblem Of(EndpointStatus endpoint)
     {
         var since = endpoint.Outage is not { } outage ? endpoint.FailingSince : outage.WasServed ? outage.Since : null;
-        return new ClusterProblem("endpoint", endpoint.Id, EndpointStates.NameOf(endpoint.State), endpoint.Reason, since);
+        return new ClusterProblem("endpoint", endpoint.Id, EndpointStates.NameOf(endpoint.State), endpoint.Reason, since)
+        {
+            IsNeverSeen = endpoint.Outage is { WasServed: false, LastSeen: null, LastRefusal: null },
+        };
     }
 
     private static ClusterProblem? Of(NodeStatus node, ClusterView cluster)

@@ -28,6 +28,7 @@ internal sealed class EndpointDetails(EndpointReporter reporter, RouteTable rout
             Nodes = cluster is null ? null : reporter.ByNode(view),
             Warnings = cluster?.WarningsOf(view.Id).Select(CustomerWarning.Of).ToList(),
             TakesDestinations = endpoint is null ? null : TakesDestinations(endpoint),
+            NeedsToken = endpoint is null ? null : NeedsToken(endpoint),
         };
     }
 
@@ -44,6 +45,9 @@ internal sealed class EndpointDetails(EndpointReporter reporter, RouteTable rout
         return false;
     }
 
+    private bool NeedsToken(EndpointUpstreams endpoint) =>
+        endpoint.Policy.IsPrivate || endpoint.Policy.Access.NeedsToken || gates.AsksClientsOf(endpoint.EndpointId);
+
     private IEnumerable<EndpointSetting> SettingsOf(EndpointUpstreams endpoint)
     {
         var (asked, most) = (endpoint.Policy, limits.MostOf(endpoint));
@@ -56,10 +60,18 @@ internal sealed class EndpointDetails(EndpointReporter reporter, RouteTable rout
         }
 
         var isTcp = endpoint.Protocol == EndpointProtocol.Tcp;
+        if (policy.IsPrivate)
+            yield return new("access", "private", "PicoCustomer");
         if (!policy.Access.NeedsToken && gates.AsksClientsOf(endpoint.EndpointId))
             yield return new("access", "token", "proxy.auth");
-        else if (!policy.Access.Restricts)
+        else if (!policy.Access.Restricts && !policy.IsPrivate)
             yield return new("access", "open", gates.Proxy.IsEnabled ? "proxy.open-endpoints" : "proxy.auth");
+        if (gates.Accounts is not null && gates.Upstream.Customers.List.ClientsOf(endpoint.EndpointId) is [_, ..] clients)
+        {
+            yield return new("clients", string.Join(", ", clients), "PicoCustomer");
+            yield return new("client-audience", options.ClientAudience, "proxy.client-audience");
+        }
+
         foreach (var port in ports.Look().Where(p => p.Number != 0 && p.Options.EndpointId == endpoint.EndpointId))
             yield return new("port", $"{port.Number} ({(port.Options.Tokens || policy.Access.NeedsToken ? "needs a token" : "needs no token")})", port.Source);
         if (policy.ResponseTimeout is null && !isTcp)

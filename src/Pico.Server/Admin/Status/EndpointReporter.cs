@@ -69,7 +69,8 @@ internal sealed class EndpointReporter(NodeIdentity node, TimeProvider time)
             Id = view.Id,
             Protocol = view.Protocol,
             State = view.State,
-            Reason = view.Outage?.Explain() ?? ErrorOf(view),
+            Reason = view.Outage?.Explain() ?? ErrorOf(view) ?? view.ServiceError,
+            ServiceError = view.ServiceError,
             FailingSince = worst?.FailingSince ?? time.GetUtcNow() - figures.FailingFor,
             RequestsPerSecond = Math.Round(view.RequestsPerSecond, 2),
             ErrorsPerSecond = Math.Round(view.ErrorsPerSecond, 2),
@@ -99,13 +100,17 @@ internal sealed class EndpointReporter(NodeIdentity node, TimeProvider time)
         var isSilent = view.StateHere == EndpointState.Unavailable;
         foreach (var upstream in view.Upstreams)
             isSilent &= upstream.IsSilent;
-        return isSilent ? "its agents do not answer" : view.StateHere == EndpointState.Healthy ? null : ReasonOf(view.Figures);
+        return isSilent ? EndpointHealth.NoAnswer : view.StateHere == EndpointState.Healthy ? null : ReasonOf(view.Figures);
     }
 
     private static double? Milliseconds(TimeSpan? duration) => duration is { } known ? Math.Round(known.TotalMilliseconds, 2) : null;
 
-    private static EndpointView Widen(in EndpointView view, ClusterView cluster) =>
-        view with { Others = [.. cluster.FiguresOf(view.Id)], Customer = cluster.CustomerOf(view.Id) };
+    private static EndpointView Widen(in EndpointView view, ClusterView cluster)
+    {
+        var customer = cluster.CustomerOf(view.Id);
+        var serviceError = customer is null || view.Endpoint is null ? null : cluster.Snapshot.ServiceErrorOf(customer, view.Id);
+        return view with { Others = [.. cluster.FiguresOf(view.Id)], Customer = customer, ServiceError = serviceError };
+    }
 
     private TrafficFigures FiguresOf(EndpointTraffic? traffic) => traffic?.Read(time.GetTimestamp(), time.TimestampFrequency) ?? default;
 

@@ -18,6 +18,9 @@ public sealed record EndpointStatus
     /// <summary>Why it is offline, or its last error if it is not healthy because of one; else null. For people.</summary>
     public string? Reason { get; init; }
 
+    /// <summary>Why no agent of its customer reaches the service, until a connection succeeds. Null otherwise, and without <c>scope=cluster</c>.</summary>
+    public string? ServiceError { get; init; }
+
     /// <summary>Since when every request is an error; null if the last one was none.</summary>
     public DateTimeOffset? FailingSince { get; init; }
 
@@ -50,6 +53,9 @@ public sealed record EndpointStatus
     /// Null if they differ or are too old to say, and in a list of endpoints.
     /// </summary>
     public bool? TakesDestinations { get; init; }
+
+    /// <summary>True if a client of the proxy port needs a token for it. Null while it is offline, and in a list of endpoints.</summary>
+    public bool? NeedsToken { get; init; }
 
     /// <summary>The customer whose record has it; null if none has, and without <c>scope=cluster</c>.</summary>
     public string? Customer { get; init; }

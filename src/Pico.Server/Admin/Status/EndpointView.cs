@@ -20,6 +20,9 @@ internal readonly record struct EndpointView(string Id, EndpointUpstreams? Endpo
     /// <summary>The customer whose record has it; null if none has, and in one node's view.</summary>
     public string? Customer { get; init; }
 
+    /// <summary>See <see cref="EndpointStatus.ServiceError"/>.</summary>
+    public string? ServiceError { get; init; }
+
     /// <summary>Its upstreams.</summary>
     public ReadOnlySpan<Upstream> Upstreams => Endpoint is null ? [] : Endpoint.Upstreams;
 
@@ -29,8 +32,12 @@ internal readonly record struct EndpointView(string Id, EndpointUpstreams? Endpo
     /// <summary>The other node at which it does worst, if that is worse than here. Whether it is offline, this node's routes say.</summary>
     public EndpointAtNode? Worst => Others.Count == 0 ? null : WorstBeyond(Others, StateHere);
 
-    /// <summary>Its worst state at any node.</summary>
-    public EndpointState State => Worst?.State ?? StateHere;
+    /// <summary>Its worst state at any node. An endpoint whose service is unreachable fails also while it has no clients.</summary>
+    public EndpointState State => (Worst?.State ?? StateHere) switch
+    {
+        < EndpointState.Failing when ServiceError is not null => EndpointState.Failing,
+        var byTraffic => byTraffic,
+    };
 
     /// <summary>Requests per second at all nodes of the view.</summary>
     public double RequestsPerSecond => Figures.RequestsPerSecond + (Others.Count == 0 ? 0 : Others.Sum(static other => other.RequestsPerSecond));

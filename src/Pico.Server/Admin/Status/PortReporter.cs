@@ -34,7 +34,10 @@ internal sealed class PortReporter(IPortList ports, RouteTable routes, NodeIdent
             count += upstream.Weight;
             if (agents.Count == EndpointReporter.UpstreamsInList || upstream is not LocalUpstream { Record: { } tunnel })
                 continue;
-            agents.Add(new(upstream.AgentId, upstream.AgentName, tunnel.ConnectedAt, customers.ExpiryOf(tunnel.Token), history.ServiceOf(upstream)));
+            agents.Add(new(upstream.AgentId, upstream.AgentName, tunnel.ConnectedAt, customers.ExpiryOf(tunnel.Token), history.ServiceOf(upstream))
+            {
+                IsUnresponsive = tunnel.LongSilence.IsReached,
+            });
         }
 
         return new PortStatus

@@ -13,19 +13,17 @@ namespace Pico.Server.Auth.Customers;
 /// </summary>
 internal sealed partial class CustomerBook : IDisposable
 {
-    private const int MaxFormerSecrets = 10_000;
-
     private readonly ICustomerSource? _source;
     private readonly ListFile? _file;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _known = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly FormerSecrets _formerSecrets = new();
     private readonly Lock _lock = new();
     private CancellationTokenSource? _expiries; // ends the wait for those of the last list; under _lock
     private bool _isDisposed; // under _lock
     private volatile CustomerList _list = CustomerList.Empty;
-    private volatile Dictionary<string, string> _formerHolders = []; // the customer of each hash that was removed; replaced, never changed
 
     /// <summary>Reads nothing yet.</summary>
     public CustomerBook(TokenAuthOptions options, TimeProvider time, ILogger logger)
@@ -40,6 +38,9 @@ internal sealed partial class CustomerBook : IDisposable
         var file = new WatchedFile(path, time) { IsEmptyWhenRemoved = true };
         _file = new ListFile($"--upstream.auth.customers-file ({path})", file, text => ApplyFile(options.ReadDocuments(text)), time, logger);
     }
+
+    /// <summary>Raised just before records come into force that have the names of deleted ones.</summary>
+    public event Action<IReadOnlyList<CustomerRecord>>? Recreating;
 
     /// <summary>Raised after the records have changed, or a credential has expired.</summary>
     public event Action? Changed;
@@ -143,7 +144,7 @@ internal sealed partial class CustomerBook : IDisposable
     private TokenResult? Judge(string hash)
     {
         var list = _list;
-        var record = list.HoldersOf(hash) is [var holder, ..] ? holder : _formerHolders.TryGetValue(hash, out var name) ? list.Find(name) : null;
+        var record = list.HoldersOf(hash) is [var holder, ..] ? holder : _formerSecrets.Find(hash) is { } former ? list.Find(former.Customer) : null;
         return record is null ? Unknown(hash) : Judge(list, record, hash);
     }
 
@@ -151,6 +152,8 @@ internal sealed partial class CustomerBook : IDisposable
     {
         var credential = record.Credentials.FirstOrDefault(c => c.Sha256 == hash);
         var secret = $"the secret {CustomerSecret.Fingerprint(hash)}";
+        if (credential is null && _formerSecrets.Find(hash) is { WasDeleted: true })
+            return Refuse(TokenFailure.UnknownSecret, $"{secret} belongs to an earlier record of the customer {record.Name}; use the new invitation");
         if (credential is null)
             return Refuse(TokenFailure.UnknownSecret, $"{secret} was removed from the record of the customer {record.Name}");
         // It may be the agent of either customer, so it learns no name.
@@ -199,7 +202,9 @@ internal sealed partial class CustomerBook : IDisposable
         var changed = before.All.Where(record => !record.Equals(after.Find(record.Name)))
             .Concat(after.All.Where(record => !record.Equals(before.Find(record.Name))))
             .ToArray();
-        RememberRemovedSecrets(changed, after);
+        if (_formerSecrets.FindNamesakes(changed.Where(record => before.Find(record.Name) is null)) is [_, ..] namesakes)
+            Recreating?.Invoke(namesakes);
+        _formerSecrets.Record(changed, after);
         _list = after;
         var isFirst = _known.TrySetResult();
         if (!isFirst && changed.Length == 0)
@@ -246,15 +251,6 @@ internal sealed partial class CustomerBook : IDisposable
             }
         }
     }
-
-    // So an agent that has missed a rotation shows in its customer's status.
-    private void RememberRemovedSecrets(CustomerRecord[] changed, CustomerList after) => _formerHolders = changed
-        .SelectMany(record => record.Credentials, (record, credential) => KeyValuePair.Create(credential.Sha256, record.Name))
-        .Concat(_formerHolders)
-        .Where(former => after.HoldersOf(former.Key).Count == 0 && after.Find(former.Value) is not null)
-        .DistinctBy(former => former.Key)
-        .Take(MaxFormerSecrets)
-        .ToDictionary(StringComparer.Ordinal);
 
     private void WarnIfExpired(CustomerRecord record, DateTimeOffset now)
     {

@@ -18,6 +18,9 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
 {
     private const int UsualCredential = 2048;
 
+    /// <summary>Raised when the door refuses a plain request because its valid token does not name the endpoint with this ID.</summary>
+    public event Action<string, VerifiedToken>? RequestNotPermitted;
+
     /// <summary>How much they may send.</summary>
     public RequestLimits Limits => limits;
 
@@ -54,6 +57,13 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
 
     /// <summary>Makes what judges one login at the door. <paramref name="cancellationToken"/> ends its wait for keys.</summary>
     public DoorLogin BeginLogin(CancellationToken cancellationToken) => new(gates, cancellationToken);
+
+    /// <summary>Reports the refused login of a plain request, so that it counts as that of a CONNECT does.</summary>
+    public void RecordRefusal(DoorLogin login)
+    {
+        if (login is { Unnamed: { } endpointId, Token: { } token })
+            RequestNotPermitted?.Invoke(endpointId, token);
+    }
 
     /// <summary>Judges the token of <paramref name="pass"/> for one request. A connection can outlive its token. Allocates nothing unless it refuses.</summary>
     public TokenResult Judge(DoorPass pass)

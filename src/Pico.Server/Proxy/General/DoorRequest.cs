@@ -42,6 +42,7 @@ internal static class DoorRequest
         var login = access.BeginLogin(context.RequestAborted);
         if (!await login.AdmitAsync((values is [var value] ? ProxyLogin.Parse(value, endpoint) : null) ?? new("", "")))
         {
+            access.RecordRefusal(login);
             var refused = TokenResult.Refused(TokenFailure.Malformed, login.Reason) with { Holder = login.Token };
             return new(login.Error, EndpointPolicy.None, Token: refused) { Problem = ProblemCase.RefusesLogin, Note = login.Note };
         }

@@ -19,13 +19,22 @@ internal sealed class RecentTroubles(TimeProvider time)
     /// <summary>Counts <paramref name="count"/> connections. The other parameters are those of <see cref="TcpTrouble"/>.</summary>
     public void Add(string endpointId, string cause, string client, int count)
     {
-        var (key, now) = ($"{endpointId} {cause} {client}", time.GetUtcNow());
+        var (key, now) = (KeyOf(endpointId, cause, client), time.GetUtcNow());
         lock (_adding)
         {
             var before = _entries.Find(key) is { } known && IsRecent(known) ? known.Trouble : new TcpTrouble(endpointId, cause, client, Count: 0, now);
             _entries.Set(key, new Entry(before with { Count = before.Count + count }, now));
         }
     }
+
+    /// <summary>Removes the troubles of these endpoints.</summary>
+    public void Forget(IReadOnlySet<string> endpointIds)
+    {
+        foreach (var trouble in All.Where(trouble => endpointIds.Contains(trouble.EndpointId)))
+            _entries.Remove(KeyOf(trouble.EndpointId, trouble.Cause, trouble.Client));
+    }
+
+    private static string KeyOf(string endpointId, string cause, string client) => $"{endpointId} {cause} {client}";
 
     private bool IsRecent(Entry entry) => time.GetUtcNow() - entry.LastAt < TcpWarnings.Memory;
 

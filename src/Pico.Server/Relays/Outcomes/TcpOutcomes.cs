@@ -29,6 +29,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
     // Apart, so that a client which tries many endpoints hides no cut.
     private readonly RecentTroubles _refusals = new(time);
     private readonly RecentTroubles _cuts = new(time);
+    private readonly UnknownEndpointClients _unknown = new(time);
 
     /// <summary>Takes the cuts that this node's stop makes, since nobody may scrape it again. It gives false if no other node can count them.</summary>
     public Func<CutNotice, bool>? Heir { get; set; }
@@ -36,19 +37,42 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
     /// <summary>What the status is to show. An account that is listed again is no trouble any more.</summary>
     public IReadOnlyList<TcpTrouble> Troubles => [.. _refusals.All.Where(refusal => !IsListedAgain(refusal)), .. _cuts.All];
 
-    /// <summary>Counts a client that has asked for <paramref name="endpointId"/>. An ID that nobody serves, misses or expects counts nowhere.</summary>
+    /// <summary>The clients that have lately asked for endpoints that still do not exist.</summary>
+    public IReadOnlyList<UnknownEndpointRefusals> UnknownEndpoints =>
+    [
+        .. _unknown.All.Select(refusals => refusals with { EndpointIds = [.. refusals.EndpointIds.Where(id => Find(id) is null)] })
+            .Where(static refusals => refusals.EndpointIds.Count > 0),
+    ];
+
+    /// <summary>Removes from the status what happened to the endpoints of <paramref name="records"/> before those records existed.</summary>
+    public void Forget(IReadOnlyList<CustomerRecord> records)
+    {
+        var ids = records.SelectMany(static record => record.Endpoints).Select(static endpoint => endpoint.Id).ToHashSet();
+        _refusals.Forget(ids);
+        _cuts.Forget(ids);
+    }
+
+    /// <summary>Counts a client that has asked for <paramref name="endpointId"/>. An unknown ID counts only if the client has a valid token.</summary>
     /// <param name="endpointId">What it has asked for, which can be any text.</param>
     /// <param name="error">What it was answered.</param>
     /// <param name="token">Its verified token; null if it has none.</param>
     /// <param name="isHidden">It was told that there is no such endpoint. If there is one, the client must not know of it.</param>
     public void RecordOpen(string endpointId, ProxyError error, VerifiedToken? token, bool isHidden = false)
     {
-        var isUnadmitted = isHidden || error is ProxyError.EndpointNotPermitted or ProxyError.Unauthorized or ProxyError.TokenExpired;
+        var isUnadmitted = isHidden
+            || error is ProxyError.EndpointNotPermitted or ProxyError.Unauthorized or ProxyError.TokenExpired or ProxyError.ProtocolMismatch;
         // A stranger who guesses an ID must not raise an alert.
-        if ((isUnadmitted && token is null) || error == ProxyError.ProtocolMismatch || Find(endpointId) is not var (id, traffic))
+        if (token is null && (isUnadmitted || SpeaksHttp(endpointId)))
             return;
-        if ((error != ProxyError.None && customers.List.IsClosed(id)) || (token is null && SpeaksHttp(id)))
+        // The status already shows a suspended customer, and a mistake in a record.
+        if (error != ProxyError.None && customers.List.IsClosed(endpointId))
             return;
+        if (Find(endpointId) is not var (id, traffic))
+        {
+            if (token is not null && (isUnadmitted || error is ProxyError.NoAvailableUpstreams or ProxyError.InvalidEndpoint))
+                RecordUnknown(endpointId, token);
+            return;
+        }
 
         isUnadmitted |= error == ProxyError.AddressNotPermitted;
         if (isUnadmitted || error == ProxyError.RateLimited)
@@ -118,6 +142,13 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
     {
         var name = token.IsClientAccount ? token.Account : token.Subject.Length > 0 ? token.Subject : token.Fingerprint;
         return PrintableText.Of(name.Length <= MaxClientName ? name : name[..MaxClientName]);
+    }
+
+    // A text that is no ID is not kept, because it may be long or a secret.
+    private void RecordUnknown(string endpointId, VerifiedToken token)
+    {
+        series.CountUnknownEndpoint();
+        _unknown.Add(NameOf(token), EndpointId.IsValid(endpointId) ? endpointId.ToLowerInvariant() : "a malformed ID");
     }
 
     private void RecordUnadmitted(string endpointId, ProxyError error, VerifiedToken token)

@@ -40,6 +40,7 @@ internal sealed class TcpSeries
     private readonly CustomerBook _customers;
     private readonly TimeProvider _time;
     private int _named;
+    private long _unknownEndpoints;
 
     /// <summary>Makes the instruments.</summary>
     public TcpSeries(IMeterFactory meters, RouteTable routes, CustomerBook customers, TimeProvider time)
@@ -47,8 +48,8 @@ internal sealed class TcpSeries
         (_routes, _customers, _time) = (routes, customers, time);
         var meter = ServerMeter.Of(meters);
         meter.CreateObservableCounter(
-            "pico.tcp.failures", () => Measure<FailureCause>(static counts => counts.Failures), "{connection}",
-            "TCP connections to a known endpoint that were refused or could not be opened.");
+            "pico.tcp.failures", () => Measure<FailureCause>(static counts => counts.Failures).Append(MeasureUnknownEndpoints()), "{connection}",
+            "TCP connections that were refused or could not be opened. Those to an unknown ID count only if the client has a valid token.");
         meter.CreateObservableCounter(
             "pico.tcp.cuts", () => Measure<CutCause>(static counts => counts.Cuts), "{connection}",
             "Open TCP connections that Pico could not keep. A move is no cut, nor is a reset by the client or the service.");
@@ -59,6 +60,12 @@ internal sealed class TcpSeries
 
     /// <summary>Counts connections that were cut. The endpoint must be one that exists.</summary>
     public void CountCuts(CutNotice cuts) => Interlocked.Add(ref Of(cuts.EndpointId).Cuts[(int)cuts.Cause], cuts.Count);
+
+    /// <summary>Counts a connection to an endpoint that does not exist. All of those share one series.</summary>
+    public void CountUnknownEndpoint() => Interlocked.Increment(ref _unknownEndpoints);
+
+    private Measurement<long> MeasureUnknownEndpoints() =>
+        new(Volatile.Read(ref _unknownEndpoints), new("endpoint", "unknown"), new("customer", ""), new("cause", "unknown_endpoint"));
 
     private Counts Of(string endpointId)
     {

@@ -71,6 +71,17 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
         }
     }
 
+    /// <summary>Forgets that the endpoint, whose ID is in lower case, has had an agent. An expected endpoint stays expected.</summary>
+    public void ForgetLoss(string endpointId)
+    {
+        lock (_writing)
+        {
+            _lost.Remove(endpointId);
+            if (_expected.ContainsKey(endpointId))
+                _expected[endpointId] = new OfflineEndpoint(endpointId, time.GetUtcNow());
+        }
+    }
+
     /// <summary>Replaces the expected endpoints, whose IDs are in lower case. One that is no longer expected is forgotten.</summary>
     public void Expect(ICollection<string> endpointIds)
     {

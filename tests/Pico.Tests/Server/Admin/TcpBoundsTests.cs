@@ -23,7 +23,7 @@ public sealed class TcpBoundsTests
         using var response = await server.AdminAsync("/metrics");
         var page = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
 
-        Assert.Equal(8 * (TcpSeries.MaxEndpoints + 1), Regex.Count(page, @"^pico_tcp_(failures|cuts)_total\{.* 0\b", RegexOptions.Multiline));
+        Assert.Equal((8 * (TcpSeries.MaxEndpoints + 1)) + 1, Regex.Count(page, @"^pico_tcp_(failures|cuts)_total\{.* 0\b", RegexOptions.Multiline));
         Assert.Equal(8, Regex.Count(page, @"^pico_tcp_(failures|cuts)_total\{.*endpoint=""other""", RegexOptions.Multiline));
         Assert.DoesNotContain("otel_metric_overflow", page, StringComparison.Ordinal);
     }
@@ -45,6 +45,20 @@ public sealed class TcpBoundsTests
 
         Assert.Equal(RecentTroubles.Capacity, troubles.All.Count());
         Assert.Equal(2 * RecentTroubles.Capacity, troubles.All.Single(trouble => trouble.EndpointId == "db").Count);
+    }
+
+    [Fact]
+    public void Clients_ThatAskForUnknownEndpoints_AreBounded_AndForgotten()
+    {
+        var clock = new TestClock();
+        var clients = new UnknownEndpointClients(clock);
+
+        for (var i = 0; i < 2 * UnknownEndpointClients.Capacity; i++)
+            clients.Add($"jobs/{i}", "db");
+
+        Assert.Equal(UnknownEndpointClients.Capacity, clients.All.Count());
+        clock.Advance(TcpWarnings.Memory);
+        Assert.Empty(clients.All);
     }
 
     [Theory]

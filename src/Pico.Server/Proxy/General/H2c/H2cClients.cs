@@ -125,7 +125,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
 
     private StreamNotOpenedException Refused(Upstream upstream, StreamException reason)
     {
-        connector.Refused(upstream, reason.Error);
+        connector.Refused(upstream, reason.Error, reason.Message);
         return new StreamNotOpenedException(reason);
     }
 }

@@ -61,7 +61,9 @@ public sealed class ChangeStreamTests
 
         Assert.Equal(HttpStatusCode.BadGateway, await scene.RequestAsync(0, "acme-web"));
         await UntilAsync(stream, change => change.Customers!.Any(customer => customer.ServiceErrorOf("acme-web") is not null));
-        Assert.Equal("The agent cannot connect to the service.", (await scene.Cluster[0].PortAsync("acme-web")).Service?.Error);
+        const string Error = "The agent cannot connect to the service: tcp://10.0.0.5:80: Connection refused.";
+        Assert.Equal(Error, (await scene.Cluster[0].PortAsync("acme-web")).Service?.Error);
+        await scene.CustomerAsync("acme", customer => customer.Endpoints[0].Reason?.EndsWith(Error, StringComparison.Ordinal) == true);
         Volatile.Write(ref isDown, false);
         Assert.Equal(HttpStatusCode.OK, await scene.RequestAsync(0, "acme-web"));
 

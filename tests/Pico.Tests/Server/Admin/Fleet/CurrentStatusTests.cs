@@ -2,6 +2,8 @@ using Pico.Model;
 using Pico.Model.Customers;
 using Pico.Options.Endpoints;
 using Pico.Server.Admin.Status;
+using Pico.Server.Proxy.Ports;
+using Pico.Tests.Server.Hosting.Ports;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Admin.Fleet;
@@ -40,6 +42,26 @@ public sealed class CurrentStatusTests
         var health = new CustomerFacts(record, new("acme", [], LastRefusal: refusal), []).Assess(DateTimeOffset.UnixEpoch);
 
         Assert.Equal((HealthCause.RecordChanged, Suspension.Lifted), (health.Cause, health.Reason));
+    }
+
+    [Fact]
+    public async Task Customer_ThatIsInvitedAgain_HasNoPast_AndItsOldAgentIsNamedAsSuch()
+    {
+        // The port outlives the record, and so would its endpoint's outage.
+        await using var scene = await FleetScene.StartAsync(o => o.Proxy.Ports = [PortClients.Port("acme-web") with { Protocol = PortProtocol.Http }]);
+        await scene.ConnectAsync(1, "acme", "web", "db");
+        await scene.CustomerAsync("acme", customer => customer.State == "connected");
+        scene.Change("acme", _ => null);
+        foreach (var node in (int[])[0, 1])
+            await scene.Cluster[node].StatusAsync(status => status is { Tunnels: [], Endpoints: [] });
+
+        scene.InviteAgain("acme");
+
+        var fresh = await scene.CustomerAsync("acme", customer => customer.Cause == "never_seen");
+        Assert.Null(fresh.LastSeen);
+        await Assert.ThrowsAsync<System.Net.WebSockets.WebSocketException>(() => scene.ConnectAsync(0, "acme"));
+        var refused = await scene.CustomerAsync("acme", customer => customer.Cause == "refused");
+        Assert.Contains("belongs to an earlier record of the customer acme", refused.Reason, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -64,6 +64,13 @@ internal sealed class FleetScene : ICustomerSource, IAsyncDisposable
         _nodes.ForEach(apply => apply(_records));
     }
 
+    /// <summary>Gives a deleted customer a new record with another secret. Its agent keeps the old secret.</summary>
+    public void InviteAgain(string name)
+    {
+        _records = [.. _records, RecordOf(name, CustomerSecret.Create())];
+        _nodes.ForEach(apply => apply(_records));
+    }
+
     /// <summary>Connects the customer's agent to a node, and registers the entries of these names.</summary>
     public async Task<TestAgent> ConnectAsync(int node, string customer, params string[] entries)
     {

@@ -1,0 +1,38 @@
+using Pico.Model.Customers;
+
+namespace Pico.Server.Auth.Customers;
+
+/// <summary>The customer whose record once had a secret.</summary>
+/// <param name="Customer">The record's name.</param>
+/// <param name="WasDeleted">True if that record was deleted. A present record of this name is then another one.</param>
+internal sealed record FormerHolder(string Customer, bool WasDeleted);
+
+/// <summary>
+/// The latest secrets that have left the records. With them, an agent that has missed a rotation or a new invitation shows in its customer's status.
+/// One thread writes; any may read.
+/// </summary>
+internal sealed class FormerSecrets
+{
+    private const int Capacity = 10_000;
+
+    private volatile Dictionary<string, FormerHolder> _holders = []; // by hash, the latest first; replaced, never changed
+
+    /// <summary>Who had the secret with <paramref name="hash"/>; null if that is not known.</summary>
+    public FormerHolder? Find(string hash) => _holders.GetValueOrDefault(hash);
+
+    /// <summary>Those of the <paramref name="added"/> records whose name a deleted record had.</summary>
+    public List<CustomerRecord> FindNamesakes(IEnumerable<CustomerRecord> added) =>
+        [.. added.IntersectBy(_holders.Values.Select(static holder => holder.Customer), static record => record.Name)];
+
+    /// <summary>Remembers the secrets of the <paramref name="changed"/> records that <paramref name="after"/> no longer has.</summary>
+    public void Record(IEnumerable<CustomerRecord> changed, CustomerList after) => _holders = changed
+        .SelectMany(record => record.Credentials, (record, credential) => (Hash: credential.Sha256, Holder: new FormerHolder(record.Name, WasDeleted: false)))
+        .Concat(_holders.Select(static known => (Hash: known.Key, Holder: known.Value)))
+        .Where(former => after.HoldersOf(former.Hash).Count == 0)
+        .DistinctBy(static former => former.Hash)
+        .Take(Capacity)
+        .ToDictionary(static former => former.Hash, former => MarkIfDeleted(former.Holder, after), StringComparer.Ordinal);
+
+    private static FormerHolder MarkIfDeleted(FormerHolder holder, CustomerList list) =>
+        !holder.WasDeleted && list.Find(holder.Customer) is null ? holder with { WasDeleted = true } : holder;
+}

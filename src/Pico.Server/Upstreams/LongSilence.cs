@@ -1,0 +1,40 @@
+using Pico.Model;
+
+namespace Pico.Server.Upstreams;
+
+/// <summary>Notices when a tunnel has been silent for <see cref="PresentAgent.UnresponsiveAfter"/>. Only a silent tunnel has a timer. Any thread.</summary>
+internal sealed class LongSilence
+{
+    private TaskCompletionSource? _silence; // completes when the present silence ends; null while the agent answers
+    private volatile TaskCompletionSource? _lastLong;
+
+    /// <summary>Raised when <see cref="IsReached"/> may have changed.</summary>
+    public event Action? Changed;
+
+    /// <summary>True from the end of that time until the agent answers.</summary>
+    public bool IsReached => _lastLong is { Task.IsCompleted: false };
+
+    /// <summary>Records the tunnel's state. A silent tunnel that then loses its connection is still in the same silence.</summary>
+    public void Record(bool isSilent, TimeProvider time)
+    {
+        var silence = isSilent ? new TaskCompletionSource() : null;
+        if (silence is null)
+        {
+            Interlocked.Exchange(ref _silence, null)?.SetResult();
+            Changed?.Invoke();
+        }
+        else if (Interlocked.CompareExchange(ref _silence, silence, null) is null)
+        {
+            _ = WatchAsync(silence, time);
+        }
+    }
+
+    private async Task WatchAsync(TaskCompletionSource silence, TimeProvider time)
+    {
+        await silence.Task.WaitAsync(PresentAgent.UnresponsiveAfter, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (silence.Task.IsCompleted)
+            return;
+        _lastLong = silence;
+        Changed?.Invoke();
+    }
+}

@@ -1,0 +1,29 @@
+using Pico.Model;
+using Pico.Server.Upstreams;
+
+namespace Pico.Tests.Server.Upstreams;
+
+public sealed class LongSilenceTests
+{
+    [Fact]
+    public async Task Silence_CountsFromItsStart_AndAnAnswerEndsIt()
+    {
+        var (clock, silence, most) = (new TestClock(), new LongSilence(), PresentAgent.UnresponsiveAfter * 0.9);
+        var told = false;
+        silence.Changed += () => Volatile.Write(ref told, silence.IsReached);
+
+        silence.Record(isSilent: true, clock);
+        clock.Advance(most);
+        silence.Record(isSilent: false, clock);
+        silence.Record(isSilent: true, clock);
+        clock.Advance(most);
+        Assert.False(silence.IsReached);
+
+        silence.Record(isSilent: true, clock); // its connection is lost too
+        clock.Advance(PresentAgent.UnresponsiveAfter - most);
+        await Eventually.TrueAsync(() => Volatile.Read(ref told));
+
+        silence.Record(isSilent: false, clock);
+        Assert.False(told);
+    }
+}
