@@ -40,7 +40,7 @@ internal sealed class StatusWatch(AdminClient client, StatusSettings settings, S
             }
             catch (AdminException e) when (e.MayPass && hasShown)
             {
-                Say($"{e.Message} Trying again.");
+                Say($"{e.Message} What is shown above is out of date. Trying again.");
             }
 
             // A third more or less, so that those who watch do not all come back at once.

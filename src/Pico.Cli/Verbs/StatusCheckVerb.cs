@@ -19,7 +19,7 @@ internal static class StatusCheckVerb
             Details =
                 "Checks the proxy address, connection, TLS, node, route and tunnels, then sends a real GET to the service. Reports the "
                 + "failing step and a remedy. For a TCP endpoint, it opens one connection, as forward does. A proxy:// endpoint needs --destination "
-                + "for that. Exit code: 0 if no step fails, 1 if one does, 2 for invalid usage.",
+                + "for that. A step that cannot be tried is marked with ?. Exit code: 0 if no step fails, 1 if one does, 2 for invalid usage.",
             Examples =
             [
                 ("Why does my-endpoint not answer? Server on this machine", "pico status check my-endpoint"),
@@ -73,8 +73,6 @@ internal static class StatusCheckVerb
             yield return Finding.Doubtful("route", text, "Only a proxy:// endpoint connects to a destination.");
         }
 
-        yield return server.Endpoint is { Protocol: "tcp" } tcp // 3.
-            ? await new RealConnection(settings, tcp.TakesDestinations, TimeProvider.System).OpenAsync(cancellationToken)
-            : await new RealRequest(settings, TimeProvider.System).SendAsync(cancellationToken);
+        yield return await new ServiceStep(settings, server, TimeProvider.System).RunAsync(cancellationToken); // 3.
     }
 }

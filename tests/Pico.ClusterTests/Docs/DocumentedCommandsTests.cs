@@ -32,6 +32,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
         ["docs/upgrade.md"] = "needs the files of two releases: UpgradeTests",
         ["docs/sign-up.md"] = "needs the sample and a browser: SignUpTests",
         ["docs/public-url.md"] = "begins with a new installation: PublicUrlTests",
+        ["docs/runbook.md"] = "needs a customer: CustomerConditionsTests",
         ["docs/door.md"] = "creates the same Secret as sign-up.md",
     };
 

@@ -85,8 +85,11 @@ internal sealed class AccountScene(PicoRelease pico) : IAsyncDisposable
     }
 
     /// <summary>Starts the agent of a customer who is invited.</summary>
-    public void StartAgent(string name) =>
+    public BackgroundProcess StartAgent(string name)
+    {
         _agents.Add(BackgroundProcess.Start(Tool.Bash.Require(), ["-c", $"cd {_folder.Path} && exec pico-agent agent --config {name}.yaml"], _environment));
+        return _agents[^1];
+    }
 
     /// <summary>Applies a customer's record as it was at its invitation.</summary>
     public async Task ApplyRecordAsync(string name)

@@ -14,22 +14,24 @@ namespace Pico.Cli.Status.Checking;
 /// has. But a proxy that is given no destination accepts at once.
 /// </summary>
 /// <param name="settings">What is checked.</param>
+/// <param name="token">The client's token; empty if there is none.</param>
 /// <param name="isProxy">Whether the endpoint's agents take destinations; null if the server does not know.</param>
 /// <param name="time">The clock.</param>
-internal sealed class RealConnection(StatusCheckSettings settings, bool? isProxy, TimeProvider time)
+internal sealed class RealConnection(StatusCheckSettings settings, string token, bool? isProxy, TimeProvider time)
 {
-    private const string Service = "service";
+    private const string Service = ServiceStep.Name;
     private const string GiveToken = "If the endpoint needs a token, give one with --client-token-file.";
 
     private readonly string? _destination = settings.Destination.Length > 0 && isProxy != false ? settings.Destination : null;
 
-    public async Task<Finding> OpenAsync(CancellationToken cancellationToken)
+    /// <summary>Opens the connection. For an HTTP endpoint, it then sends <paramref name="request"/> on it.</summary>
+    public async Task<Finding> OpenAsync(RealRequest? request, CancellationToken cancellationToken)
     {
         // The node waits for a restart before it returns an error.
         var limit = settings.Admin.Timeout + ProxyOptions.DefaultRestartWait;
         using var timeout = new CancellationTokenSource(limit, time);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
-        var credentials = new CredentialSource("", settings.ClientTokenFile, time, NullLogger.Instance);
+        var credentials = new CredentialSource(token, "", time, NullLogger.Instance);
         var connector = new ServerConnector(settings.Admin.ServerTls, new HttpProxySettings(), settings.Admin.Timeout, time);
         var dialer = new TunnelDialer([new Uri(settings.Proxy)], "/pico/v1/forward", connector, credentials, time);
         await using var tunnel = new ForwardTunnel(dialer, time, NullLogger.Instance);
@@ -38,6 +40,8 @@ internal sealed class RealConnection(StatusCheckSettings settings, bool? isProxy
             var start = time.GetTimestamp();
             var open = new StreamOpen { EndpointId = settings.Id.ToLowerInvariant(), Protocol = EndpointProtocol.Tcp, Destination = _destination };
             await using var stream = await tunnel.OpenAsync(open, deadline.Token);
+            if (request is not null)
+                return await request.SendAsync(stream.AsStream(), cancellationToken);
             stream.CompleteOutput();
             return Describe($"accepted a TCP connection after {ConsoleText.Figure(time.GetElapsedTime(start).TotalMilliseconds)} ms");
         }
@@ -67,6 +71,9 @@ internal sealed class RealConnection(StatusCheckSettings settings, bool? isProxy
         }
     }
 
+    // A node begins the text of these refusals with the error's code.
+    private static bool HasCode(StreamException refusal, string code) => refusal.Message.StartsWith($"{code}:", StringComparison.Ordinal);
+
     private Finding Describe(string accepted) => (isProxy, _destination) switch
     {
         (false, _) => Finding.Good(Service, accepted),
@@ -89,6 +96,9 @@ internal sealed class RealConnection(StatusCheckSettings settings, bool? isProxy
             "tunnel", $"no TCP connection: {refusal.Message}", $"A destination needs agents and nodes of 0.3.0 or later. {GiveToken}"),
         StreamError.ServiceUnreachable or StreamError.ServiceTimeout =>
             Finding.Broken(Service, $"no TCP connection: {refusal.Message}", "See that the service runs. The agent's log names its address and the cause."),
+        _ when HasCode(refusal, "address_not_permitted") => ServiceStep.AddressNotPermitted,
+        _ when HasCode(refusal, "endpoint_not_permitted") => Finding.Broken(
+            "permission", $"no TCP connection: {refusal.Message}", "If the clients have another token or account, check with that one."),
         _ => Finding.Broken("proxy port", $"no TCP connection: {refusal.Message}", GiveToken),
     };
 }

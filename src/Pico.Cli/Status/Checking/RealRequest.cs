@@ -1,11 +1,9 @@
 using System.Net.Http.Headers;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Cli.Settings;
 using Pico.Server.Proxy;
-using Pico.Tunnel;
 
 namespace Pico.Cli.Status.Checking;
 
@@ -13,34 +11,56 @@ namespace Pico.Cli.Status.Checking;
 /// The last step. (1) A request for an invalid endpoint confirms that this is a Pico proxy port. (2) The response to a real request shows where on
 /// the path it failed.
 /// </summary>
-internal sealed class RealRequest(StatusCheckSettings settings, TimeProvider time)
+internal sealed class RealRequest(StatusCheckSettings settings, string token, TimeProvider time)
 {
     private const int MaxProblem = 64 * 1024;
-    private const string Service = "service";
+    private const string Service = ServiceStep.Name;
     private const string NoEndpoint = "-";
 
     private static readonly string[] CodesOfADoor = ["invalid_endpoint", "unauthorized", "token_expired", "endpoint_not_permitted", "overloaded", "rate_limited"];
 
+    /// <summary>Sends the request to the proxy port.</summary>
     public async Task<Finding> SendAsync(CancellationToken cancellationToken)
     {
         var address = new Uri(settings.Proxy.TrimEnd('/') + settings.Path);
+        using var client = HttpDoor.Open(address, ChooseTls(address), new SocketsHttpHandler { AllowAutoRedirect = false });
+        if (token.Length > 0)
+            client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
+        return await ExchangeAsync(client, address, confirmsPort: true, cancellationToken);
+    }
+
+    /// <summary>Sends the request on a connection of <c>forward</c>, which has shown the token already.</summary>
+    public async Task<Finding> SendAsync(Stream connection, CancellationToken cancellationToken)
+    {
+        var unused = new Queue<Stream>([connection]);
+        using var client = new HttpClient(new SocketsHttpHandler
+        {
+            AllowAutoRedirect = false,
+            UseProxy = false,
+            ConnectCallback = (_, _) => ValueTask.FromResult(unused.TryDequeue(out var stream) ? stream : throw new IOException("the connection was closed")),
+        });
+        client.Timeout = Timeout.InfiniteTimeSpan;
+        return await ExchangeAsync(client, new Uri($"http://localhost{settings.Path}"), confirmsPort: false, cancellationToken);
+    }
+
+    private async Task<Finding> ExchangeAsync(HttpClient client, Uri address, bool confirmsPort, CancellationToken cancellationToken)
+    {
         // The node waits for a restart before it returns an error.
         var patience = settings.Admin.Timeout + ProxyOptions.DefaultRestartWait;
         using var timeout = new CancellationTokenSource(patience, time);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         try
         {
-            using var client = HttpDoor.Open(address, ChooseTls(address), new SocketsHttpHandler { AllowAutoRedirect = false });
             client.MaxResponseContentBufferSize = MaxProblem;
-            var token = await new TokenSource(settings.ClientTokenFile).ReadAsync(deadline.Token);
-            using (var door = await GetAsync(client, address, NoEndpoint, token, deadline.Token)) // 1.
+            if (confirmsPort)
             {
+                using var door = await GetAsync(client, address, NoEndpoint, deadline.Token); // 1.
                 if (!CodesOfADoor.Contains(CodeOf(door)))
                     return Explain("not_found", $"port {address.Port} answered {(int)door.StatusCode} where a proxy port of Pico says invalid_endpoint", "");
             }
 
             var start = time.GetTimestamp();
-            using var response = await GetAsync(client, address, settings.Id, token, deadline.Token); // 2.
+            using var response = await GetAsync(client, address, settings.Id, deadline.Token); // 2.
             var took = ConsoleText.Figure(time.GetElapsedTime(start).TotalMilliseconds);
             if (CodeOf(response) is { Length: > 0 } code)
                 return Explain(code, $"GET {settings.Path} got {(int)response.StatusCode} {code}", Detail(await response.Content.ReadAsStringAsync(deadline.Token)));
@@ -55,10 +75,6 @@ internal sealed class RealRequest(StatusCheckSettings settings, TimeProvider tim
         {
             return Finding.Broken("proxy port", $"GET {settings.Path} broke off: {(e.InnerException ?? e).Message}", "See that --proxy is the proxy port (proxy.bind-addr), and http:// or https:// as it speaks.");
         }
-        catch (TunnelException e)
-        {
-            return Finding.Broken("token", e.Message, "Correct --client-token-file.");
-        }
     }
 
     // One option names the certificate of both ports. If both have TLS under different hosts, it means the admin port's.
@@ -66,11 +82,9 @@ internal sealed class RealRequest(StatusCheckSettings settings, TimeProvider tim
         ? settings.Admin.ServerTls with { ServerName = "" }
         : settings.Admin.ServerTls;
 
-    private static async Task<HttpResponseMessage> GetAsync(HttpClient client, Uri address, string endpoint, string token, CancellationToken cancellationToken)
+    private static async Task<HttpResponseMessage> GetAsync(HttpClient client, Uri address, string endpoint, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, address) { Headers = { { "x-pico-endpoint", endpoint } } };
-        if (token.Length > 0)
-            request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
         return await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
     }
 
@@ -95,7 +109,8 @@ internal sealed class RealRequest(StatusCheckSettings settings, TimeProvider tim
         {
             "unauthorized" => Finding.Broken("token", what, $"Give a client's token with --client-token-file. {said}"),
             "token_expired" => Finding.Broken("token", what, "The client's token has expired: get another one."),
-            "endpoint_not_permitted" or "address_not_permitted" => Finding.Broken("permission", what, said),
+            "address_not_permitted" => ServiceStep.AddressNotPermitted,
+            "endpoint_not_permitted" => Finding.Broken("permission", what, said),
             "protocol_mismatch" or "upstream_protocol_error" => Finding.Broken("protocol", what, said),
             "no_available_upstreams" => Finding.Broken("tunnel", what, said),
             "upstream_unreachable" or "upstream_timeout" or "loop_detected" => Finding.Broken(Service, what, said),

@@ -23,6 +23,13 @@ internal sealed class ServerView(AdminClient admin, string id)
             yield return Tunnels(endpoint, nodes); // 3.
     }
 
+    /// <summary>Why no agent reaches the endpoint's service; null if no node knows of a failure.</summary>
+    public async Task<string?> FindServiceErrorAsync(CancellationToken cancellationToken)
+    {
+        var answer = await admin.GetAsync($"/status/endpoints/{Uri.EscapeDataString(id)}?scope=cluster", cancellationToken);
+        return answer.Deserialize(StatusJson.Default.EndpointStatus)!.ServiceError;
+    }
+
     private async Task<(Finding Finding, IReadOnlyList<NodeStatus> Nodes)> NodeAsync(CancellationToken cancellationToken)
     {
         const string step = "node";

@@ -195,11 +195,11 @@ public sealed class StatusCheckTests
     }
 
     [Fact]
-    public async Task Check_WithoutATokenThatIsNeeded_FailsAtTheToken()
+    public async Task Check_WithoutATokenThatIsNeeded_SaysThatItHasNotTried()
     {
         await using var set = await SetUp.StartAsync(TestService.Answering("hello"), o => o.Proxy.Auth.Secret = TokenMint.Secret);
 
-        Broken(await set.CheckAsync(), "token", "--client-token-file");
+        NotTried(await set.CheckAsync());
     }
 
     [Theory]
@@ -233,12 +233,12 @@ public sealed class StatusCheckTests
     }
 
     [Fact]
-    public async Task Check_OfATcpEndpointWithoutTheTokenThatIsNeeded_FailsAndAsksForIt()
+    public async Task Check_OfATcpEndpointWithoutTheTokenThatIsNeeded_AsksForIt()
     {
         await using var set = await SetUp.StartAsync(TestAgent.EchoAsync, o => o.Proxy.Auth.Secret = TokenMint.Secret);
         await set.Agent.RegisterAsync("db");
 
-        Broken(await set.CheckOfAsync("db"), "token", "--client-token-file");
+        NotTried(await set.CheckOfAsync("db"));
     }
 
     /// <summary>The check reads events, which are recorded a moment after the status or an answer shows what has happened.</summary>
@@ -256,6 +256,12 @@ public sealed class StatusCheckTests
             var (stream, _) = await agent.Handler.Opened.Reader.ReadAsync(stop);
             stream.Refuse(error, "as the test wants");
         }
+    }
+
+    private static void NotTried((int ExitCode, string Out, string Error) result)
+    {
+        Assert.Equal(0, result.ExitCode);
+        Assert.Matches(@"\? +service +not tried(?s:.*)--client-token-file", result.Out);
     }
 
     private static void Broken((int ExitCode, string Out, string Error) result, string step, string advice)

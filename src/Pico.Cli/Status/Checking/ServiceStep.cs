@@ -1,0 +1,89 @@
+using Microsoft.IdentityModel.JsonWebTokens;
+using Pico.Agent.Dialing;
+using Pico.Cli.Settings;
+using Pico.Model;
+using Pico.Server.Admin.Status;
+using Pico.Tunnel;
+
+namespace Pico.Cli.Status.Checking;
+
+/// <summary>
+/// The last step. It tries the service as a client would. If it lacks the token for that, it reports what the servers know, and how to get a token.
+/// </summary>
+/// <param name="settings">What is checked.</param>
+/// <param name="server">The steps before, which have found the endpoint.</param>
+/// <param name="time">The clock.</param>
+internal sealed class ServiceStep(StatusCheckSettings settings, ServerView server, TimeProvider time)
+{
+    /// <summary>The step's name.</summary>
+    public const string Name = "service";
+
+    private readonly EndpointStatus _endpoint = server.Endpoint!;
+
+    /// <summary>The finding if the endpoint refuses this machine's address, which says nothing about its service.</summary>
+    public static Finding AddressNotPermitted { get; } = Finding.Doubtful(
+        Name, "not tried: the endpoint's access does not admit this machine's address", "Run the check where the clients run, with --proxy and --server.");
+
+    /// <summary>Takes the step.</summary>
+    public async Task<Finding> RunAsync(CancellationToken cancellationToken)
+    {
+        string token;
+        try
+        {
+            // The file is read only once, because it may be a pipe.
+            token = await new TokenSource(settings.ClientTokenFile).ReadAsync(cancellationToken).WaitAsync(cancellationToken);
+        }
+        catch (TunnelException e)
+        {
+            return Finding.Broken("token", e.Message, "Correct --client-token-file.");
+        }
+
+        if (token.Length == 0 && _endpoint.NeedsToken == true)
+            return JudgeUntried(await server.FindServiceErrorAsync(cancellationToken));
+
+        var request = new RealRequest(settings, token, time);
+        var connection = new RealConnection(settings, token, _endpoint.TakesDestinations, time);
+        var finding = _endpoint.Protocol == "tcp" ? await connection.OpenAsync(request: null, cancellationToken)
+            : NeedsForward(token) ? await connection.OpenAsync(request, cancellationToken)
+            : await request.SendAsync(cancellationToken);
+
+        // To a client whose token does not name a private endpoint, the proxy port says that nobody serves it.
+        var mayBeHidden = finding is { Verdict: CheckVerdict.Broken, Step: "tunnel" or "proxy port" } && SettingValues("access").Contains("private");
+        return mayBeHidden ? finding with { Advice = $"{finding.Advice} The endpoint is private, so only a token that names it in full sees it." } : finding;
+    }
+
+    // A ServiceAccount's token counts in the tunnel of forward, but not in a request to the proxy port.
+    private bool NeedsForward(string token)
+    {
+        try
+        {
+            return SettingValues("clients").Any() && new JsonWebToken(token).Subject.StartsWith("system:serviceaccount:", StringComparison.Ordinal);
+        }
+        catch (ArgumentException)
+        {
+            return false; // it is no JWT, and the server will say so
+        }
+    }
+
+    private Finding JudgeUntried(string? serviceError)
+    {
+        if (serviceError is not null)
+            return Finding.Broken(Name, $"its last connection failed. {serviceError}", $"See that the service runs, at that address. {AdviseToken()}");
+        if (_endpoint.State == EndpointState.Unavailable)
+            return Finding.Broken("tunnel", $"none can be used: {_endpoint.Reason ?? "all are left out"}", $"See the agent and its log. {AdviseToken()}");
+        var trouble = _endpoint.Reason is { } reason ? $". Its clients' last error: {reason}" : "";
+        return Finding.Doubtful(Name, $"not tried: {_endpoint.Id} needs a client's token{trouble}", AdviseToken());
+    }
+
+    private string AdviseToken()
+    {
+        var client = SettingValues("clients").FirstOrDefault()?.Split(", ")[0];
+        if (client?.Split('/') is not [var @namespace, var name] || SettingValues("client-audience").FirstOrDefault() is not { } audience)
+            return $"To try the service, give a token that names {_endpoint.Id} with --client-token-file.";
+        return "To try the service, add --client-token-file /dev/stdin (and -i to kubectl exec), and pipe this into it: "
+            + $"kubectl -n {@namespace} create token {(name == "*" ? "default" : name)} --audience {audience}";
+    }
+
+    private IEnumerable<string> SettingValues(string name) =>
+        (_endpoint.Settings ?? []).Where(setting => setting.Name == name).Select(static setting => setting.Value);
+}
