@@ -59,6 +59,9 @@ public enum HealthCause
     /// <summary>A warning: open TCP connections to its endpoints were cut.</summary>
     ConnectionsCut,
 
+    /// <summary>A warning: clients of an HTTP endpoint speak another protocol, so its address probably lacks <c>tcp://</c>. Only the nodes see this.</summary>
+    NotHttp,
+
     /// <summary>A warning: two agents have one secret and one name, at different addresses.</summary>
     ClonedAgent,
 
@@ -79,6 +82,9 @@ public enum HealthCause
 
     /// <summary>A certificate has ended.</summary>
     CertificateEnded,
+
+    /// <summary>A port asks for no credential, because the option with its keys was given empty.</summary>
+    EmptyKey,
 }
 
 /// <summary>Groups of <see cref="HealthCause"/>.</summary>

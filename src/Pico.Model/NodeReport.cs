@@ -37,6 +37,9 @@ public sealed record NodeReport(
     /// <summary>The clients that it has lately refused because their endpoints do not exist. Nodes before 0.7.0 leave that out.</summary>
     public IReadOnlyList<UnknownEndpointRefusals>? UnknownEndpoints { get; init; }
 
+    /// <summary>The empty options that leave its ports open. Nodes before 0.7.0 leave that out.</summary>
+    public IReadOnlyList<string>? EmptyKeys { get; init; }
+
     /// <summary>Its ports for remote endpoints. Only the controller asks for them, by <see cref="PortChanges"/>.</summary>
     [JsonIgnore]
     public IReadOnlyList<PortStatus>? Ports { get; init; }

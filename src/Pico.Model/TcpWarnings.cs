@@ -19,6 +19,9 @@ public static class TcpWarnings
     /// <summary>The client's token or address does not lead to the endpoint.</summary>
     public const string NotAdmitted = "not_admitted";
 
+    /// <summary>The client of an HTTP endpoint has sent other bytes, or has waited for the service to speak first.</summary>
+    public const string NotHttp = "not_http";
+
     /// <summary>The causes of cuts, as the metrics name them.</summary>
     public const string AgentLost = "agent_lost", NodeLost = "node_lost", NodeStopped = "node_stopped";
 
@@ -29,17 +32,24 @@ public static class TcpWarnings
     private const int MaxNamed = 3;
 
     /// <summary>The causes of these warnings, the most urgent first.</summary>
-    public static IReadOnlyList<HealthCause> Causes { get; } = [HealthCause.ClientNotAdmitted, HealthCause.ConnectionsCut];
+    public static IReadOnlyList<HealthCause> Causes { get; } = [HealthCause.ClientNotAdmitted, HealthCause.ConnectionsCut, HealthCause.NotHttp];
 
     /// <summary>At most one warning of each cause, from what all nodes report.</summary>
     public static IReadOnlyList<HealthFinding> Of(IEnumerable<TcpTrouble> troubles) =>
     [
         .. troubles.GroupBy(static trouble => (trouble.EndpointId, trouble.Cause, trouble.Client))
             .Select(static same => same.First() with { Count = same.Sum(static each => each.Count), Since = same.Min(static each => each.Since) })
-            .GroupBy(static trouble => trouble.Cause is Unlisted or NotAdmitted ? HealthCause.ClientNotAdmitted : HealthCause.ConnectionsCut)
+            .GroupBy(static trouble => CauseOf(trouble))
             .OrderBy(static kind => kind.Key)
             .Select(static kind => new HealthFinding(kind.Key, Explain([.. kind])) { Since = kind.Min(static trouble => trouble.Since) }),
     ];
+
+    private static HealthCause CauseOf(TcpTrouble trouble) => trouble.Cause switch
+    {
+        Unlisted or NotAdmitted => HealthCause.ClientNotAdmitted,
+        NotHttp => HealthCause.NotHttp,
+        _ => HealthCause.ConnectionsCut,
+    };
 
     private static string Explain(List<TcpTrouble> troubles)
     {
@@ -57,6 +67,7 @@ public static class TcpWarnings
         {
             Unlisted => $"The account {trouble.Client} is not among the record's clients, so {those} refused.",
             NotAdmitted => $"The client {trouble.Client} is not admitted, so {those} refused.",
+            NotHttp => $"{those} opened without an HTTP request, but the endpoint speaks HTTP. For a database, begin its address at the agent with tcp://.",
             AgentLost => $"{those} cut when an agent stopped or was lost.",
             NodeLost => $"{those} cut when a server, or the way to it, was lost.",
             NodeStopped => $"{those} cut when a server stopped.",

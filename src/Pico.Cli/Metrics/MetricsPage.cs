@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using System.Text;
 using Pico.Agent.Local;
 using Pico.Kubernetes;
+using Pico.Server.Admin.Metrics;
 using Pico.Server.Hosting;
 
 namespace Pico.Cli.Metrics;
@@ -23,18 +24,15 @@ internal static class MetricsPage
         * A series with labels can be missing until its first event.
         * A node counts 1,000 endpoints under their own names, and the rest as `other`.
           Requests for an offline endpoint keep its name. Requests for an unknown name have an empty label.
-        * Counters forget an endpoint after it has had no upstream and no request for 10 minutes.
-          Histograms keep 2,000 names, and count further ones under `otel_metric_overflow="true"`.
+        * Counters and histograms forget an endpoint after it has had no upstream and no request for 10 minutes.
         * `pico_tcp_failures_total` and `pico_tcp_cuts_total` begin at 0: eight series for each of 2,000 TCP endpoints, and for `other`.
           All unknown IDs share one series, with the cause `unknown_endpoint`. The status names the last 100 clients of each node, with three IDs each.
-          After 2,500 different IDs in a node's life, further ones can count under `otel_metric_overflow="true"`.
         * A node that stops has another node count its cuts, which are lost if that one stops before a scrape.
           A crash hides the cuts that no other node sees, and a broken link counts at both of its ends.
           `forward` reports its lost sessions itself, so whoever may use an endpoint can raise that endpoint's count.
         * `pico_endpoints_offline` also counts the removed endpoints that the status does not list any more.
         * The metrics `pico_customer_…` have at most 9,000 series at a node. Up to 1,000 are for offline customers,
           and there are four for each of the 2,000 customers with the most traffic.
-          Until the node restarts, each of these metrics remembers 10,000 sets of labels. It counts further ones under `otel_metric_overflow="true"`.
         * The buckets of histograms end at 1, 2.5, 5, 10, 25, 50, 100, 250 and 500 ms, and 1, 2.5, 5, 10, 30 and 60 s.
           The controller's buckets end at 30 s.
 
@@ -55,35 +53,13 @@ internal static class MetricsPage
         return page.ToString();
     }
 
-    /// <summary>The name that the exporter gives an instrument: points become underscores, the unit is appended, and <c>_total</c> to counters.</summary>
-    public static string NameOf(Instrument instrument)
-    {
-        var name = instrument.Name.Replace('.', '_');
-        var unit = instrument.Unit switch
-        {
-            "s" => "_seconds",
-            "By" => "_bytes",
-            _ => "",
-        };
-        if (!name.EndsWith(unit, StringComparison.Ordinal))
-            name += unit;
-        return TypeOf(instrument) == "counter" ? name + "_total" : name;
-    }
-
     private static void Section(StringBuilder page, string title, IEnumerable<Instrument> instruments)
     {
         page.Append($"\n## {title}\n\n| metric | type | labels | what |\n| --- | --- | --- | --- |\n");
-        foreach (var instrument in instruments.OrderBy(NameOf, StringComparer.Ordinal))
-            Row(page, NameOf(instrument), TypeOf(instrument), MetricLabels.Of(instrument.Name), instrument.Description ?? "");
+        foreach (var instrument in instruments.OrderBy(MetricNames.NameOf, StringComparer.Ordinal))
+            Row(page, MetricNames.NameOf(instrument), MetricNames.TypeOf(instrument), MetricLabels.Of(instrument.Name), instrument.Description ?? "");
     }
 
     private static void Row(StringBuilder page, string name, string type, IReadOnlyList<string> labels, string help) =>
         page.Append($"| `{name}` | {type} | {string.Join(", ", labels.Select(static l => $"`{l}`"))} | {help} |\n");
-
-    /// <summary>As Prometheus calls it: counter, gauge or histogram.</summary>
-    public static string TypeOf(Instrument instrument)
-    {
-        var kind = instrument.GetType().Name;
-        return kind.Contains("Histogram", StringComparison.Ordinal) ? "histogram" : kind.Contains("Gauge", StringComparison.Ordinal) ? "gauge" : "counter";
-    }
 }

@@ -32,6 +32,9 @@ internal sealed class EndpointTraffic
             _slices[i].Counts = new int[Buckets];
     }
 
+    /// <summary>True once the service has answered an HTTP request.</summary>
+    public bool HasAnswered { get; private set; }
+
     /// <summary>True for what is the endpoint's fault or this node's: a status of 500 and above, or a response that the service broke off. Never what a client did.</summary>
     public static bool IsError(int status, ProxyError error) =>
         status >= 500 || error is ProxyError.UpstreamUnreachable or ProxyError.UpstreamProtocolError or ProxyError.UpstreamTimeout
@@ -48,6 +51,8 @@ internal sealed class EndpointTraffic
         var second = (int)(now / frequency); // a clock that is beyond that turns over, and nothing else
         ref var slot = ref SlotOf(second);
         Interlocked.Increment(ref slot.Requests);
+        if (!HasAnswered && status > 0 && error == ProxyError.None)
+            HasAnswered = true;
         if (IsError(status, error))
         {
             Interlocked.Increment(ref slot.Errors);

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using Pico.Model;
 using Pico.Options;
 using Pico.Server.Admin.Status;
 
@@ -11,6 +12,9 @@ internal sealed class ServerView(AdminClient admin, string id)
     /// <summary>The endpoint, once it was found.</summary>
     public EndpointStatus? Endpoint { get; private set; }
 
+    /// <summary>The same with what the other nodes know; null if the server does not give that view.</summary>
+    public EndpointStatus? InCluster { get; private set; }
+
     public async IAsyncEnumerable<Finding> LookAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var (node, nodes) = await NodeAsync(cancellationToken); // 1.
@@ -19,15 +23,25 @@ internal sealed class ServerView(AdminClient admin, string id)
             yield break;
         var route = await RouteAsync(cancellationToken); // 2.
         yield return route;
-        if (Endpoint is { } endpoint)
-            yield return Tunnels(endpoint, nodes); // 3.
+        if (Endpoint is not { } endpoint)
+            yield break;
+        yield return Tunnels(endpoint, nodes); // 3.
+        InCluster = await AskClusterAsync(cancellationToken);
+        if (InCluster?.Warnings?.FirstOrDefault(warning => warning.Cause == TcpWarnings.NotHttp) is { } notHttp)
+            yield return Finding.Doubtful("protocol", "its clients do not speak HTTP", notHttp.Reason);
     }
 
-    /// <summary>Why no agent reaches the endpoint's service; null if no node knows of a failure.</summary>
-    public async Task<string?> FindServiceErrorAsync(CancellationToken cancellationToken)
+    private async Task<EndpointStatus?> AskClusterAsync(CancellationToken cancellationToken)
     {
-        var answer = await admin.GetAsync($"/status/endpoints/{Uri.EscapeDataString(id)}?scope=cluster", cancellationToken);
-        return answer.Deserialize(StatusJson.Default.EndpointStatus)!.ServiceError;
+        try
+        {
+            var answer = await admin.GetAsync($"/status/endpoints/{Uri.EscapeDataString(id)}?scope=cluster", cancellationToken);
+            return answer.Deserialize(StatusJson.Default.EndpointStatus);
+        }
+        catch (Exception e) when (e is AdminException or JsonException)
+        {
+            return null; // the check goes on with this node's view
+        }
     }
 
     private async Task<(Finding Finding, IReadOnlyList<NodeStatus> Nodes)> NodeAsync(CancellationToken cancellationToken)

@@ -39,7 +39,7 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
         }
 
         if (token.Length == 0 && _endpoint.NeedsToken == true)
-            return JudgeUntried(await server.FindServiceErrorAsync(cancellationToken));
+            return JudgeUntried();
 
         var request = new RealRequest(settings, token, time);
         var connection = new RealConnection(settings, token, _endpoint.TakesDestinations, time);
@@ -65,13 +65,13 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
         }
     }
 
-    private Finding JudgeUntried(string? serviceError)
+    private Finding JudgeUntried()
     {
-        if (serviceError is not null)
+        if (server.InCluster?.ServiceError is { } serviceError)
             return Finding.Broken(Name, $"its last connection failed. {serviceError}", $"See that the service runs, at that address. {AdviseToken()}");
         if (_endpoint.State == EndpointState.Unavailable)
             return Finding.Broken("tunnel", $"none can be used: {_endpoint.Reason ?? "all are left out"}", $"See the agent and its log. {AdviseToken()}");
-        var trouble = _endpoint.Reason is { } reason ? $". Its clients' last error: {reason}" : "";
+        var trouble = (server.InCluster ?? _endpoint).Reason is { } reason ? $". Its clients' last error: {reason}" : "";
         return Finding.Doubtful(Name, $"not tried: {_endpoint.Id} needs a client's token{trouble}", AdviseToken());
     }
 

@@ -29,11 +29,11 @@ internal sealed class AgentHistory(
     /// <summary>Agents that one outage cuts are last heard at most so long after it was noticed.</summary>
     private static readonly TimeSpan OutageSpread = TimeSpan.FromSeconds(2);
 
-    private readonly RecentMap<Departure> _customerDepartures = new(Capacity);
-    private readonly RecentMap<Refusal> _customerRefusals = new(Capacity);
-    private readonly RecentMap<Withdrawal> _withdrawals = new(Capacity);
-    private readonly RecentMap<Refusal> _endpointRefusals = new(Capacity); // by IDs and by prefixes with their star
-    private readonly RecentMap<Refusal> _answers = new(Capacity); // when each of them last got each answer
+    private readonly RecentMap<Departure> _customerDepartures = new(Capacity, HistoryExpiry.OfCustomers(customers, time));
+    private readonly RecentMap<Refusal> _customerRefusals = new(Capacity, HistoryExpiry.OfCustomers(customers, time));
+    private readonly RecentMap<Withdrawal> _withdrawals = new(Capacity, HistoryExpiry.OfEndpoints(routes, customers, time));
+    private readonly RecentMap<Refusal> _endpointRefusals = new(Capacity, HistoryExpiry.OfEndpoints(routes, customers, time)); // also by prefixes with a star
+    private readonly RecentMap<Refusal> _answers = new(Capacity, new(time, RetryTime)); // when each of them last got each answer
     private readonly ConditionalWeakTable<TunnelRecord, StrongBox<Departure?>> _ends = [];
     private readonly ConditionalWeakTable<Upstream, ServiceChange> _services = [];
     private readonly ConditionalWeakTable<Refusal, CustomerRecord> _refusedUnder = []; // the record that held at a customer's refusal

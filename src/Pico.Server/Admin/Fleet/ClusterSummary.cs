@@ -15,7 +15,7 @@ public sealed record ClusterSummary(
 }
 
 /// <summary>One thing that is wrong. A customer stands for its endpoints.</summary>
-/// <param name="Kind"><c>node</c>, <c>customer</c>, <c>endpoint</c>, <c>client</c>, <c>port</c>, <c>file</c> or <c>certificate</c>;
+/// <param name="Kind"><c>node</c>, <c>customer</c>, <c>endpoint</c>, <c>client</c>, <c>port</c>, <c>file</c>, <c>option</c> or <c>certificate</c>;
 /// <c>customers</c> or <c>endpoints</c> for many.</param>
 /// <param name="Name">Its name, or how many they are.</param>
 /// <param name="State">Its state, as in its own list; <c>warning</c> if nothing fails yet.</param>

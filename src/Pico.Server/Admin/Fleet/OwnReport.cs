@@ -1,5 +1,6 @@
 using Pico.Model;
 using Pico.Server.Admin.Status;
+using Pico.Server.Auth;
 using Pico.Server.Relays.Outcomes;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
@@ -43,6 +44,7 @@ internal sealed class OwnReport(
             Lists = setup.Lists.Look(),
             Certificates = setup.Certificates.OfPorts(),
             SeenCertificates = setup.Certificates.Seen(),
+            EmptyKeys = setup.Auth.EmptyKeys,
             Troubles = setup.Outcomes.Troubles,
             UnknownEndpoints = setup.Outcomes.UnknownEndpoints,
         };
@@ -82,4 +84,4 @@ internal sealed class OwnReport(
 }
 
 /// <summary>What the operator has given this node and must keep up to date, and what has become of its TCP connections.</summary>
-internal sealed record OwnSetup(OwnLists Lists, OwnCertificates Certificates, TcpOutcomes Outcomes);
+internal sealed record OwnSetup(OwnLists Lists, OwnCertificates Certificates, TcpOutcomes Outcomes, AuthSettings Auth);

@@ -80,6 +80,7 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
     {
         var (kind, state) = finding.Cause switch
         {
+            HealthCause.EmptyKey => ("option", "warning"),
             HealthCause.ListBroken => ("file", "failed"),
             HealthCause.ListDiffers => ("file", "differs"),
             HealthCause.CertificateEnding => ("certificate", "warning"),

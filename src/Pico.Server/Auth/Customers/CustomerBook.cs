@@ -152,7 +152,7 @@ internal sealed partial class CustomerBook : IDisposable
     {
         var credential = record.Credentials.FirstOrDefault(c => c.Sha256 == hash);
         var secret = $"the secret {CustomerSecret.Fingerprint(hash)}";
-        if (credential is null && _formerSecrets.Find(hash) is { WasDeleted: true })
+        if (credential is null && _formerSecrets.Find(hash) is { DeletedAt: not null })
             return Refuse(TokenFailure.UnknownSecret, $"{secret} belongs to an earlier record of the customer {record.Name}; use the new invitation");
         if (credential is null)
             return Refuse(TokenFailure.UnknownSecret, $"{secret} was removed from the record of the customer {record.Name}");
@@ -204,7 +204,7 @@ internal sealed partial class CustomerBook : IDisposable
             .ToArray();
         if (_formerSecrets.FindNamesakes(changed.Where(record => before.Find(record.Name) is null)) is [_, ..] namesakes)
             Recreating?.Invoke(namesakes);
-        _formerSecrets.Record(changed, after);
+        _formerSecrets.Record(changed, after, _time.GetUtcNow());
         _list = after;
         var isFirst = _known.TrySetResult();
         if (!isFirst && changed.Length == 0)
@@ -284,7 +284,7 @@ internal sealed partial class CustomerBook : IDisposable
         }
     }
 
-    [LoggerMessage(2762, LogLevel.Information, "The records of {Count} customers are in force")]
+    [LoggerMessage(2762, LogLevel.Information, "The records of the customers are in force: {Count}")]
     private static partial void LogLoaded(ILogger logger, int count);
 
     [LoggerMessage(2768, LogLevel.Warning, "The entry of {Endpoint} has from, which only Kubernetes enforces. Use access.networks or a firewall here.")]

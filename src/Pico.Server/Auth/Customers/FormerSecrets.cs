@@ -4,8 +4,8 @@ namespace Pico.Server.Auth.Customers;
 
 /// <summary>The customer whose record once had a secret.</summary>
 /// <param name="Customer">The record's name.</param>
-/// <param name="WasDeleted">True if that record was deleted. A present record of this name is then another one.</param>
-internal sealed record FormerHolder(string Customer, bool WasDeleted);
+/// <param name="DeletedAt">When that record was deleted; null if it still exists.</param>
+internal sealed record FormerHolder(string Customer, DateTimeOffset? DeletedAt);
 
 /// <summary>
 /// The latest secrets that have left the records. With them, an agent that has missed a rotation or a new invitation shows in its customer's status.
@@ -14,6 +14,9 @@ internal sealed record FormerHolder(string Customer, bool WasDeleted);
 internal sealed class FormerSecrets
 {
     private const int Capacity = 10_000;
+
+    /// <summary>How long the secrets of a deleted record are kept. That is longer than the status keeps the record's history.</summary>
+    private static readonly TimeSpan DeletedRetention = TimeSpan.FromDays(7);
 
     private volatile Dictionary<string, FormerHolder> _holders = []; // by hash, the latest first; replaced, never changed
 
@@ -25,14 +28,16 @@ internal sealed class FormerSecrets
         [.. added.IntersectBy(_holders.Values.Select(static holder => holder.Customer), static record => record.Name)];
 
     /// <summary>Remembers the secrets of the <paramref name="changed"/> records that <paramref name="after"/> no longer has.</summary>
-    public void Record(IEnumerable<CustomerRecord> changed, CustomerList after) => _holders = changed
-        .SelectMany(record => record.Credentials, (record, credential) => (Hash: credential.Sha256, Holder: new FormerHolder(record.Name, WasDeleted: false)))
-        .Concat(_holders.Select(static known => (Hash: known.Key, Holder: known.Value)))
+    public void Record(IEnumerable<CustomerRecord> changed, CustomerList after, DateTimeOffset now) => _holders = changed
+        .SelectMany(record => record.Credentials, (record, credential) => (Hash: credential.Sha256, Holder: new FormerHolder(record.Name, DeletedAt: null)))
+        .Concat(_holders.Where(known => !IsExpired(known.Value, now)).Select(static known => (Hash: known.Key, Holder: known.Value)))
         .Where(former => after.HoldersOf(former.Hash).Count == 0)
         .DistinctBy(static former => former.Hash)
         .Take(Capacity)
-        .ToDictionary(static former => former.Hash, former => MarkIfDeleted(former.Holder, after), StringComparer.Ordinal);
+        .ToDictionary(static former => former.Hash, former => MarkIfDeleted(former.Holder, after, now), StringComparer.Ordinal);
 
-    private static FormerHolder MarkIfDeleted(FormerHolder holder, CustomerList list) =>
-        !holder.WasDeleted && list.Find(holder.Customer) is null ? holder with { WasDeleted = true } : holder;
+    private static bool IsExpired(FormerHolder holder, DateTimeOffset now) => now - holder.DeletedAt > DeletedRetention;
+
+    private static FormerHolder MarkIfDeleted(FormerHolder holder, CustomerList list, DateTimeOffset now) =>
+        holder.DeletedAt is null && list.Find(holder.Customer) is null ? holder with { DeletedAt = now } : holder;
 }

@@ -29,13 +29,15 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
     // Apart, so that a client which tries many endpoints hides no cut.
     private readonly RecentTroubles _refusals = new(time);
     private readonly RecentTroubles _cuts = new(time);
+    private readonly RecentTroubles _notHttp = new(time);
     private readonly UnknownEndpointClients _unknown = new(time);
 
     /// <summary>Takes the cuts that this node's stop makes, since nobody may scrape it again. It gives false if no other node can count them.</summary>
     public Func<CutNotice, bool>? Heir { get; set; }
 
     /// <summary>What the status is to show. An account that is listed again is no trouble any more.</summary>
-    public IReadOnlyList<TcpTrouble> Troubles => [.. _refusals.All.Where(refusal => !IsListedAgain(refusal)), .. _cuts.All];
+    public IReadOnlyList<TcpTrouble> Troubles =>
+        [.. _refusals.All.Where(refusal => !IsListedAgain(refusal)), .. _cuts.All, .. _notHttp.All.Where(trouble => IsHttpInDoubt(trouble.EndpointId))];
 
     /// <summary>The clients that have lately asked for endpoints that still do not exist.</summary>
     public IReadOnlyList<UnknownEndpointRefusals> UnknownEndpoints =>
@@ -50,6 +52,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
         var ids = records.SelectMany(static record => record.Endpoints).Select(static endpoint => endpoint.Id).ToHashSet();
         _refusals.Forget(ids);
         _cuts.Forget(ids);
+        _notHttp.Forget(ids);
     }
 
     /// <summary>Counts a client that has asked for <paramref name="endpointId"/>. An unknown ID counts only if the client has a valid token.</summary>
@@ -110,6 +113,12 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
         if (Find(cuts.EndpointId) is not null && !SpeaksHttp(cuts.EndpointId))
             Count(cuts);
     }
+
+    /// <summary>True for an HTTP endpoint whose service has not yet answered a request of this node's clients.</summary>
+    public bool IsHttpInDoubt(string endpointId) => SpeaksHttp(endpointId) && Find(endpointId) is (_, { HasAnswered: false });
+
+    /// <summary>Counts a client of an HTTP endpoint that began no request.</summary>
+    public void RecordNotHttp(string endpointId) => _notHttp.Add(endpointId, TcpWarnings.NotHttp, client: "", count: 1);
 
     /// <summary>Counts cuts that this node has seen or made.</summary>
     public void RecordCuts(CutNotice cuts)

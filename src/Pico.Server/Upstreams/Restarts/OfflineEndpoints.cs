@@ -20,8 +20,8 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
 
     // An expected endpoint keeps its entry while it is served. Readers ask the routes, so the order of their events does not matter.
     private readonly ConcurrentDictionary<string, OfflineEndpoint> _expected = new(StringComparer.OrdinalIgnoreCase);
-    private readonly RecentMap<OfflineEndpoint> _lost = new(Capacity);
-    private readonly RecentMap<OfflineEndpoint> _retired = new(Capacity);
+    private readonly RecentMap<OfflineEndpoint> _lost = new(Capacity, new(time, Memory));
+    private readonly RecentMap<OfflineEndpoint> _retired = new(Capacity, new(time, 5 * Retirement));
     private readonly Lock _writing = new();
 
     /// <summary>Those that are offline at this moment, in no order.</summary>
