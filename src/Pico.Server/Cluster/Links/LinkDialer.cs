@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Pico.Resilience;
@@ -12,6 +13,7 @@ namespace Pico.Server.Cluster.Links;
 internal sealed class LinkDialer(NodeIdentity node, LinkIdentity identity, TimeProvider time, ILogger<LinkDialer> logger)
 {
     private readonly TimeLimit _limit = new(LinkOptions.HandshakeTimeout, time);
+    private readonly ConcurrentDictionary<TunnelConnection, bool> _links = new();
 
     /// <summary>
     /// Gives a connection that is not started yet. Throws what went wrong (<see cref="IOException"/>, <see cref="System.Net.Sockets.SocketException"/>,
@@ -31,10 +33,28 @@ internal sealed class LinkDialer(NodeIdentity node, LinkIdentity identity, TimeP
                 var transport = new StreamTransport(secure, address.ToString()) { Socket = tcp.Socket };
                 var link = await TunnelConnection.ConnectAsync(transport, node.Hello(), handler, LinkOptions.Tunnel, time, logger, either);
                 if (link.Remote.Id == nodeId)
+                {
+                    _ = TrackAsync(link);
                     return link;
+                }
+
                 await link.DisposeAsync();
                 throw new TunnelException(TunnelError.Unauthorized, $"{link.Remote.Id} answers at {address} instead of {nodeId}");
             },
             $"{address} did not answer within {LinkOptions.HandshakeTimeout.TotalSeconds:0} s",
             cancellationToken);
+
+    /// <summary>Closes every dialled link at once, also one that was left or replaced and still finishes its streams.</summary>
+    public void AbortAll()
+    {
+        foreach (var (link, _) in _links)
+            _ = link.DisposeAsync().AsTask();
+    }
+
+    private async Task TrackAsync(TunnelConnection link)
+    {
+        _links[link] = true;
+        await link.Completion;
+        _links.TryRemove(link, out _);
+    }
 }

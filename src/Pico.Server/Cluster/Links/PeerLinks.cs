@@ -1,11 +1,10 @@
 using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Routes;
-using Pico.Tunnel;
 
 namespace Pico.Server.Cluster.Links;
 
 /// <summary>All links of this node, for its end.</summary>
-internal sealed class PeerLinks(ClusterPort port, LinkAcceptor acceptor, PeerDirectory peers, RemoteRoutes routes) : IDisposable
+internal sealed class PeerLinks(ClusterPort port, LinkAcceptor acceptor, LinkDialer dialer, PeerDirectory peers, RemoteRoutes routes) : IDisposable
 {
     /// <summary>Nothing is opened or accepted any more; each link closes when its last stream has ended. Idle streams end at once.</summary>
     public async Task CloseAsync(CancellationToken patience)
@@ -19,10 +18,8 @@ internal sealed class PeerLinks(ClusterPort port, LinkAcceptor acceptor, PeerDir
     public void Dispose()
     {
         port.Dispose();
-        TunnelConnection?[] dialled = [.. peers.All.Select(static peer => peer.Link.Current)]; // a link that is left soon forgets its connection
         Leave();
-        foreach (var link in dialled)
-            _ = link?.DisposeAsync().AsTask();
+        dialer.AbortAll();
         _ = acceptor.CloseAsync(new CancellationToken(canceled: true));
     }
 
