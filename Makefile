@@ -120,7 +120,7 @@ format:
 lint: tools-lint
 	@echo "Checking the format …"
 	@dotnet format whitespace --no-restore --verify-no-changes
-	@shellcheck $(filter-out %.proj %/licence-texts,$(wildcard release/*)) .ci/run site/build tests/images tests/released tests/run tests/tools
+	@shellcheck $(filter-out %.proj %/licence-texts,$(wildcard release/*)) .ci/run site/build tests/images tests/precompile tests/released tests/run tests/tools
 	@PATH=$$PATH:artifacts/tools/actionlint/bin actionlint
 
 ## publish: what is shipped, into artifacts/publish/agent and artifacts/publish/server; one native file each
