@@ -21,7 +21,7 @@ internal static class Allocations
     /// <summary><paramref name="call"/> allocates nothing on this thread.</summary>
     public static void AssertNone(Action call)
     {
-        using var deadline = new CancellationTokenSource(Patience, TimeProvider.System);
+        using var deadline = new CancellationTokenSource(Patience, PacedClock.Shared);
         var allocated = long.MaxValue;
         while (allocated > 0 && !deadline.IsCancellationRequested)
         {
@@ -43,7 +43,7 @@ internal static class Allocations
 #if DEBUG
         Assert.Skip("Debug builds make objects of state machines: run the tests with -c Release.");
 #endif
-        var time = TimeProvider.System;
+        var time = PacedClock.Shared;
         var (perExchange, least, rounds, shown, lastShown) = (double.MaxValue, double.MaxValue, 0, 0, time.GetTimestamp());
         do
         {

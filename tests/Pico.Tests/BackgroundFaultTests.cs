@@ -28,7 +28,7 @@ public sealed class BackgroundFaultTests
     public async Task Loop_ThatFails_EndsTheOthers_AndItsExceptionIsThrown()
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        var endless = Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, over.Token);
+        var endless = Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared, over.Token);
 
         await Assert.ThrowsAsync<InvalidOperationException>(() => Loops.WhenAllAsync(over, endless, Task.FromException(new InvalidOperationException())));
     }
@@ -38,7 +38,7 @@ public sealed class BackgroundFaultTests
     {
         using var log = new RecordingLogger();
         var customers = new TestCustomers();
-        using var book = new CustomerBook(new TokenAuthOptions { CustomerSource = customers }, TimeProvider.System, log);
+        using var book = new CustomerBook(new TokenAuthOptions { CustomerSource = customers }, PacedClock.Shared, log);
         book.Start();
         List<string> heard = [];
         book.Changed += () => throw new InvalidOperationException();

@@ -23,6 +23,6 @@ internal static class LostBlocks
         // A round that overlaps with the end of the one before it needs some more.
         Assert.InRange(Pools.Sum(pool => pool.Made) - before, 0, Rounds / 2);
 
-        Task RunAsync() => round(cancel).WaitAsync(TimeSpan.FromMinutes(1), TimeProvider.System, cancel);
+        Task RunAsync() => round(cancel).WaitAsync(TimeSpan.FromMinutes(1), PacedClock.Shared, cancel);
     }
 }

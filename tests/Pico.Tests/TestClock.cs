@@ -8,7 +8,7 @@ namespace Pico.Tests;
 /// </summary>
 internal sealed class TestClock : TimeProvider
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
 #pragma warning disable RS0030 // the one place that may use the library's clock
     private readonly FakeTimeProvider _time;
@@ -32,16 +32,6 @@ internal sealed class TestClock : TimeProvider
         {
             lock (_lock)
                 return [.. _armed.Values.Where(timer => timer.IsReady).Select(Left).Order()];
-        }
-    }
-
-    /// <summary>The time that each armed timer was set to, shortest first.</summary>
-    public IReadOnlyList<TimeSpan> Delays
-    {
-        get
-        {
-            lock (_lock)
-                return [.. _armed.Values.Where(timer => timer.IsReady).Select(timer => timer.Delay).Order()];
         }
     }
 
@@ -79,12 +69,12 @@ internal sealed class TestClock : TimeProvider
 #pragma warning restore RS0030
 
     /// <summary>Completes once <paramref name="count"/> timers are armed that were set to <paramref name="due"/>, or have that much time left.</summary>
-    /// <exception cref="TimeoutException">That did not happen within 30 real seconds. The message names the timers that are armed.</exception>
+    /// <exception cref="TimeoutException">That did not happen within 30 s of the paced clock. The message names the timers that are armed.</exception>
     public Task WhenTimerAsync(TimeSpan due, int count = 1) =>
         WhenAsync(timers => timers.Count(timer => timer.Delay == due || Left(timer) == due) >= count, $"{count} timer(s) of {due}");
 
     /// <summary>For a delay with jitter: completes once a timer is armed whose time left is within the bounds, and returns the shortest such time.</summary>
-    /// <exception cref="TimeoutException">That did not happen within 30 real seconds. The message names the timers that are armed.</exception>
+    /// <exception cref="TimeoutException">That did not happen within 30 s of the paced clock. The message names the timers that are armed.</exception>
     public async Task<TimeSpan> WhenTimerAsync(TimeSpan atLeast, TimeSpan atMost)
     {
         TimeSpan? found = null;
@@ -104,6 +94,19 @@ internal sealed class TestClock : TimeProvider
     /// <summary>Waits for a timer within the bounds, and advances until it fires.</summary>
     public async Task ElapseAsync(TimeSpan atLeast, TimeSpan atMost) => Advance(await WhenTimerAsync(atLeast, atMost));
 
+    /// <summary>Lets this clock follow the <see cref="PacedClock"/> until <paramref name="end"/> has completed, for a wait that has several timers.</summary>
+    /// <param name="end">What the test waits for.</param>
+    /// <param name="speed">How many times as fast this clock runs.</param>
+    public async Task RunUntilAsync(Task end, int speed = 1)
+    {
+        var step = TimeSpan.FromMilliseconds(10);
+        using var deadline = Deadline.After(Patience, PacedClock.Shared);
+        using var steps = new PeriodicTimer(step, PacedClock.Shared);
+        while (await steps.WaitForNextTickAsync(deadline.Token) && !end.IsCompleted)
+            Advance(step * speed);
+        await end;
+    }
+
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
         var timer = new KnownTimer(this, callback, state);
@@ -115,7 +118,7 @@ internal sealed class TestClock : TimeProvider
 
     private async Task WhenAsync(Func<IEnumerable<Setting>, bool> condition, string expected)
     {
-        using var deadline = new CancellationTokenSource(Deadline, System);
+        using var deadline = new CancellationTokenSource(Patience, PacedClock.Shared);
         while (true)
         {
             Task changed;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 
 namespace Pico.ClusterTests.Charts;
 

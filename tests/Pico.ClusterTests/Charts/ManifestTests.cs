@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 
 namespace Pico.ClusterTests.Charts;
 

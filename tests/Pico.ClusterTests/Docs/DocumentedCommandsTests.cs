@@ -2,7 +2,6 @@ using System.Text.RegularExpressions;
 using Pico.ClusterTests.Fixtures;
 using Pico.IntegrationTests.Docs;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 
 namespace Pico.ClusterTests.Docs;
 

@@ -1,7 +1,6 @@
 using Pico.ClusterTests.Fixtures;
 using Pico.IntegrationTests.Docs;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 
 namespace Pico.ClusterTests.Docs;
 

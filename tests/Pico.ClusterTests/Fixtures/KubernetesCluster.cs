@@ -1,5 +1,4 @@
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 using Testcontainers.K3s;
 
 namespace Pico.ClusterTests.Fixtures;

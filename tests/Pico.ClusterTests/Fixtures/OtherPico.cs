@@ -2,7 +2,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Load;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 
 namespace Pico.ClusterTests.Fixtures;
 

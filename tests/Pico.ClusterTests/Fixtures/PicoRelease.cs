@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Load;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 
 namespace Pico.ClusterTests.Fixtures;
 
@@ -180,7 +179,7 @@ public sealed class PicoRelease : IAsyncDisposable
         foreach (var server in await ServersAsync())
         {
             await using var admin = await PodPort.ForwardAsync(Kubectl, Namespace, server.Target, 8003);
-            await Poll.UntilAsync($"{server.Target} knows {count} ready nodes", time, async _ =>
+            await Eventually.TrueAsync($"{server.Target} knows {count} ready nodes", time, async _ =>
             {
                 var nodes = (await PicoProgram.RunAsync("status", "nodes", "--server", admin.Address.ToString(), "--output", "json")).Succeeded().Text;
                 return JsonNode.Parse(nodes)!.AsArray().Count(node => node!["state"]!.GetValue<string>() == "ready") == count;

@@ -56,7 +56,7 @@ internal sealed class TestNamespace : IAsyncDisposable
             var last = "nothing";
             try
             {
-                await Poll.UntilAsync($"{server.Target} answers for {endpoint}", time, async token =>
+                await Eventually.TrueAsync($"{server.Target} answers for {endpoint}", time, async token =>
                 {
                     try
                     {

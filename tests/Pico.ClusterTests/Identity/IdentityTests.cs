@@ -46,7 +46,7 @@ public sealed class IdentityTests(PicoRelease pico)
         }
 
         await scene.UntilAllServeAsync(good, Patience);
-        await Poll.UntilAsync("a server tells why it refuses the agent's token", Patience, async _ =>
+        await Eventually.TrueAsync("a server tells why it refuses the agent's token", Patience, async _ =>
         {
             var pod = Assert.Single(await scene.Kubectl.ListAsync(scene.Name, "pods -l app=bad"));
             return pod["status"]?["podIP"]?.GetValue<string>() is { } address && (await pico.EventsAsync()).Any(e =>
@@ -63,7 +63,7 @@ public sealed class IdentityTests(PicoRelease pico)
         var last = "";
         try
         {
-            await Poll.UntilAsync(wish, Patience, async token => condition(last = await port.Http.GetStringAsync("/status", token)));
+            await Eventually.TrueAsync(wish, Patience, async token => condition(last = await port.Http.GetStringAsync("/status", token)));
         }
         catch (TimeoutException e)
         {

@@ -19,10 +19,10 @@ public sealed class OtherPicoTests(PicoRelease pico)
         await other.Scene.DeployAsync(
             Manifests.Service("web", $"pico.dev/server: \"{other.Server}\", pico.dev/server-ca: {OtherPico.Authority}, pico.dev/endpoints: \"{open}/8080,{closed}/8080\""), "web");
 
-        await Deadline.UntilAsync("each server of the other Pico has what is allowed", Patience, async _ => (await other.StatusAsync()).All(status => Has(status, open)));
+        await Eventually.TrueAsync("each server of the other Pico has what is allowed", Patience, async _ => (await other.StatusAsync()).All(status => Has(status, open)));
         var pod = Assert.Single(await other.Scene.Kubectl.ListAsync(other.Scene.Name, "pods -l app=web"))["metadata"]!["name"]!.GetValue<string>();
         await using var agent = await PodPort.ForwardAsync(other.Scene.Kubectl, other.Scene.Name, $"pod/{pod}", AgentPort);
-        await Deadline.UntilAsync("the agent knows that it may not have the other one", Patience, async token =>
+        await Eventually.TrueAsync("the agent knows that it may not have the other one", Patience, async token =>
             (await agent.Http.GetStringAsync("/status", token)).Contains($"\"{closed}\":", StringComparison.Ordinal));
         Assert.DoesNotContain(await other.StatusAsync(), status => Has(status, closed));
         await using var proxy = await PodPort.ForwardAsync(other.Scene.Kubectl, other.Scene.Name, "service/other-proxy", 8000);

@@ -21,7 +21,7 @@ public sealed class TokenRenewalTests(PicoRelease pico)
 
         IReadOnlyList<DateTimeOffset> expiries = [];
         using var second = new PeriodicTimer(TimeSpan.FromSeconds(1), TimeProvider.System);
-        await Deadline.UntilAsync("the agent has tunnels by a newer token only", Lifetime, async token =>
+        await Eventually.TrueAsync("the agent has tunnels by a newer token only", Lifetime, async token =>
             await second.WaitForNextTickAsync(token) && (expiries = await other.ExpiriesAsync()).Count > 0 && expiries.All(e => e > other.FirstExpiry));
 
         TestContext.Current.SendDiagnosticMessage($"The token expired at {other.FirstExpiry:HH:mm:ss}, the newer one expires at {expiries.Max():HH:mm:ss}.");

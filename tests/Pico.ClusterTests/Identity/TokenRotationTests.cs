@@ -29,7 +29,7 @@ public sealed class TokenRotationTests(PicoRelease pico)
             await scene.ApplyAsync(Manifests.Token("token", await scene.Kubectl.CreateTokenAsync(scene.Name, "pico")));
             // The kubelet looks at a pod's volumes when the pod changes.
             await scene.Kubectl.RunAsync("annotate", $"pod/{pod}", "--overwrite", $"pico.dev/test-round={round}", "--namespace", scene.Name);
-            await Poll.UntilAsync($"the agent has tunnels by token {round} only", Patience, async _ =>
+            await Eventually.TrueAsync($"the agent has tunnels by token {round} only", Patience, async _ =>
                 await TunnelsAsync(agent) is { Count: > 0 } tunnels && !tunnels.Overlaps(before));
             await load.WaitAsync(TimeSpan.FromSeconds(3));
         }

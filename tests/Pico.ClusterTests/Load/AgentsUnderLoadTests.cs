@@ -65,7 +65,7 @@ public sealed class AgentsUnderLoadTests(PicoRelease pico)
         await pico.Kubectl.RunAsync("delete", Secret, "--namespace", PicoRelease.Namespace);
         await pico.Kubectl.UntilAsync("there is another certificate", PicoRelease.Namespace, Secret, Patience, secret =>
             secret["data"]!["tls.crt"]!.GetValue<string>() != before!["data"]!["tls.crt"]!.GetValue<string>());
-        await Deadline.UntilAsync("every controller serves with it", Patience, async _ =>
+        await Eventually.TrueAsync("every controller serves with it", Patience, async _ =>
             await LifetimesAsync() is { Count: 2 } now && now.All(c => c.Value > lifetimes[c.Key]));
         await load.WaitAsync(TimeSpan.FromSeconds(5));
         await stop.CancelAsync();

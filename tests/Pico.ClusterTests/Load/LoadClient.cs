@@ -61,7 +61,7 @@ internal sealed class LoadClient : IAsyncDisposable
     /// </summary>
     public async Task<LoadRun> BeginAsync(string endpoint, int rate, string through = "")
     {
-        await Deadline.UntilAsync("the client's requests are answered", Patience, async _ =>
+        await Eventually.TrueAsync("the client's requests are answered", Patience, async _ =>
         {
             await using var probe = Create(ProbesPerSecond);
             await probe.BeginAsync(endpoint, through);

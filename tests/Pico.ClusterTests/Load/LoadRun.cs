@@ -19,7 +19,7 @@ internal sealed class LoadRun(HttpClient generator, string name, int rate) : IAs
     {
         using var begun = await generator.PostAsync($"/runs/{name}?endpoint={endpoint}&rate={rate}&through={through}", null);
         begun.EnsureSuccessStatusCode();
-        await Poll.UntilAsync("requests are answered", Patience, async token => (await ReportAsync(token)).Ended >= rate);
+        await Eventually.TrueAsync("requests are answered", Patience, async token => (await ReportAsync(token)).Ended >= rate);
     }
 
     /// <summary>What has become of the requests so far.</summary>
@@ -43,7 +43,7 @@ internal sealed class LoadRun(HttpClient generator, string name, int rate) : IAs
     public async Task WaitAsync(TimeSpan time)
     {
         var until = (await ReportAsync()).Seconds + time.TotalSeconds;
-        await Poll.UntilAsync("requests are sent", time + Patience, async token => (await ReportAsync(token)).Seconds >= until);
+        await Eventually.TrueAsync("requests are sent", time + Patience, async token => (await ReportAsync(token)).Seconds >= until);
     }
 
     /// <summary>Begins no more, waits for what runs, and says what became of all.</summary>
@@ -51,7 +51,7 @@ internal sealed class LoadRun(HttpClient generator, string name, int rate) : IAs
     {
         using var ended = await generator.DeleteAsync($"/runs/{name}");
         var seconds = (await ended.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<LoadOutcome>())!.Seconds;
-        await Poll.UntilAsync("every request has ended", Patience, async token => (await ReportAsync(token)).IsOver);
+        await Eventually.TrueAsync("every request has ended", Patience, async token => (await ReportAsync(token)).IsOver);
         _isOver = true;
         var outcome = await ReportAsync() with { Seconds = seconds };
         return outcome;
@@ -61,7 +61,7 @@ internal sealed class LoadRun(HttpClient generator, string name, int rate) : IAs
     public async Task EndWithoutFailureAsync()
     {
         var due = (await ReportAsync()).Seconds * rate * 0.9;
-        await Poll.UntilAsync("the requests that are due have begun", Patience, async token => (await ReportAsync(token)).Begun >= due);
+        await Eventually.TrueAsync("the requests that are due have begun", Patience, async token => (await ReportAsync(token)).Begun >= due);
         var outcome = await EndAsync();
         TestContext.Current.SendDiagnosticMessage($"{TestContext.Current.TestMethod?.MethodName}: {outcome}");
         Assert.True(outcome.Failures.Count == 0, outcome.ToString());

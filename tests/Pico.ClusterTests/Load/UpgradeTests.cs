@@ -187,7 +187,7 @@ public sealed class UpgradeTests(PicoRelease pico)
         if (!HasClients(released))
             return;
         var token = await scene.Kubectl.RunAsync("create", "token", "default", "--namespace", scene.Name, "--audience", "pico-clients.pico.pico");
-        await Poll.UntilAsync("the door admits the account that the record lists", Patience, async _ =>
+        await Eventually.TrueAsync("the door admits the account that the record lists", Patience, async _ =>
         {
             // Each try has its own way to the door, since a port-forward ends when it loses a connection.
             await using var door = await PodPort.ForwardAsync(scene.Kubectl, PicoRelease.Namespace, "service/pico-proxy", 8000);

@@ -169,7 +169,7 @@ internal sealed class AccountScene(PicoRelease pico) : IAsyncDisposable
 
     /// <summary>Waits until a query from <paramref name="pod"/> works.</summary>
     public Task UntilReachedAsync(string pod) =>
-        Poll.UntilAsync($"{pod} reaches acme", Patience, async _ => (await TryAsync(pod, "psql -h localhost -U postgres -c 'select 1'")).ExitCode == 0);
+        Eventually.TrueAsync($"{pod} reaches acme", Patience, async _ => (await TryAsync(pod, "psql -h localhost -U postgres -c 'select 1'")).ExitCode == 0);
 
     public async ValueTask DisposeAsync()
     {

@@ -6,7 +6,6 @@ using Pico.ClusterTests.Fixtures;
 using Pico.IntegrationTests.Docs;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
-using Pico.Tests;
 using static Pico.ClusterTests.Remote.RemoteScene;
 
 namespace Pico.ClusterTests.Remote;

@@ -67,7 +67,7 @@ internal sealed class ClientPod(TestNamespace scene)
         {
             try
             {
-                await Deadline.UntilAsync($"all addresses give '{expected}'", RemoteScene.Patience, () => probe.Log.Split('\n').Contains(line));
+                await Eventually.TrueAsync($"all addresses give '{expected}'", RemoteScene.Patience, () => probe.Log.Split('\n').Contains(line));
             }
             catch (TimeoutException e)
             {

@@ -1,5 +1,4 @@
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 
 namespace Pico.ClusterTests.Remote;
 

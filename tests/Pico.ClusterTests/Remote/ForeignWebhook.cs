@@ -29,7 +29,7 @@ internal sealed class ForeignWebhook(AccountScene scene) : IAsyncDisposable
         await scene.Jobs.ApplyAsync(Configuration(After, "/after", "Never", bundle));
 
         // The trial is a copy of a pod that meets the namespace's rules.
-        await Poll.UntilAsync("new pods get HTTP_PROXY", Patience, async _ =>
+        await Eventually.TrueAsync("new pods get HTTP_PROXY", Patience, async _ =>
         {
             var pod = (await scene.Kubectl.FindAsync(place, "pod/webhook"))!;
             var trial = $$"""{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "trial"}, "spec": {{pod["spec"]!.ToJsonString()}} }""";

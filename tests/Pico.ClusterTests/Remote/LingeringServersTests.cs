@@ -77,7 +77,7 @@ public sealed class LingeringServersTests(PicoRelease pico) : IAsyncDisposable
     }
 
     private static Task UntilAsync(BackgroundProcess process, string what, Func<string, bool> isSo) =>
-        Deadline.UntilAsync(what, 2 * Patience, () => isSo(process.Log) || (process.HasExited ? throw new InvalidOperationException(process.Log) : false));
+        Eventually.TrueAsync(what, 2 * Patience, () => isSo(process.Log) || (process.HasExited ? throw new InvalidOperationException(process.Log) : false));
 
     private static async Task<string[]> LastLinesAsync(Dictionary<string, BackgroundProcess> servers)
     {
@@ -141,7 +141,7 @@ public sealed class LingeringServersTests(PicoRelease pico) : IAsyncDisposable
         var servers = await FollowServersAsync();
         var session = await OpenAsync("never", "last=websocket:initech-web@pico-proxy.pico:8000");
         await pico.Kubectl.RunAsync(["delete", "pods", .. servers.Keys, "--namespace", Home, "--wait=false"]);
-        await Deadline.UntilAsync("the servers linger", Patience, () => servers.Values.All(log => log.Log.Contains("It lingers", StringComparison.Ordinal)));
+        await Eventually.TrueAsync("the servers linger", Patience, () => servers.Values.All(log => log.Log.Contains("It lingers", StringComparison.Ordinal)));
         return (servers, session);
     }
 

@@ -94,7 +94,7 @@ public sealed class RemoteRollTests(PicoRelease pico, RemoteScene scene) : IClas
     private async Task<string[]> UntilPoolIsWholeAsync(string[] former)
     {
         string[] sessions = [];
-        await Deadline.UntilAsync($"the database has {PoolSize} new idle sessions, and no others", Patience, async _ =>
+        await Eventually.TrueAsync($"the database has {PoolSize} new idle sessions, and no others", Patience, async _ =>
         {
             sessions = (await scene.Customer.QueryAsync("select pid, backend_start from pg_stat_activity where application_name = 'pool' and state = 'idle' and query <> ''")).Split('\n');
             return sessions.Length == PoolSize && !sessions.Intersect(former).Any();

@@ -95,7 +95,7 @@ public sealed class RemoteScene(PicoRelease pico) : IAsyncDisposable
     internal static void Report(string text) => TestContext.Current.SendDiagnosticMessage($"{TestContext.Current.TestMethod?.MethodName}: {text}");
 
     /// <summary>Deletes the resources of a kind. <c>delete --all</c> would send a request for each. This one can time out half done.</summary>
-    internal Task DeleteAllAsync(string plural, string selector = "") => Deadline.UntilAsync($"the {plural} are deleted", 2 * Patience, async _ =>
+    internal Task DeleteAllAsync(string plural, string selector = "") => Eventually.TrueAsync($"the {plural} are deleted", 2 * Patience, async _ =>
         await Kubectl.FindAsync(Home, $"crd/{plural}.pico.dev") is null
         || (await Kubectl.TryAsync("delete", "--raw", $"/apis/pico.dev/v1alpha1/namespaces/{Home}/{plural}?labelSelector={selector}")).ExitCode == 0);
 

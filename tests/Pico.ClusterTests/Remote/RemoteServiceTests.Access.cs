@@ -44,7 +44,7 @@ public sealed partial class RemoteServiceTests
         foreach (var (token, reason) in strangers)
         {
             await using var agent = scene.StartAgent(token, $"globex-db/tcp://localhost:{scene.Customer.WebPort}");
-            await Deadline.UntilAsync($"the agent is told '{reason}'", Patience, () => agent.Log.Contains(reason, StringComparison.Ordinal));
+            await Eventually.TrueAsync($"the agent is told '{reason}'", Patience, () => agent.Log.Contains(reason, StringComparison.Ordinal));
             Report(agent.Log.Split('\n').First(line => line.Contains(reason, StringComparison.Ordinal)));
             Assert.DoesNotContain("Registered", agent.Log, StringComparison.Ordinal);
         }
@@ -78,7 +78,7 @@ public sealed partial class RemoteServiceTests
     private async Task MakeEditorAsync(string user, string resource)
     {
         await scene.Kubectl.RunAsync("create", "rolebinding", user, "--clusterrole=edit", $"--user={user}", "--namespace", scene.Tenant.Name);
-        await Poll.UntilAsync($"{user} may create {resource}", Patience, async _ =>
+        await Eventually.TrueAsync($"{user} may create {resource}", Patience, async _ =>
             (await scene.Kubectl.TryAsync("auth", "can-i", "create", resource, $"--as={user}", "--namespace", scene.Tenant.Name)).ExitCode == 0);
     }
 }

@@ -83,7 +83,7 @@ public sealed partial class RemoteServiceTests
         await Task.WhenAll(ways.Select(async way =>
         {
             await using var agent = way.Start();
-            await Deadline.UntilAsync($"the agent of {way.Name} is told '{way.Refusal}'", Patience, () =>
+            await Eventually.TrueAsync($"the agent of {way.Name} is told '{way.Refusal}'", Patience, () =>
                 agent.Log.Contains(way.Refusal, StringComparison.Ordinal));
             Assert.DoesNotContain("Registered", agent.Log, StringComparison.Ordinal);
         }));
@@ -206,7 +206,7 @@ public sealed partial class RemoteServiceTests
         foreach (var pod in (await scene.Kubectl.ListAsync(Home, PicoRelease.ServerPods)).Where(PicoRelease.IsReady).Select(NameOf))
         {
             await using var admin = await PodPort.ForwardAsync(scene.Kubectl, Home, $"pod/{pod}", 8003);
-            await Poll.UntilAsync($"{pod} has no tunnel of {string.Join(", ", values)}", Patience, async token =>
+            await Eventually.TrueAsync($"{pod} has no tunnel of {string.Join(", ", values)}", Patience, async token =>
                 !JsonNode.Parse(await admin.Http.GetStringAsync("/status/tunnels?limit=1000", token))!["items"]!.AsArray()
                     .Any(tunnel => values.Contains((string?)tunnel![field])));
         }

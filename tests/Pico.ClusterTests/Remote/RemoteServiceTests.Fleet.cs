@@ -86,7 +86,7 @@ public sealed partial class RemoteServiceTests
     private async Task UntilNothingIsWrittenAsync(TimeSpan quiet)
     {
         var last = await VersionsAsync();
-        await Deadline.UntilAsync($"nothing is written for {quiet}", 3 * Patience, async token =>
+        await Eventually.TrueAsync($"nothing is written for {quiet}", 3 * Patience, async token =>
         {
             await Task.Delay(quiet, TimeProvider.System, token);
             var now = await VersionsAsync();

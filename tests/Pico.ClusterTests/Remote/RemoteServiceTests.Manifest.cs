@@ -28,7 +28,7 @@ public sealed partial class RemoteServiceTests
             // Longer than an agent without strict-readiness takes to call itself ready.
             var rollout = hooli.ShellAsync("kubectl rollout status deployment --timeout 45s 2>&1 || echo failed");
             await hooli.RefreshAsync();
-            await Poll.UntilAsync("status fails with the cause", Patience, async _ => await hooli.ShellAsync($"{status} || echo failed") is var said
+            await Eventually.TrueAsync("status fails with the cause", Patience, async _ => await hooli.ShellAsync($"{status} || echo failed") is var said
                 && said.Contains("no customer's record", StringComparison.Ordinal) && said.Contains("failed", StringComparison.Ordinal));
 
             await RotateAsync();

@@ -92,7 +92,7 @@ public sealed partial class RemoteServiceTests(RemoteScene scene) : IClassFixtur
         var table = "";
         try
         {
-            await Poll.UntilAsync($"{command} shows {pattern}", Patience, async _ => Regex.IsMatch(table = await scene.ShellAsync(command), pattern));
+            await Eventually.TrueAsync($"{command} shows {pattern}", Patience, async _ => Regex.IsMatch(table = await scene.ShellAsync(command), pattern));
         }
         catch (TimeoutException e)
         {

@@ -61,7 +61,7 @@ public sealed class ServiceAccountClientTests(PicoRelease pico)
         foreach (var server in (await scene.Kubectl.ListAsync(Home, PicoRelease.ServerPods)).Where(PicoRelease.IsReady))
         {
             var (arguments, status) = ($"-x http://{exposed}:$T@{server["status"]!["podIP"]}:8000 http://wiki.corp/", "");
-            await Poll.UntilAsync("the server has read the record", Patience, async _ => (status = await AskAsync(Audience, arguments)) != "407");
+            await Eventually.TrueAsync("the server has read the record", Patience, async _ => (status = await AskAsync(Audience, arguments)) != "407");
             Assert.Equal("502", status);
         }
 
@@ -155,7 +155,7 @@ public sealed class ServiceAccountClientTests(PicoRelease pico)
     private static async Task AssertRoundsAsync(AccountScene scene, int more)
     {
         var before = (await ReadAsync()).Length;
-        await Poll.UntilAsync($"{more} more rounds have run", Patience, async _ => (await ReadAsync()).Length >= before + more);
+        await Eventually.TrueAsync($"{more} more rounds have run", Patience, async _ => (await ReadAsync()).Length >= before + more);
         var lines = await ReadAsync();
         Report($"{lines.Length} rounds of new connections");
         Assert.All(lines, line => Assert.Equal("worked", line));

@@ -22,7 +22,7 @@ internal static class SessionEnd
         while (await changes.MoveNextAsync() && changes.Current is [var present] && Content(present) == before)
             continue;
         var start = TimeProvider.System.GetTimestamp();
-        await Deadline.UntilAsync($"{changed} has ended the sessions", Patience, () => sessions.Log.Contains("ended", StringComparison.Ordinal));
+        await Eventually.TrueAsync($"{changed} has ended the sessions", Patience, () => sessions.Log.Contains("ended", StringComparison.Ordinal));
 
         Report($"{changed}: the sessions have ended {TimeProvider.System.GetElapsedTime(start).TotalSeconds:F2} s after the change");
         await withdrawing;

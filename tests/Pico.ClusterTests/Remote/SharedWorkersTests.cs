@@ -88,7 +88,7 @@ public sealed class SharedWorkersTests(PicoRelease pico)
         await pico.UntilServersAsync(3);
 
         Task UntilDatabaseSaysAsync(string answer, string query) =>
-            Poll.UntilAsync($"{query} gives {answer}", Patience, async _ => await scene.Customer.QueryAsync(query) == answer);
+            Eventually.TrueAsync($"{query} gives {answer}", Patience, async _ => await scene.Customer.QueryAsync(query) == answer);
     }
 
     private static string Post(string target) => $"{Curl} -f -X POST \"$PICO_FORWARD_URL/{target}\"";

@@ -42,7 +42,7 @@ public sealed class SidecarPlatformTests(PicoRelease pico)
         Assert.Equal(2, (await kubectl.ListAsync(jobs.Name, "pods -l pico.dev/forwarder=sidecar")).Count);
 
         await kubectl.RunAsync("delete", "pod/after", "--namespace", jobs.Name, "--wait=false");
-        await Poll.UntilAsync("the application has got SIGTERM", Patience, async _ =>
+        await Eventually.TrueAsync("the application has got SIGTERM", Patience, async _ =>
             (await kubectl.RunAsync("logs", "after", "--namespace", jobs.Name)).Contains("finishing", StringComparison.Ordinal));
         Assert.Equal("42", (await scene.TryAsync("after", Query)).Succeeded().Text.Trim());
         // The kubelet has renewed the token while more than a fifth of it was left.

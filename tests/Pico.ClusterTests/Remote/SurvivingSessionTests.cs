@@ -51,7 +51,7 @@ public sealed class SurvivingSessionTests(PicoRelease pico)
             Assert.True(await job.WaitForExitAsync(Patience) == 0, job.Log);
             var checksum = await scene.Customer.QueryAsync(@"select md5(string_agg(md5(id || E'\t' || payload), '' order by id)) from dumped");
             Assert.EndsWith(checksum, job.Log.TrimEnd(), StringComparison.Ordinal);
-            await Poll.UntilAsync("the database has counted one connection for each", Patience, async _ =>
+            await Eventually.TrueAsync("the database has counted one connection for each", Patience, async _ =>
                 await scene.Customer.QueryAsync("select sessions, numbackends from pg_stat_database where datname = 'survivor'") == $"{Transactions + 1}|0");
         }
         finally

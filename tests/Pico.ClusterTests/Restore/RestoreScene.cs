@@ -68,7 +68,7 @@ internal sealed class RestoreScene(TestNamespace home, TestNamespace shop, TestN
     }
 
     /// <summary>Waits until a new pod would get its agent.</summary>
-    public Task UntilInjectsAsync() => Poll.UntilAsync("pods get agents", Patience, async _ =>
+    public Task UntilInjectsAsync() => Eventually.TrueAsync("pods get agents", Patience, async _ =>
         (await Kubectl.TryAdmitAsync(shop.Name, "labels: {pico.dev/inject: 'true'}")).Text.Contains("pico-agent", StringComparison.Ordinal));
 
     /// <summary>Runs the manual's commands that write the files of a backup.</summary>

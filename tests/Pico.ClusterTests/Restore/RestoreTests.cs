@@ -141,7 +141,7 @@ public sealed class RestoreTests(PicoRelease pico)
     }
 
     private static Task UntilAnswerAsync(PodPort port, string endpointId, HttpStatusCode status) =>
-        Poll.UntilAsync($"{port.Target} answers {status} for {endpointId}", Patience, async cancellationToken =>
+        Eventually.TrueAsync($"{port.Target} answers {status} for {endpointId}", Patience, async cancellationToken =>
         {
             try
             {

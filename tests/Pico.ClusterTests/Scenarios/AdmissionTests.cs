@@ -116,7 +116,7 @@ public sealed partial class AdmissionTests(PicoRelease pico)
         Assert.NotEqual(0, await idle.ReceiveAsync(new byte[1024], deadline.Token));
 
         var deleted = JsonNode.Parse(await scene.Kubectl.RunAsync("delete", "--raw", $"/api/v1/namespaces/{scene.Name}/pods/{pod}"))!;
-        await Deadline.UntilAsync("the application gets SIGTERM", Patience, () => Sigterm().IsMatch(log.Log));
+        await Eventually.TrueAsync("the application gets SIGTERM", Patience, () => Sigterm().IsMatch(log.Log));
 
         var left = (DateTimeOffset)deleted["metadata"]!["deletionTimestamp"]! - DateTimeOffset.Parse(Sigterm().Match(log.Log).Groups[1].Value, CultureInfo.InvariantCulture);
         TestContext.Current.SendDiagnosticMessage($"After SIGTERM the application had {left.TotalSeconds:F1} s of {grace} s");

@@ -32,7 +32,7 @@ public sealed class ChartGuardTests(PicoRelease pico)
 
         (await release.UpgradeAsync([.. NoPods, "injector.failurePolicy=Fail"])).Succeeded();
 
-        await Poll.UntilAsync("the API server knows the webhook", TimeSpan.FromSeconds(30), _ => IsRefusedAsync(asking[0]));
+        await Eventually.TrueAsync("the API server knows the webhook", TimeSpan.FromSeconds(30), _ => IsRefusedAsync(asking[0]));
         foreach (var metadata in asking)
             Assert.True(await IsRefusedAsync(metadata), metadata);
         foreach (var metadata in others)

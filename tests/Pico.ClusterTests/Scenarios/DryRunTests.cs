@@ -1,6 +1,5 @@
 using Pico.ClusterTests.Charts;
 using Pico.ClusterTests.Fixtures;
-using Pico.Tests;
 
 namespace Pico.ClusterTests.Scenarios;
 

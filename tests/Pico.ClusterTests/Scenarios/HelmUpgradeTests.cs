@@ -59,7 +59,7 @@ public sealed class HelmUpgradeTests(PicoRelease pico)
         await scene.Kubectl.RunAsync("label", "namespace", scene.Name, $"pico.dev/release={release.ClusterName}");
         await scene.Kubectl.RunAsync("create", "secret", "tls", "mine", "--cert", files.Certificate, "--key", files.Key, "--namespace", scene.Name);
         (await UpgradeAsync("given")).Succeeded();
-        await Poll.UntilAsync("pods get agents", TimeSpan.FromMinutes(1), _ => GetsAgentAsync());
+        await Eventually.TrueAsync("pods get agents", TimeSpan.FromMinutes(1), _ => GetsAgentAsync());
 
         await ChangeAsync("self");
         await ChangeAsync("given");
@@ -70,7 +70,7 @@ public sealed class HelmUpgradeTests(PicoRelease pico)
             """--patch=[{"op": "replace", "path": "/webhooks/0/clientConfig/caBundle", "value": "AAAA"}]""");
         Assert.Contains("Upgrade with injector.certificate.source=self", (await UpgradeAsync("given")).Error, StringComparison.Ordinal);
         (await UpgradeAsync("self")).Succeeded();
-        await Poll.UntilAsync("pods get agents again", TimeSpan.FromMinutes(1), _ => GetsAgentAsync());
+        await Eventually.TrueAsync("pods get agents again", TimeSpan.FromMinutes(1), _ => GetsAgentAsync());
         (await UpgradeAsync("given", "--dry-run=server")).Succeeded();
 
         Task<CommandResult> UpgradeAsync(string source, string option = "--wait") => release.UpgradeAsync(

@@ -42,7 +42,7 @@ public sealed class InstallationTests(PicoRelease pico)
         IReadOnlyList<string> left = [], missing = [];
         try
         {
-            await Poll.UntilAsync("all of it is gone", InAMinute, async _ =>
+            await Eventually.TrueAsync("all of it is gone", InAMinute, async _ =>
             {
                 var after = await ObjectsAsync(scene);
                 (left, missing) = ([.. after.Except(before)], [.. before.Except(after)]);

@@ -42,7 +42,7 @@ public sealed class MemoryTests(PicoRelease pico)
         {
             var (name, node) = (pod["metadata"]!["name"]!.GetValue<string>(), pod["spec"]!["nodeName"]!.GetValue<string>());
             var last = 0L;
-            await Poll.UntilAsync(
+            await Eventually.TrueAsync(
                 $"{name} works in {limit} bytes", Settles, async _ => (last = await WorkingSetAsync(node, name, container, settled)) is > 0 and var bytes && bytes <= limit);
             TestContext.Current.SendDiagnosticMessage($"{name}, {container}: {last / Megabyte} MB of {limit / Megabyte}");
         }

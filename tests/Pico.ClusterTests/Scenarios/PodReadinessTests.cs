@@ -92,7 +92,7 @@ public sealed class PodReadinessTests(PicoRelease pico)
             "--namespace", scene.Name);
         await scene.Kubectl.UntilAsync("the copy runs", scene.Name, "pod/copy", Patience, copy => (string?)copy["status"]!["phase"] == "Running");
         await using var agent = await PodPort.ForwardAsync(scene.Kubectl, scene.Name, "pod/copy", 8004);
-        await Poll.UntilAsync("its agent has tunnels", Patience, async token =>
+        await Eventually.TrueAsync("its agent has tunnels", Patience, async token =>
             (await agent.Http.GetStringAsync("/metrics", token)).Contains("\npico_agent_tunnels 2\n", StringComparison.Ordinal));
 
         Assert.Contains("lacks the label", await scene.Kubectl.RunAsync("logs", "copy", "-c", "pico-agent", "-n", scene.Name), StringComparison.Ordinal);

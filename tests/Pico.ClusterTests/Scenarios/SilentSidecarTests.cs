@@ -57,7 +57,7 @@ public sealed class SilentSidecarTests(PicoRelease pico)
     }
 
     // The API server learns of a controller a moment after it is ready, and the one before it answers for a while.
-    private static Task UntilInjectedAsync(TestNamespace scene, string scheme) => Poll.UntilAsync($"new pods get {scheme}", Soon, async _ =>
+    private static Task UntilInjectedAsync(TestNamespace scene, string scheme) => Eventually.TrueAsync($"new pods get {scheme}", Soon, async _ =>
     {
         var controllers = await scene.Kubectl.ListAsync(scene.Name, PicoRelease.ControllerPods);
         var admitted = await scene.Kubectl.TryApplyAsync(scene.Name, Pod(scene, "trial"), "--dry-run=server", "--output=json");

@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
 using Pico.IntegrationTests.Docs;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 
 namespace Pico.ClusterTests.SignUp;
 
@@ -69,7 +68,7 @@ public sealed class SignUpScene(PicoRelease pico) : IAsyncDisposable
 
     /// <summary>Runs the guide's curl until it gets the greeting.</summary>
     internal Task UntilReachedAsync(string customer) =>
-        Deadline.UntilAsync($"{customer} answers", Patience, async _ => (await TryAsync(Documented("curl", customer))).Text.Trim() == Greeting);
+        Eventually.TrueAsync($"{customer} answers", Patience, async _ => (await TryAsync(Documented("curl", customer))).Text.Trim() == Greeting);
 
     /// <summary>Waits until a customer's condition Ready has this reason, and returns the resource.</summary>
     internal Task<JsonNode> UntilAsync(string customer, string reason) => Kubectl.UntilAsync(
@@ -107,7 +106,7 @@ public sealed class SignUpScene(PicoRelease pico) : IAsyncDisposable
             return;
         // Without servers and controllers, nobody works on each deletion. The request can time out half done.
         await pico.ClusterWithoutItAsync();
-        await Deadline.UntilAsync("the records are deleted", 3 * Patience, async _ => (await Kubectl.TryAsync("delete", "--raw", Records)).ExitCode == 0);
+        await Eventually.TrueAsync("the records are deleted", 3 * Patience, async _ => (await Kubectl.TryAsync("delete", "--raw", Records)).ExitCode == 0);
         await RemoveOwnAsync();
     }
 

@@ -111,7 +111,7 @@ public sealed class SignUpTests(SignUpScene scene) : IClassFixture<SignUpScene>
 
         await scene.Kubectl.RunAsync("rollout", "restart", "deployment/pico-server", "--namespace", Home);
         var rolled = scene.Release.UntilServersAsync((int)(await scene.Kubectl.FindAsync(Home, "deployment/pico-server"))!["spec"]!["replicas"]!);
-        await Deadline.UntilAsync("the old servers are gone", 2 * Patience, async token =>
+        await Eventually.TrueAsync("the old servers are gone", 2 * Patience, async token =>
         {
             var customer = JsonNode.Parse(await http.GetStringAsync($"http://{scene.Admin}/status/customers?customer=rolled", token))!["items"]![0]!;
             states.Add($"{customer["state"]} {customer["reason"]}".Trim());

@@ -1,6 +1,5 @@
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Page;
-using Pico.Tests;
 
 namespace Pico.IntegrationTests.Apps;
 
@@ -144,7 +143,7 @@ public sealed class DevelopmentServerTests(HttpsServer pico, Browser browser) : 
     private async Task<BackgroundProcess> StartAsync(params string[] command)
     {
         var process = BackgroundProcess.Start("env", ["--ignore-environment", "--chdir", _project.Path, "PATH=/usr/bin:/bin", $"HOME={_home.Path}", .. command]);
-        await Deadline.UntilAsync("the program listens", TimeSpan.FromSeconds(120), () => process.HasExited || TcpProbe.Listens(_port));
+        await Eventually.TrueAsync("the program listens", TimeSpan.FromSeconds(120), () => process.HasExited || TcpProbe.Listens(_port));
         Assert.False(process.HasExited, process.Log);
         return process;
     }

@@ -109,7 +109,7 @@ public sealed class ReplicaTests(Browser browser) : IAsyncDisposable
         {
             // Without a circuit yet. One counts as load, and with one on each of its tunnels a replica would get no new client.
             var tab = Keep(await Tab.OpenAsync(browser, new(Url(front, "blazor"), "blank")));
-            await Deadline.UntilAsync($"a new client gets replica {replica}", TimeSpan.FromSeconds(60), async _ =>
+            await Eventually.TrueAsync($"a new client gets replica {replica}", TimeSpan.FromSeconds(60), async _ =>
             {
                 await tab.Page.Context.ClearCookiesAsync();
                 return await tab.Page.EvaluateAsync<string>("fetch('/replica').then(r => r.text())") == $"{replica}";

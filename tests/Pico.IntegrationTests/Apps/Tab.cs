@@ -52,7 +52,7 @@ internal sealed class Tab : IAsyncDisposable
 
     private Task HoldsAsync(ConcurrentQueue<string> messages, string text) => ExplainAsync(
         $"a WebSocket's message {text}",
-        Deadline.UntilAsync(text, TimeSpan.FromSeconds(90), () => messages.Any(m => m.Contains(text, StringComparison.Ordinal))));
+        Eventually.TrueAsync(text, TimeSpan.FromSeconds(90), () => messages.Any(m => m.Contains(text, StringComparison.Ordinal))));
 
     private async Task ExplainAsync(string what, Task wait)
     {

@@ -26,7 +26,7 @@ public sealed class CallerTests(SharedServer shared)
         bob.DefaultRequestHeaders.Add("X-Forwarded-Host", "passed-on.example.com"); // only the application's ForwardedHeadersOptions may apply it
 
         // The node may keep a stream only after the client has its answer, so the next client does not always get the same one.
-        await Deadline.UntilAsync("one stream has served both", TunneledApp.Patience, async _ =>
+        await Eventually.TrueAsync("one stream has served both", TunneledApp.Patience, async _ =>
             await AskAsync(ann, "tunnel 127.0.0.2 https://ann.example.com") == await AskAsync(bob, $"tunnel 127.0.0.3 http://{server.Proxy.Authority}"));
     }
 

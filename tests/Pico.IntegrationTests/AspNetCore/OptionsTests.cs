@@ -110,7 +110,7 @@ public sealed class OptionsTests(SharedServer shared)
         using var tunnel = app.Through(server);
         Assert.Equal(PicoStatus.Connecting, state.Status);
         Assert.Equal("served", await tunnel.GetStringAsync("/"));
-        await Deadline.UntilAsync(
+        await Eventually.TrueAsync(
             "the proxy logs the tunnel", TunneledApp.Patience, () => proxy.Log.Contains($"CONNECT {server.Upstream.Authority}", StringComparison.Ordinal));
     }
 

@@ -135,7 +135,7 @@ public sealed class SampleLoadTests(ITestOutputHelper output)
         {
             lock (_busy)
                 _used.Remove(node);
-            await Deadline.UntilAsync("the node has no request", TunneledApp.Patience, () =>
+            await Eventually.TrueAsync("the node has no request", TunneledApp.Patience, () =>
             {
                 lock (_busy)
                     return !_busy.Contains(node);

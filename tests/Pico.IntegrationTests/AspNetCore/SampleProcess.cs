@@ -1,6 +1,5 @@
 using System.Reflection;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 
 namespace Pico.IntegrationTests.AspNetCore;
 

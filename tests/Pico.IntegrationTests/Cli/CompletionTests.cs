@@ -61,7 +61,7 @@ public sealed class CompletionTests : IDisposable
         await TypeAsync(Tool.Bash, ["--norc", "-i"], setUp + "source <(pico completion bash)", line, "orders +web");
         await TypeAsync(Tool.Zsh, ["-f", "-i"], setUp + Zsh + "source <(pico completion zsh)", line, "orders +web");
         // What a server does not say within a second is left out.
-        await Deadline.UntilAsync("fish knows them", TimeSpan.FromSeconds(30), async _ => await FishAsync($"{setUp} pico completion fish | source; complete -C '{line}'") == "orders\nweb");
+        await Eventually.TrueAsync("fish knows them", TimeSpan.FromSeconds(30), async _ => await FishAsync($"{setUp} pico completion fish | source; complete -C '{line}'") == "orders\nweb");
     }
 
     [Fact]

@@ -36,7 +36,7 @@ public sealed class KubeConfigTests
 
         await using var pico = PicoProgram.Start("cleanup", Surroundings.Here with { Environment = new Dictionary<string, string> { ["KUBECONFIG"] = files } }, []);
 
-        await Deadline.UntilAsync("it asks", TimeSpan.FromSeconds(60), () => shown.Task.IsCompleted || pico.HasExited);
+        await Eventually.TrueAsync("it asks", TimeSpan.FromSeconds(60), () => shown.Task.IsCompleted || pico.HasExited);
         Assert.True(shown.Task.IsCompleted, pico.Log);
         Assert.Equal(expected, await shown.Task);
     }

@@ -24,18 +24,18 @@ public sealed class ManyTunnelsTests(ITestOutputHelper output)
         var running = agents.Select(agent => agent.RunAsync(stop.Token)).ToList();
         try
         {
-            await Deadline.UntilAsync("all tunnels are there", Patience, async _ => (await CountAsync(cluster.Nodes)).Sum() >= Tunnels);
+            await Eventually.TrueAsync("all tunnels are there", Patience, async _ => (await CountAsync(cluster.Nodes)).Sum() >= Tunnels);
             var killed = cluster.Nodes[0];
             output.WriteLine($"Tunnels of each node: {string.Join(", ", await CountAsync(cluster.Nodes))}");
 
             var since = TimeProvider.System.GetTimestamp();
             await killed.Process.DisposeAsync();
-            await Deadline.UntilAsync("all tunnels are there again", Patience, async _ => (await CountAsync(cluster.Nodes.Skip(1))).Sum() >= Tunnels);
+            await Eventually.TrueAsync("all tunnels are there again", Patience, async _ => (await CountAsync(cluster.Nodes.Skip(1))).Sum() >= Tunnels);
             output.WriteLine($"{Tunnels} again {TimeProvider.System.GetElapsedTime(since).TotalSeconds:F1} s after the kill: {string.Join(", ", await CountAsync(cluster.Nodes.Skip(1)))}");
 
             await cluster.ReplaceAsync(killed);
             since = TimeProvider.System.GetTimestamp();
-            await Deadline.UntilAsync($"no node is over {MostAboveMean} times the mean", Patience, async _ =>
+            await Eventually.TrueAsync($"no node is over {MostAboveMean} times the mean", Patience, async _ =>
                 await CountAsync(cluster.Nodes) is var counts && counts.Sum() >= Tunnels && counts.Max() <= MostAboveMean * counts.Average());
             output.WriteLine($"{TimeProvider.System.GetElapsedTime(since).TotalSeconds:F1} s after its return: {string.Join(", ", await CountAsync(cluster.Nodes))}");
         }

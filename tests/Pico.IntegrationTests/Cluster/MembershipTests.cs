@@ -14,7 +14,7 @@ public sealed class MembershipTests
 
         foreach (var node in cluster.Nodes)
         {
-            await Deadline.UntilAsync(
+            await Eventually.TrueAsync(
                 $"{node.Proxy} has heard of the endpoint", TimeSpan.FromSeconds(30), async _ => (await Curl.RunAsync(["-H", "x-pico-endpoint: web", node.Proxy.ToString()])).Text == "ok");
         }
 

@@ -36,7 +36,7 @@ public sealed partial class PartitionTests(ITestOutputHelper output)
         await traffic.WaitAsync(Cut);
         var healed = traffic.Log.Now;
         await network.HealAsync();
-        await Deadline.UntilAsync("the cluster is whole", Patience, async _ => await IsWholeAsync(cluster) && await probe.AreAllServedAsync());
+        await Eventually.TrueAsync("the cluster is whole", Patience, async _ => await IsWholeAsync(cluster) && await probe.AreAllServedAsync());
         var whole = traffic.Log.Now;
         await traffic.WaitAsync(TimeSpan.FromSeconds(15));
         await probe.StopAsync();

@@ -48,14 +48,14 @@ public sealed class ProductionTrafficTests(ITestOutputHelper output)
         var gone = traffic.Log.Now;
         var first = await asking;
         var enough = traffic.Log.Exchanges + ExchangesToNotice;
-        await Deadline.UntilAsync("the other nodes go on serving", Patience, () => traffic.Log.Exchanges >= enough);
+        await Eventually.TrueAsync("the other nodes go on serving", Patience, () => traffic.Log.Exchanges >= enough);
         await Task.WhenAll(others.Select(node => AskAsync(node, "web", since)));
         var noticed = traffic.Log.Now;
         await traffic.WaitAsync(TimeSpan.FromSeconds(9));
         await cluster.ReplaceAsync(killed);
         var back = traffic.Log.Now;
         // Nodes choose tunnels at random, and agents back off between refusals.
-        await Deadline.UntilAsync("the node that came back has its share of tunnels", TimeSpan.FromMinutes(3), async _ =>
+        await Eventually.TrueAsync("the node that came back has its share of tunnels", TimeSpan.FromMinutes(3), async _ =>
             await Task.WhenAll(cluster.Nodes.Select(ClusterProcesses.CountTunnelsAsync)) is var counts && counts.Max() - counts.Min() <= 1);
         var even = traffic.Log.Now - back;
 
@@ -88,19 +88,19 @@ public sealed class ProductionTrafficTests(ITestOutputHelper output)
         await using var services = await TrafficServices.StartAsync();
         await using var agent = await cluster.StartAgentAsync("only", $"web/{services.Web}");
         foreach (var node in cluster.Nodes)
-            await Deadline.UntilAsync("it is served", Patience, async _ => (await CurlAsync(node, "web")).Text == "ok");
+            await Eventually.TrueAsync("it is served", Patience, async _ => (await CurlAsync(node, "web")).Text == "ok");
 
         agent.Process.Signal(Sigkill);
         var since = TimeProvider.System.GetTimestamp();
         foreach (var node in cluster.Nodes)
         {
-            await Deadline.UntilAsync("nobody serves it", Patience, async _ =>
+            await Eventually.TrueAsync("nobody serves it", Patience, async _ =>
                 (await Curl.RunAsync([new Uri(node.Admin, "/status/endpoints/web").ToString()])).Status == 404);
         }
 
         var known = TimeProvider.System.GetElapsedTime(since);
         output.WriteLine($"All nodes knew it within {known.TotalMilliseconds:F0} ms.");
-        await Deadline.UntilAsync("both tunnels have ended by their closed connections", Patience, () => Regex.Count(cluster.Log(), "agent only .*ended: TransportLost") >= 2);
+        await Eventually.TrueAsync("both tunnels have ended by their closed connections", Patience, () => Regex.Count(cluster.Log(), "agent only .*ended: TransportLost") >= 2);
         Assert.All(await Task.WhenAll(cluster.Nodes.Select(node => CurlAsync(node, "web"))), answer => answer.IsPicoError(502, "no_available_upstreams"));
     }
 

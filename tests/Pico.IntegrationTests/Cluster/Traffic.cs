@@ -49,7 +49,7 @@ internal sealed class Traffic : IAsyncDisposable
             await ForwardProcess.StartAsync(cluster.Any.Proxy, "tcp", cluster.Surroundings),
         ];
         var nodes = new ReadyNodes(cluster.Nodes);
-        await Deadline.UntilAsync("a node is ready", TimeSpan.FromSeconds(30), () => nodes.HasAny);
+        await Eventually.TrueAsync("a node is ready", TimeSpan.FromSeconds(30), () => nodes.HasAny);
         var traffic = new Traffic(nodes, forwards);
         await traffic.WaitAsync(TimeSpan.FromSeconds(3));
         return traffic;
@@ -59,7 +59,7 @@ internal sealed class Traffic : IAsyncDisposable
     public async Task WaitAsync(TimeSpan time)
     {
         var until = Log.Now + time;
-        await Deadline.UntilAsync("traffic has run", time + TimeSpan.FromSeconds(30), () => Log.Now >= until);
+        await Eventually.TrueAsync("traffic has run", time + TimeSpan.FromSeconds(30), () => Log.Now >= until);
     }
 
     /// <summary>Begins nothing more, and waits for what runs.</summary>

@@ -41,7 +41,7 @@ public sealed class DisconnectTests(ITestOutputHelper output)
             await using var second = Psql.Hold(vendor.PortOf(1, $"{customer}-db"));
             await using var third = Psql.Hold(vendor.PortOf(2, $"{customer}-db"));
             // The database notices the end of the earlier ones only when their queries return.
-            await Deadline.UntilAsync("the queries run", Patience, async _ => await Psql.CountHeldAsync(postgres.Port) == $"{Nodes * (index + 1)}");
+            await Eventually.TrueAsync("the queries run", Patience, async _ => await Psql.CountHeldAsync(postgres.Port) == $"{Nodes * (index + 1)}");
 
             await DisconnectAsync(vendor, customer, jwt);
 

@@ -117,7 +117,7 @@ public sealed class InterruptionTests(ITestOutputHelper output)
         var before = await scene.Balancer.ConnectionsAsync();
         await trouble();
         await RecoverAsync(requests, what);
-        await Deadline.UntilAsync("the agent has a new connection", Patience, async _ => (await scene.Balancer.ConnectionsAsync()).Except(before).Any());
+        await Eventually.TrueAsync("the agent has a new connection", Patience, async _ => (await scene.Balancer.ConnectionsAsync()).Except(before).Any());
     }
 
     private async Task RecoverAsync(Requests requests, string what)

@@ -84,7 +84,7 @@ internal sealed class LongLine : IAsyncDisposable
               server service 127.0.0.1:{endpoint.Port}
             """))));
         foreach (var endpoint in _endpoints)
-            await Deadline.UntilAsync($"the site has {endpoint.Id}", BackgroundProcess.StartPatience, _ => SiteListensAsync(endpoint.Port));
+            await Eventually.TrueAsync($"the site has {endpoint.Id}", BackgroundProcess.StartPatience, _ => SiteListensAsync(endpoint.Port));
         Agent = await StartAgentAsync();
     }
 

@@ -33,7 +33,7 @@ internal sealed class Requests : IAsyncDisposable
     /// <summary>Waits for the answer to a request that began after <paramref name="time"/>, and gives how long after that time the first one came.</summary>
     public async Task<TimeSpan> WaitUntilTheyFlowAsync(TimeSpan time)
     {
-        await Deadline.UntilAsync("requests flow", TimeSpan.FromSeconds(PatienceSeconds), () => _answers.Any(answer => answer.Began > time));
+        await Eventually.TrueAsync("requests flow", TimeSpan.FromSeconds(PatienceSeconds), () => _answers.Any(answer => answer.Began > time));
         return _answers.Where(answer => answer.Began > time).Min(answer => answer.Ended) - time;
     }
 

@@ -28,7 +28,7 @@ internal sealed class Sessions(LongLine scene) : IAsyncDisposable
         _running.Add("WebSocket", TalkAsync(scene.Nodes[2]));
         _running.Add("download", DownloadAsync(scene.Nodes[0]));
         _running.Add("upload", UploadAsync(scene.Nodes[1]));
-        await Deadline.UntilAsync("all sessions are open", Patience, () =>
+        await Eventually.TrueAsync("all sessions are open", Patience, () =>
             Volatile.Read(ref _open) == _running.Count || _running.Values.Any(session => session.IsCompleted));
         await Task.WhenAll(_running.Values.Where(session => session.IsCompleted));
     }

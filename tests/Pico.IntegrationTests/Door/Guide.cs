@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Pico.Tests;
 
 namespace Pico.IntegrationTests.Door;
 

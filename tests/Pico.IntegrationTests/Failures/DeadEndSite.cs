@@ -90,7 +90,7 @@ internal sealed class DeadEndSite : IAsyncDisposable
 
     /// <summary>Waits until <paramref name="socket"/> was reset, without reading it.</summary>
     public static Task WhenResetAsync(Socket socket, string who, TimeSpan patience) =>
-        Deadline.UntilAsync($"{who} is reset", patience, () => Pico.Tunnel.Transports.TcpState.IsOver(socket));
+        Eventually.TrueAsync($"{who} is reset", patience, () => Pico.Tunnel.Transports.TcpState.IsOver(socket));
 
     public async ValueTask DisposeAsync()
     {

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Released;
+using Pico.Tunnel.Relaying;
 
 namespace Pico.IntegrationTests.Failures;
 
@@ -48,9 +49,15 @@ public sealed class GivingUpTests(SharedServer shared, ITestOutputHelper output)
         {
             var name = $"{(node == cluster.Nodes[0] ? "direct" : "relayed")}-{first}-{then}";
             var told = noticed.GetOrAdd(name, new TaskCompletionSource<long>());
-            var client = await Curl.RunAsync([.. Request(node, first, "/"), "--next", "--max-time", "9", "--data", "job", .. Request(node, then, $"/work/{name}")]);
+            string[] requests = [.. Request(node, first, "/"), "--next", "--data", "job", .. Request(node, then, $"/work/{name}")];
+            await using (var client = BackgroundProcess.Start(Tool.Curl.Require(), requests))
+            {
+                await client.WaitUntilAsync("the service has the request", () => posts.Contains(name));
+                await Task.Delay(WaitingClient.HalfCloseTime * 2, TimeProvider.System, Stop); // an earlier FIN would count as a half-close
+                Assert.False(told.Task.IsCompleted || client.HasExited);
+            }
+
             var gaveUpAt = TimeProvider.System.GetTimestamp();
-            Assert.Equal(28, client.ExitCode);
             var delay = TimeProvider.System.GetElapsedTime(gaveUpAt, await told.Task.WaitAsync(Patience, TimeProvider.System, Stop));
             output.WriteLine($"{name}: noticed {delay.TotalMilliseconds:0} ms after curl was seen to end");
         }

@@ -23,11 +23,11 @@ public sealed class ReconnectTests(ITestOutputHelper output)
 
         await pico.Server.Process.DisposeAsync();
         // Without the cap, a delay that doubles would need days for so many tries.
-        await Deadline.UntilAsync("the agent has tried fifty times", Patience, () => pico.Agent.Process.Log.AsSpan().Count("Next try in") >= 50);
+        await Eventually.TrueAsync("the agent has tried fifty times", Patience, () => pico.Agent.Process.Log.AsSpan().Count("Next try in") >= 50);
         await pico.Server.RestartAsync();
         var start = TimeProvider.System.GetTimestamp();
 
-        await Deadline.UntilAsync("the agent is registered again", Patience, async _ => await IsServedAsync(pico));
+        await Eventually.TrueAsync("the agent is registered again", Patience, async _ => await IsServedAsync(pico));
         output.WriteLine($"Registered again after {TimeProvider.System.GetElapsedTime(start).TotalSeconds:F1} s.");
     }
 
@@ -42,14 +42,14 @@ public sealed class ReconnectTests(ITestOutputHelper output)
         var running = agents.Select(agent => agent.RunAsync(stop.Token)).ToList();
         try
         {
-            await Deadline.UntilAsync("all agents are registered", Patience, async _ => await CountUpstreamsAsync(server) == Agents);
+            await Eventually.TrueAsync("all agents are registered", Patience, async _ => await CountUpstreamsAsync(server) == Agents);
             logs.ForEach(log => log.Delays.Clear());
             var start = TimeProvider.System.GetTimestamp();
             await server.Process.DisposeAsync();
-            await Deadline.UntilAsync("every agent has chosen a delay", Patience, () => logs.TrueForAll(log => !log.Delays.IsEmpty));
+            await Eventually.TrueAsync("every agent has chosen a delay", Patience, () => logs.TrueForAll(log => !log.Delays.IsEmpty));
 
             await server.RestartAsync();
-            await Deadline.UntilAsync("all agents are registered again", Patience, async _ => await CountUpstreamsAsync(server) == Agents);
+            await Eventually.TrueAsync("all agents are registered again", Patience, async _ => await CountUpstreamsAsync(server) == Agents);
 
             var took = TimeProvider.System.GetElapsedTime(start);
             output.WriteLine($"All were back {took.TotalSeconds:F1} s after the kill.");

@@ -7,6 +7,6 @@ internal static class SteadyLoadWaits
     public static Task RunOnAsync(this SteadyLoad load, int requests, TimeSpan patience)
     {
         var enough = load.Count + requests;
-        return Deadline.UntilAsync($"{requests} more requests are sent", patience, () => load.Count >= enough || !load.Failures.IsEmpty);
+        return Eventually.TrueAsync($"{requests} more requests are sent", patience, () => load.Count >= enough || !load.Failures.IsEmpty);
     }
 }

@@ -2,11 +2,11 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 
 namespace Pico.IntegrationTests.Installing;
 
 /// <summary>What the native agent offers in its first TLS message, which a customer's firewall sees, and what comes of it.</summary>
+[NeedsRelease]
 public sealed class ClientHelloTests : IDisposable
 {
     private const int SupportedGroups = 10, CompressCertificate = 27, KeyShare = 51;

@@ -7,6 +7,7 @@ using Pico.IntegrationTests.Fixtures;
 namespace Pico.IntegrationTests.Installing;
 
 /// <summary>The package <c>Pico.AspNetCore</c> of a release, used outside the checkout.</summary>
+[NeedsRelease]
 public sealed class LibraryTests
 {
     private const string Package = "Pico.AspNetCore.*.nupkg";

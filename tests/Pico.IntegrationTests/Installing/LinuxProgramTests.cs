@@ -2,12 +2,12 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 using static Pico.IntegrationTests.Installing.Installed;
 
 namespace Pico.IntegrationTests.Installing;
 
 /// <summary>The release's Linux programs on machines that differ from the one that built them.</summary>
+[NeedsRelease]
 public sealed partial class LinuxProgramTests
 {
     private static readonly Version OldestGlibc = new(2, 28);

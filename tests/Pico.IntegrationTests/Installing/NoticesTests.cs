@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 using static Pico.IntegrationTests.Installing.Installed;
 
 namespace Pico.IntegrationTests.Installing;
@@ -17,6 +16,7 @@ public sealed class NoticesTests
     [InlineData("*-linux-*.tar.gz", Mit, Apache, "The OpenSSL Project Authors", "Yann Collet", ".NET Runtime uses third-party libraries")]
     [InlineData("*.oci.tar", Mit, Apache, "The OpenSSL Project Authors", "GNU LESSER GENERAL PUBLIC LICENSE", "GCC RUNTIME LIBRARY EXCEPTION")]
     [InlineData("*.any.*.nupkg", Mit, "Antoine Aubry")]
+    [NeedsRelease]
     public async Task Program_OfARelease_HasTheLicenceOfEachComponentInItsSbom(string pattern, params string[] texts)
     {
         var files = Directory.GetFiles(ReleaseFolder.Source, pattern);
@@ -31,6 +31,7 @@ public sealed class NoticesTests
     }
 
     [Fact]
+    [NeedsRelease]
     public async Task AgentForWindows_HasTheLicenceOfEachComponentInItsSbom()
     {
         var file = Path.Combine(ReleaseFolder.Source, $"pico-agent-{ReleaseFolder.Version}-win-x64.zip");
@@ -44,6 +45,7 @@ public sealed class NoticesTests
     [Theory]
     [InlineData("pico")]
     [InlineData("pico-agent")]
+    [NeedsRelease]
     public async Task NativeTool_HasTheNoticesOfItsArchive(string tool)
     {
         var (version, runtime) = (ReleaseFolder.Version, $"linux-{ReleaseFolder.Architecture}");

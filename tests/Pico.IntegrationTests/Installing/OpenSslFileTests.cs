@@ -5,6 +5,7 @@ using Pico.IntegrationTests.Fixtures;
 namespace Pico.IntegrationTests.Installing;
 
 /// <summary>What the programs make of a machine's <c>openssl.cnf</c>, which was written for another OpenSSL than theirs.</summary>
+[NeedsRelease]
 public sealed class OpenSslFileTests : IDisposable
 {
     private const int Usage = 2;
@@ -86,7 +87,7 @@ public sealed class OpenSslFileTests : IDisposable
         foreach (var program in new[] { server.Process, agent, forward })
         {
             Assert.Equal(Usage, await program.WaitForExitAsync(BackgroundProcess.StartPatience));
-            await Deadline.UntilAsync(
+            await Eventually.TrueAsync(
                 "its last line names the way out", BackgroundProcess.StartPatience,
                 _ => Task.FromResult(program.Log.Contains("OPENSSL_CONF=/dev/null", StringComparison.Ordinal)));
             Assert.Contains($"{file} cannot be used", program.Log, StringComparison.Ordinal);

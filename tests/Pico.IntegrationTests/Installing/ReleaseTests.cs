@@ -2,12 +2,12 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 using static Pico.IntegrationTests.Installing.Installed;
 
 namespace Pico.IntegrationTests.Installing;
 
 /// <summary>The files of <c>make release</c>, copied out of the checkout and used as docs/install.md says.</summary>
+[NeedsRelease]
 public sealed class ReleaseTests
 {
     [Fact]

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Pico.Tests;
 
 namespace Pico.IntegrationTests.Metrics;
 

@@ -196,7 +196,7 @@ public sealed class MonitoredDeployment : IAsyncLifetime
     {
         try
         {
-            await Deadline.UntilAsync(what, Patience, async _ => (await Prometheus.QueryAsync(expression)).Count > 0);
+            await Eventually.TrueAsync(what, Patience, async _ => (await Prometheus.QueryAsync(expression)).Count > 0);
         }
         catch (TimeoutException e)
         {

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 
 namespace Pico.IntegrationTests.Metrics;
 
@@ -71,7 +70,7 @@ public sealed partial class PrometheusTests(MonitoredDeployment pico) : IClassFi
     {
         try
         {
-            await Deadline.UntilAsync("all is there", Patience, async _ =>
+            await Eventually.TrueAsync("all is there", Patience, async _ =>
             {
                 for (var i = waiting.Count - 1; i >= 0; i--)
                 {

@@ -145,7 +145,7 @@ public sealed class TcpAlertsTests(Browser browser)
     {
         try
         {
-            await Deadline.UntilAsync($"{alert} fires", Patience + WatchedCluster.LongestWait, async _ =>
+            await Eventually.TrueAsync($"{alert} fires", Patience + WatchedCluster.LongestWait, async _ =>
             {
                 await (meanwhile?.Invoke() ?? Task.CompletedTask);
                 return (await scene.Prometheus.QueryAsync($$"""ALERTS{alertname="{{alert}}", alertstate="firing", {{labels}}}""")).Count > 0;
@@ -158,6 +158,6 @@ public sealed class TcpAlertsTests(Browser browser)
         }
     }
 
-    private static Task StatusAsync(WatchedCluster scene, string pattern, params string[] words) => Deadline.UntilAsync(pattern, Patience, async _ =>
+    private static Task StatusAsync(WatchedCluster scene, string pattern, params string[] words) => Eventually.TrueAsync(pattern, Patience, async _ =>
         Regex.IsMatch((await PicoProgram.RunAsync("status", [.. words, "--output", "wide", "--server", $"{scene.Nodes[0].Admin}"])).Text, pattern));
 }

@@ -106,7 +106,7 @@ internal sealed partial class WatchedCluster : IAsyncDisposable
     {
         foreach (var node in Nodes)
         {
-            await Deadline.UntilAsync($"{node.Admin} leads to {customer}", BackgroundProcess.StartPatience, async _ =>
+            await Eventually.TrueAsync($"{node.Admin} leads to {customer}", BackgroundProcess.StartPatience, async _ =>
                 JsonNode.Parse(await Readiness.GetAsync(new(node.Admin, "/status/ports")))!["items"]!.AsArray()
                     .Any(port => (string?)port!["endpoint"] == $"{customer}-db" && (string?)port["state"] == "listening" && (int?)port["upstreams"] > 0));
         }
@@ -116,7 +116,7 @@ internal sealed partial class WatchedCluster : IAsyncDisposable
     public async Task WhenEvaluatedAsync()
     {
         var now = (TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() + 3).ToString(CultureInfo.InvariantCulture);
-        await Deadline.UntilAsync("all are scraped", BackgroundProcess.StartPatience, async _ =>
+        await Eventually.TrueAsync("all are scraped", BackgroundProcess.StartPatience, async _ =>
             (await Prometheus.QueryAsync($"timestamp(pico_node_info) > {now}")).Count == Nodes.Count + 1);
     }
 

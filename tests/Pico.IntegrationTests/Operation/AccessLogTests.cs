@@ -66,7 +66,7 @@ public sealed class AccessLogTests
         async Task<JsonElement[]> EntriesAsync(int count)
         {
             JsonElement[] found = [];
-            await Deadline.UntilAsync($"{count} entries", TimeSpan.FromSeconds(20), () =>
+            await Eventually.TrueAsync($"{count} entries", TimeSpan.FromSeconds(20), () =>
                 (found = File.Exists(path) ? [.. File.ReadAllLines(path).Select(l => JsonDocument.Parse(l).RootElement)] : []).Length >= count);
             return found;
         }

@@ -42,14 +42,14 @@ public sealed class CredentialRotationTests(ITestOutputHelper output)
 
         // The same for clients: keys, tokens, keys.
         folder.Write("clients.pem", TokenIssuer.Pem(first, second));
-        await Deadline.UntilAsync("the server takes clients' tokens of the second key", Hour / 60, async token => await IsTakenAsync(pico, second.Mint(Hour, "web"), token));
+        await Eventually.TrueAsync("the server takes clients' tokens of the second key", Hour / 60, async token => await IsTakenAsync(pico, second.Mint(Hour, "web"), token));
         Volatile.Write(ref clientToken, clientTokens[1]);
         await load.RunOnAsync(RequestsPerSecond, TimeSpan.FromSeconds(30));
         folder.Write("clients.pem", TokenIssuer.Pem(second));
-        await Deadline.UntilAsync("the server takes none of the first key", Hour / 60, async token => !await IsTakenAsync(pico, first.Mint(Hour, "web"), token));
+        await Eventually.TrueAsync("the server takes none of the first key", Hour / 60, async token => !await IsTakenAsync(pico, first.Mint(Hour, "web"), token));
 
         // Until the token that the agent began with has expired, and what ran with it had its time.
-        await Deadline.UntilAsync("the requests of 75 s are sent", Hour / 20, () => load.Count > 75 * RequestsPerSecond || !load.Failures.IsEmpty);
+        await Eventually.TrueAsync("the requests of 75 s are sent", Hour / 20, () => load.Count > 75 * RequestsPerSecond || !load.Failures.IsEmpty);
         await load.StopAsync();
 
         output.WriteLine($"{load.Count} requests in {load.Duration.TotalSeconds:F1} s, {load.Failures.Count} failed; {await CountTunnelsAsync(pico)} tunnels opened.");

@@ -47,11 +47,11 @@ public sealed class LifecycleTests
         Assert.Equal("one", await GetAsync(pico, "kept"));
 
         await File.WriteAllTextAsync(file, $"endpoints:\n- id: added\n  address: http://127.0.0.1:{one.Port}\n", TestContext.Current.CancellationToken);
-        await Deadline.UntilAsync("added is served", TimeSpan.FromSeconds(20), async _ => await GetAsync(pico, "added") == "one");
+        await Eventually.TrueAsync("added is served", TimeSpan.FromSeconds(20), async _ => await GetAsync(pico, "added") == "one");
         await File.WriteAllTextAsync(file, $"endpoints:\n- id: added\n  address: http://127.0.0.1:{two.Port}\n", TestContext.Current.CancellationToken);
-        await Deadline.UntilAsync("added has changed", TimeSpan.FromSeconds(20), async _ => await GetAsync(pico, "added") == "two");
+        await Eventually.TrueAsync("added has changed", TimeSpan.FromSeconds(20), async _ => await GetAsync(pico, "added") == "two");
         await File.WriteAllTextAsync(file, "", TestContext.Current.CancellationToken);
-        await Deadline.UntilAsync(
+        await Eventually.TrueAsync(
             "added is gone", TimeSpan.FromSeconds(20), async _ => (await GetAsync(pico, "added")).Contains("no_available_upstreams", StringComparison.Ordinal));
 
         Assert.Equal("one", await GetAsync(pico, "kept"));
@@ -66,13 +66,13 @@ public sealed class LifecycleTests
         await using var agent = AgentProcess.Launch(
             server.Upstream, $"web/http://127.0.0.1:{nginx.Port}?health=/ready&health-interval=200ms", "--connections", "1");
         folder.Write("ready", "yes");
-        await Deadline.UntilAsync("it is served", TimeSpan.FromSeconds(20), async _ => await GetAsync(server.Proxy, "web") == "ok");
+        await Eventually.TrueAsync("it is served", TimeSpan.FromSeconds(20), async _ => await GetAsync(server.Proxy, "web") == "ok");
 
         File.Delete(folder.File("ready"));
-        await Deadline.UntilAsync(
+        await Eventually.TrueAsync(
             "it is withdrawn", TimeSpan.FromSeconds(20), async _ => (await GetAsync(server.Proxy, "web")).Contains("no_available_upstreams", StringComparison.Ordinal));
         folder.Write("ready", "yes");
-        await Deadline.UntilAsync("it is served again", TimeSpan.FromSeconds(20), async _ => await GetAsync(server.Proxy, "web") == "ok");
+        await Eventually.TrueAsync("it is served again", TimeSpan.FromSeconds(20), async _ => await GetAsync(server.Proxy, "web") == "ok");
     }
 
     [Fact(Timeout = 90_000)]
@@ -102,6 +102,7 @@ public sealed class LifecycleTests
     }
 
     [Fact(Timeout = 60_000)]
+    [NeedsRelease]
     public async Task Agent_Native_IsSmallWhenIdle()
     {
         Assert.SkipWhen(PicoProgram.NativeAgent is null, "PICO_TEST_AGENT_BINARY names no native agent: make publish, then set it.");

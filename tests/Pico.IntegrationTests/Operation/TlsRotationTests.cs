@@ -46,17 +46,17 @@ public sealed class TlsRotationTests
         // Servers accept both authorities' clients, then the clients change, then the servers' certificate, then the old authority goes.
         await File.WriteAllTextAsync(clientCa, both, TestContext.Current.CancellationToken);
         foreach (var port in ports)
-            await Deadline.UntilAsync($"{port} lets the new clients in", Look, async _ => await SeenAsync(port, client2) is not null);
+            await Eventually.TrueAsync($"{port} lets the new clients in", Look, async _ => await SeenAsync(port, client2) is not null);
         Volatile.Write(ref http, latter);
         Replace(agent, client2);
         Replace(server, server2);
         pico.Server.Process.Signal(Sighup); // the first step has shown that it reads the files by itself
         foreach (var port in ports)
-            await Deadline.UntilAsync($"{port} shows the new certificate", Look, async _ => await SeenAsync(port, client2) == "CN=server-2");
+            await Eventually.TrueAsync($"{port} shows the new certificate", Look, async _ => await SeenAsync(port, client2) == "CN=server-2");
         File.Copy(after.File, clientCa, overwrite: true);
         pico.Server.Process.Signal(Sighup);
         foreach (var port in ports)
-            await Deadline.UntilAsync($"{port} lets the old clients in no more", Look, async _ => await SeenAsync(port, client1) is null);
+            await Eventually.TrueAsync($"{port} lets the old clients in no more", Look, async _ => await SeenAsync(port, client1) is null);
         await using var second = await AgentProcess.StartAsync(pico.Server.Upstream, $"again/http://127.0.0.1:{nginx.Port}", agentOptions);
         await GetAsync(http, pico.Proxy, "again");
         await requests.RunOnAsync(200, Look);

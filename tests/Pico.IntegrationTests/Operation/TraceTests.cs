@@ -54,7 +54,7 @@ public sealed class TraceTests
         async Task CheckAsync(string endpoint, string protocol)
         {
             var (traceId, parentId, got) = await SendAsync(endpoint, protocol);
-            await Deadline.UntilAsync("the first node knows the route", TimeSpan.FromSeconds(30), async _ =>
+            await Eventually.TrueAsync("the first node knows the route", TimeSpan.FromSeconds(30), async _ =>
             {
                 if (got.Status != 200)
                     (traceId, parentId, got) = await SendAsync(endpoint, protocol);

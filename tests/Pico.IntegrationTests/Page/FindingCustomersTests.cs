@@ -68,7 +68,7 @@ public sealed class FindingCustomersTests(Browser browser, ITestOutputHelper out
 
     private static async Task ListsAsync(StatusPage page, Fleet fleet, string[] first, params string[] options)
     {
-        await Deadline.UntilAsync($"the page begins with {string.Join(", ", first)}", Patience, async _ =>
+        await Eventually.TrueAsync($"the page begins with {string.Join(", ", first)}", Patience, async _ =>
             (await page.Page.Locator("#customers td.name a.link").AllInnerTextsAsync()).Take(first.Length).SequenceEqual(first));
         var table = (await PicoProgram.RunAsync("status", ["customers", .. options, "--server", $"{fleet.Nodes[^1].Admin}"])).Succeeded().Text;
         Assert.Equal(first, table.Split('\n').Skip(1).Take(first.Length).Select(line => line.Split(' ')[0]));

@@ -76,7 +76,7 @@ public sealed class FleetPageTests(Browser browser, ITestOutputHelper output)
 
     // Playwright's own wait soon looks only twice a second, which is too coarse for these times.
     private static Task AppearsAsync(StatusPage page, string selector) =>
-        Deadline.UntilAsync($"the page shows {selector}", Patience, _ => page.Page.Locator(selector).IsVisibleAsync());
+        Eventually.TrueAsync($"the page shows {selector}", Patience, _ => page.Page.Locator(selector).IsVisibleAsync());
 
     // WaitForURLAsync looks once and then waits for an event, so it misses a change between the two.
     private static Task HasUrlAsync(StatusPage page, string url) =>

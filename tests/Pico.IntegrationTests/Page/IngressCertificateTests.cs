@@ -34,7 +34,7 @@ public sealed class IngressCertificateTests
         {
             using var stop = new CancellationTokenSource();
             var serving = ServeAsync(ingress, certificate, server.Upstream.Port, stop.Token);
-            await Deadline.UntilAsync($"the problems are '{problems}'", Patience, async _ => await ProblemsAsync(server) == problems);
+            await Eventually.TrueAsync($"the problems are '{problems}'", Patience, async _ => await ProblemsAsync(server) == problems);
             await stop.CancelAsync();
             await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

@@ -159,7 +159,7 @@ public sealed class VerdictTableTests(Browser browser)
     private static async Task UntilAsync(string pattern, Func<Task<string>> read)
     {
         var text = "";
-        var failure = await Record.ExceptionAsync(() => Deadline.UntilAsync(pattern, Patience, async _ => Regex.IsMatch(text = await read(), pattern)));
+        var failure = await Record.ExceptionAsync(() => Eventually.TrueAsync(pattern, Patience, async _ => Regex.IsMatch(text = await read(), pattern)));
         Assert.True(Regex.IsMatch(text, pattern), $"Expected {pattern} in:\n{text}\n{failure}");
     }
 

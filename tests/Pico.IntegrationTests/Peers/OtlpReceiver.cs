@@ -64,7 +64,7 @@ internal sealed class OtlpReceiver : IAsyncDisposable
         ReceivedSpan[] found = [];
         try
         {
-            await Deadline.UntilAsync($"{count} spans of {traceId}", TimeSpan.FromSeconds(20), () =>
+            await Eventually.TrueAsync($"{count} spans of {traceId}", TimeSpan.FromSeconds(20), () =>
                 (found = [.. _spans.Received.Where(s => s.TraceId == traceId).OrderBy(s => s.Span.StartTimeUnixNano)]).Length >= count);
         }
         catch (TimeoutException e)

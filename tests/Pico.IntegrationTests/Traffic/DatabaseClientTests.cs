@@ -30,7 +30,7 @@ public sealed class DatabaseClientTests
 
             psql.Signal(Sigint);
 
-            await Deadline.UntilAsync(
+            await Eventually.TrueAsync(
                 "the query is cancelled", TimeSpan.FromMinutes(1), () => psql.Log.Contains("canceling statement", StringComparison.Ordinal));
         }
     }

@@ -25,7 +25,7 @@ public sealed class HttpProxyTests(SharedServer shared)
         var bench = await Command.RunAsync(Tool.RedisBenchmark, "-p", $"{forward.Port}", "-c", "5", "-n", "500", "-t", "set,get", "--csv");
 
         Assert.Contains("\"GET\"", bench.Succeeded().Text, StringComparison.Ordinal);
-        await Deadline.UntilAsync("the proxy has logged both", TimeSpan.FromSeconds(20), () =>
+        await Eventually.TrueAsync("the proxy has logged both", TimeSpan.FromSeconds(20), () =>
             proxy.Log.Contains($"CONNECT {server.Upstream.Authority}", StringComparison.Ordinal) && proxy.Log.Contains($"CONNECT {server.Proxy.Authority}", StringComparison.Ordinal));
         await agent.Process.WaitForLogAsync($"through the proxy http://127.0.0.1:{proxy.Port}");
         Assert.DoesNotContain(TinyProxyService.Password, agent.Process.Log, StringComparison.Ordinal);

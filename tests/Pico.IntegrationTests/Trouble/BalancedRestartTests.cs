@@ -41,7 +41,7 @@ public sealed class BalancedRestartTests(ITestOutputHelper output)
         for (var node = 0; node < (IsFullSize ? 3 : 1); node++)
         {
             var enough = load.Count + (4 * Rate);
-            await Deadline.UntilAsync("HAProxy uses all nodes", TimeSpan.FromMinutes(1), () => load.Count > enough);
+            await Eventually.TrueAsync("HAProxy uses all nodes", TimeSpan.FromMinutes(1), () => load.Count > enough);
             await cluster.Nodes[node].DisposeAsync();
             cluster.Nodes[node] = cluster.Launch(node);
             await cluster.WaitUntilWholeAsync();

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 
 namespace Pico.IntegrationTests.Windows;
 

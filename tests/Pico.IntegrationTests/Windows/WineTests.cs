@@ -104,7 +104,7 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
         var hash = Hash().Match(await InstallAsync("initech.yaml")).Groups[1].Value;
         _folder.Write("customers.yaml", Controls.Customers.RecordOfHashes("initech", [hash], ["web"]));
 
-        await Deadline.UntilAsync("it is connected", TimeSpan.FromMinutes(2), async _ => (await wine.RunAsync(Agent, "status", "initech")).ExitCode == 0);
+        await Eventually.TrueAsync("it is connected", TimeSpan.FromMinutes(2), async _ => (await wine.RunAsync(Agent, "status", "initech")).ExitCode == 0);
 
         // An edit in place has no earlier file to go back to.
         await File.AppendAllTextAsync(Path.Combine(wine.Drive, "ProgramData/pico-agent-initech/initech.yaml"), $"bind-addr: 127.0.0.1:{web.Port}\n");

@@ -13,7 +13,7 @@ public sealed class AddressFileTests : IDisposable
 {
     private const int Port = 15432;
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly RecordingLogger _log = new();
     private readonly Random _random = AddressTableTests.CreateRandom();
 
@@ -221,7 +221,7 @@ public sealed class AddressFileTests : IDisposable
             await making.WaitForExitAsync(TestContext.Current.CancellationToken);
         var file = new AddressFile(_folder.File(name), Port);
 
-        var failure = Assert.Throws<AgentConfigurationException>(() => new AddressStore(AddressTableTests.Key, file, _random, TimeProvider.System, _log));
+        var failure = Assert.Throws<AgentConfigurationException>(() => new AddressStore(AddressTableTests.Key, file, _random, PacedClock.Shared, _log));
 
         Assert.Contains($"The ports file {file.Path} cannot be used: {cause}", failure.Message, StringComparison.Ordinal);
     }
@@ -261,7 +261,7 @@ public sealed class AddressFileTests : IDisposable
     }
 
     private AddressStore Open(string key = AddressTableTests.Key, int port = Port) =>
-        new(key, new AddressFile(Path, port), _random, TimeProvider.System, _log);
+        new(key, new AddressFile(Path, port), _random, PacedClock.Shared, _log);
 
     private Dictionary<string, IPAddress> Fill()
     {

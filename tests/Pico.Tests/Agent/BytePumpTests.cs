@@ -19,7 +19,7 @@ public sealed class BytePumpTests
     private readonly ForwardingStatistics _statistics = new();
 
     private static CancellationToken Soon =>
-        CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken, new CancellationTokenSource(Patience, TimeProvider.System).Token).Token;
+        CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken, new CancellationTokenSource(Patience, PacedClock.Shared).Token).Token;
 
     [Fact]
     public async Task HalfClose_OfTheClient_ReachesTheService_WhichStillAnswers()
@@ -62,7 +62,7 @@ public sealed class BytePumpTests
     public async Task EndOfAServiceThatTakesRequests_TellsWhatWasDelivered_AndNothingMoreIs(bool isReset)
     {
         await using var pair = await TunnelPair.CreateAsync();
-        var (client, service, pump) = await StartAsync(pair, new DeliveredBytes(TimeProvider.System));
+        var (client, service, pump) = await StartAsync(pair, new DeliveredBytes(PacedClock.Shared));
         await client.WriteAsync("first"u8.ToArray(), Soon);
         await service.ReceiveAsync(new byte[5], SocketFlags.None, Soon);
 
@@ -90,7 +90,7 @@ public sealed class BytePumpTests
     public async Task Reset_BehindARequestThatTheServiceTook_TellsThatItWasDelivered()
     {
         await using var pair = await TunnelPair.CreateAsync();
-        var (client, service, pump) = await StartAsync(pair, new DeliveredBytes(TimeProvider.System));
+        var (client, service, pump) = await StartAsync(pair, new DeliveredBytes(PacedClock.Shared));
         var bytes = new byte[5];
         for (var i = 0; i < 10; i++)
         {
@@ -129,7 +129,7 @@ public sealed class BytePumpTests
         await Assert.ThrowsAsync<SocketException>(async () => await connection.SendAsync(new("late"u8.ToArray())));
 
         Assert.Equal(0, await connection.ReceiveAsync(new byte[1]));
-        Assert.Equal(isReset, await connection.FindResetAsync(TimeProvider.System) is not null);
+        Assert.Equal(isReset, await connection.FindResetAsync(PacedClock.Shared) is not null);
     }
 
     [Theory]
@@ -144,7 +144,7 @@ public sealed class BytePumpTests
 
         await Assert.ThrowsAsync<SocketException>(async () => await connection.SendAsync(new("lost"u8.ToArray())));
 
-        Assert.Equal(isBreak, await connection.FindResetAsync(TimeProvider.System) is not null);
+        Assert.Equal(isBreak, await connection.FindResetAsync(PacedClock.Shared) is not null);
     }
 
     [Fact]
@@ -350,7 +350,7 @@ public sealed class BytePumpTests
         var agentSide = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         var service = await ConnectAsync(agentSide);
         var (client, stream) = await pair.OpenAsync(Soon);
-        var pump = new SocketSplicer(new ReceiveBuffers(1024 * 1024), TimeProvider.System, _statistics);
+        var pump = new SocketSplicer(new ReceiveBuffers(1024 * 1024), PacedClock.Shared, _statistics);
         return (client, service, FailureAsync());
 
         async Task<Exception?> FailureAsync() => (await pump.RunAsync(stream, new SocketConnection(agentSide), delivered)).Failure;

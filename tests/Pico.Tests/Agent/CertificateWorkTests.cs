@@ -13,7 +13,7 @@ namespace Pico.Tests.Agent;
 /// <summary>Where and how often certificates are parsed and checked.</summary>
 public sealed class CertificateWorkTests : IDisposable
 {
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly TestAuthority _authority = new("authority");
 
     [Fact]

@@ -19,7 +19,7 @@ public sealed class DepartureTests
         });
         var agent = await site.AddAgentAsync("web", port, time: time);
         var answer = site.AskAsync("GET web/");
-        await arrived.Task.WaitAsync(Site.Patience, TimeProvider.System, cancel);
+        await arrived.Task.WaitAsync(Site.Patience, PacedClock.Shared, cancel);
 
         var stopped = agent.StopAsync();
         await time.WhenTimerAsync(Pico.Tunnel.DrainTimes.LongStreamGrace);
@@ -27,6 +27,6 @@ public sealed class DepartureTests
         release.SetResult();
 
         Assert.Equal("200", (await answer).Outcome);
-        await stopped.WaitAsync(Site.Patience, TimeProvider.System, cancel);
+        await stopped.WaitAsync(Site.Patience, PacedClock.Shared, cancel);
     }
 }

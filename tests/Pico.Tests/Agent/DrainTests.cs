@@ -20,7 +20,7 @@ public sealed class DrainTests
         await using var node = new TestNode();
         using var service = new TestService();
         await using var agent = Start(node, service, protocol: EndpointProtocol.Http);
-        using var soon = new CancellationTokenSource(Patience, TimeProvider.System);
+        using var soon = new CancellationTokenSource(Patience, PacedClock.Shared);
         var (tunnel, handler) = await node.NextTunnelAsync(soon.Token);
         var registration = await handler.Registered.Reader.ReadAsync(soon.Token);
         await using var stream = await tunnel.OpenAsync(new() { RegistrationId = registration.Id, Protocol = registration.Protocol }, soon.Token);
@@ -78,7 +78,7 @@ public sealed class DrainTests
         await using var node = new TestNode();
         using var service = new TestService();
         await using var agent = Start(node, service);
-        await agent.Agent.WhenReady.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        await agent.Agent.WhenReady.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
 
         var (exitCode, _, error) = await CommandLine.RunAsync("drain", "--bind-addr", $"localhost:{agent.Agent.LocalAddress!.Port}");
 
@@ -104,7 +104,7 @@ public sealed class DrainTests
         await using var node = new TestNode();
         using var service = new TestService();
         await using var agent = Start(node, service, isStrict);
-        await agent.Agent.WhenReady.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        await agent.Agent.WhenReady.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
         using var http = Client(agent);
         Assert.Equal(HttpStatusCode.OK, (await http.GetAsync("/ready", TestContext.Current.CancellationToken)).StatusCode);
 
@@ -122,7 +122,7 @@ public sealed class DrainTests
         await using var node = new TestNode();
         using var service = new TestService { Serve = TestService.EchoAsync };
         await using var agent = Start(node, service);
-        using var soon = new CancellationTokenSource(Patience, TimeProvider.System);
+        using var soon = new CancellationTokenSource(Patience, PacedClock.Shared);
         var (tunnel, handler) = await node.NextTunnelAsync(soon.Token);
         var registration = await handler.Registered.Reader.ReadAsync(soon.Token);
         await using var stream = await tunnel.OpenAsync(new() { RegistrationId = registration.Id, Protocol = registration.Protocol }, soon.Token);
@@ -140,7 +140,7 @@ public sealed class DrainTests
         await using var node = new TestNode();
         using var service = new TestService { Serve = TestService.EchoAsync };
         await using var agent = new RunningAgent(new() { Endpoints = [service.Spec()], Servers = [node.Url], Connections = 1, GracePeriod = TimeSpan.Zero });
-        using var soon = new CancellationTokenSource(Patience, TimeProvider.System);
+        using var soon = new CancellationTokenSource(Patience, PacedClock.Shared);
         var (tunnel, handler) = await node.NextTunnelAsync(soon.Token);
         var registration = await handler.Registered.Reader.ReadAsync(soon.Token);
         await using var stream = await tunnel.OpenAsync(new() { RegistrationId = registration.Id, Protocol = registration.Protocol }, soon.Token);

@@ -10,7 +10,7 @@ public sealed class EndpointsFileTests : IDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("pico-").FullName;
-    private readonly EndpointTable _table = new(TimeProvider.System);
+    private readonly EndpointTable _table = new(PacedClock.Shared);
     private readonly RecordingLogger _log = new();
     private readonly CancellationTokenSource _stop = new();
 
@@ -26,7 +26,7 @@ public sealed class EndpointsFileTests : IDisposable
         var changed = _table.Changed;
 
         Replace(Yaml(("a", 1), ("c", 3)));
-        await changed.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        await changed.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
 
         Assert.Equal(["a", "c"], _table.Endpoints.Keys.Order(StringComparer.Ordinal));
         Assert.Same(a, _table.Endpoints["a"]);
@@ -50,7 +50,7 @@ public sealed class EndpointsFileTests : IDisposable
         var replacesLink = OperatingSystem.IsLinux() ? "-T" : "-h";
         using (var rename = Process.Start("mv", [replacesLink, Path.Combine(_folder, "..data_tmp"), Path.Combine(_folder, "..data")]))
             await rename.WaitForExitAsync(TestContext.Current.CancellationToken);
-        await changed.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        await changed.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
 
         Assert.Equal(["b"], _table.Endpoints.Keys);
         await StopAsync(watching);
@@ -67,7 +67,7 @@ public sealed class EndpointsFileTests : IDisposable
         Assert.Equal(["a"], _table.Endpoints.Keys);
         var changed = _table.Changed;
         Replace(Yaml(("b", 2)));
-        await changed.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        await changed.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
 
         Assert.Equal(["b"], _table.Endpoints.Keys);
         await StopAsync(watching);
@@ -82,7 +82,7 @@ public sealed class EndpointsFileTests : IDisposable
         var changed = _table.Changed;
 
         Replace(Yaml(("a", 1)));
-        await changed.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        await changed.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
         File.Delete(FilePath);
         await _log.WaitForAsync("can no longer be read", Patience);
 
@@ -134,7 +134,7 @@ public sealed class EndpointsFileTests : IDisposable
     private Task Start(out IReadOnlyList<string> errors, params EndpointSpec[] fromFlags)
     {
         _table.Update(fromFlags);
-        var file = new EndpointsFile(FilePath, "", fromFlags, TimeProvider.System, _log);
+        var file = new EndpointsFile(FilePath, "", fromFlags, PacedClock.Shared, _log);
         errors = file.Load();
         void Serve() => _table.Update([.. fromFlags, .. file.Endpoints]);
         Serve();

@@ -14,7 +14,7 @@ public sealed class FirstContactTests : IDisposable
 {
     private readonly TestClock _time = new();
     private readonly RecordingLogger _logger = new();
-    private readonly CancellationTokenSource _soon = new(TimeSpan.FromMinutes(1), TimeProvider.System);
+    private readonly CancellationTokenSource _soon = new(TimeSpan.FromMinutes(1), PacedClock.Shared);
 
     // A port that is taken, and refuses connections until the test listens.
     private readonly Socket _service = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

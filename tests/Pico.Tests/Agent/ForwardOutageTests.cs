@@ -18,7 +18,7 @@ public sealed class ForwardOutageTests : IAsyncDisposable
 
     private readonly CancellationTokenSource _stop = new();
     private readonly RecordingLogger _log = new();
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly TestNode _node = new("node-1");
     private readonly TestNode _other = new("node-2");
     private readonly TestBalancer _balancer;
@@ -37,7 +37,7 @@ public sealed class ForwardOutageTests : IAsyncDisposable
             ServerConnectTimeout = Patience,
             GracePeriod = TimeSpan.Zero,
         };
-        _forwarder = new PortForwarder(options, _log, TimeProvider.System);
+        _forwarder = new PortForwarder(options, _log, PacedClock.Shared);
         _run = _forwarder.RunAsync(_stop.Token);
     }
 
@@ -189,7 +189,7 @@ public sealed class ForwardOutageTests : IAsyncDisposable
         using var theirs = new TcpListener(IPAddress.IPv6Loopback, port);
         theirs.Start();
 
-        await using var forwarder = new PortForwarder(new() { Listen = new LocalhostEndPoint(port), EndpointId = "db" }, _log, TimeProvider.System);
+        await using var forwarder = new PortForwarder(new() { Listen = new LocalhostEndPoint(port), EndpointId = "db" }, _log, PacedClock.Shared);
 
         await _log.WaitForAsync($"Another program has port {port} on ::1", Patience);
     }
@@ -197,7 +197,7 @@ public sealed class ForwardOutageTests : IAsyncDisposable
     [Fact(Timeout = 180_000)]
     public async Task Open_ThatTheForwarderGivesUp_IsResetAtTheAgent_AndTakesAsLongAsTheServerAllows()
     {
-        var clock = new TestClock(TimeProvider.System.GetUtcNow());
+        var clock = new TestClock(PacedClock.Shared.GetUtcNow());
         await using var server = await TestServer.StartAsync(options => options.Proxy.ConnectTimeout = TimeSpan.FromMinutes(1), time: clock);
         await using var agent = await server.ServeTcpAsync("db");
         (agent.Handler.AutoAccept, agent.Handler.Serve) = (false, null);

@@ -15,15 +15,15 @@ namespace Pico.Tests.Agent;
 /// <summary>A forwarder in a pod: its token is renewed, its servers roll, and the kubelet asks it.</summary>
 public sealed class ForwardSidecarTests : IAsyncDisposable
 {
-    private readonly CancellationTokenSource _soon = new(TimeSpan.FromSeconds(60), TimeProvider.System);
+    private readonly CancellationTokenSource _soon = new(TimeSpan.FromSeconds(60), PacedClock.Shared);
     private readonly CancellationTokenSource _stop = new();
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly TestNode _node = new();
     private PortForwarder? _forwarder;
     private Task _run = Task.CompletedTask;
 
     /// <summary>A test that counts dials stops it. Otherwise a dial that takes a second on a busy machine gets another beside it.</summary>
-    private TimeProvider _time = TimeProvider.System;
+    private TimeProvider _time = PacedClock.Shared;
 
     private PortForwarder Forwarder => _forwarder ??= StartForwarder();
 

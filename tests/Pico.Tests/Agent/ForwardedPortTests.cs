@@ -67,7 +67,7 @@ public sealed class ForwardedPortTests
         other.Start();
         var options = new PortForwarderOptions { Ports = ForwardedPort.Parse([$"0=a,{other.LocalEndpoint}=b"], []) };
 
-        var failure = Assert.Throws<SocketException>(() => new PortForwarder(options, NullLoggerFactory.Instance, TimeProvider.System));
+        var failure = Assert.Throws<SocketException>(() => new PortForwarder(options, NullLoggerFactory.Instance, PacedClock.Shared));
 
         Assert.StartsWith($"cannot listen on {other.LocalEndpoint}: ", failure.Message, StringComparison.Ordinal);
     }

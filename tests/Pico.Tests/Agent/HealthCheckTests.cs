@@ -42,7 +42,7 @@ public sealed class HealthCheckTests
         var spec = Assert.Single(EndpointSpecParser.Parse([$"web/127.0.0.1:{service.Port}?health=/ready&health-timeout=1m{settings}"], []));
         var cancel = TestContext.Current.CancellationToken;
 
-        var check = HealthCheck.RunAsync(new Endpoint(spec, wasHealthy: false, TimeProvider.System), spec.Health!, TimeProvider.System, cancel);
+        var check = HealthCheck.RunAsync(new Endpoint(spec, wasHealthy: false, PacedClock.Shared), spec.Health!, PacedClock.Shared, cancel);
         await using var connection = new NetworkStream(await service.Connections.Reader.ReadAsync(cancel), ownsSocket: true);
         var head = await TestNode.ReadHeadAsync(connection);
         await connection.WriteAsync("HTTP/1.1 200 OK\r\n\r\n"u8.ToArray(), cancel);
@@ -78,7 +78,7 @@ public sealed class HealthCheckTests
         var status = "503 Starting";
         using var service = new TestService { Serve = socket => AnswerAsync(socket, $"HTTP/1.1 {Volatile.Read(ref status)}\r\n\r\n") };
         await using var node = new TestNode();
-        using var soon = new CancellationTokenSource(Patience, TimeProvider.System);
+        using var soon = new CancellationTokenSource(Patience, PacedClock.Shared);
         var checkedEndpoint = new EndpointSpec
         {
             Id = "checked",
@@ -123,14 +123,14 @@ public sealed class HealthCheckTests
         Volatile.Write(ref status, "200 OK");
         await time.ElapseAsync(spec.Health.Interval);
 
-        await agent.Agent.WhenReady.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        await agent.Agent.WhenReady.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
     }
 
     [Fact]
     public void Endpoint_ThatWasWell_IsStillOfferedWhenItIsChanged()
     {
         var spec = new EndpointSpec { Id = "a", Host = "127.0.0.1", Port = 1, Health = new HealthCheckSettings() };
-        var table = new EndpointTable(TimeProvider.System);
+        var table = new EndpointTable(PacedClock.Shared);
         table.Update([spec]);
         Assert.False(table.Endpoints["a"].IsHealthy);
         table.Endpoints["a"].IsHealthy = true;
@@ -142,8 +142,8 @@ public sealed class HealthCheckTests
 
     private static Task<string?> CheckAsync(int port, HealthCheckSettings settings) =>
         HealthCheck.RunAsync(
-            new Endpoint(new EndpointSpec { Id = "a", Host = "127.0.0.1", Port = port }, wasHealthy: false, TimeProvider.System),
-            settings, TimeProvider.System, TestContext.Current.CancellationToken);
+            new Endpoint(new EndpointSpec { Id = "a", Host = "127.0.0.1", Port = port }, wasHealthy: false, PacedClock.Shared),
+            settings, PacedClock.Shared, TestContext.Current.CancellationToken);
 
     private static async Task AnswerAsync(Socket socket, string answer)
     {

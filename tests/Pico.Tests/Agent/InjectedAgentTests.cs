@@ -13,7 +13,7 @@ public sealed class InjectedAgentTests : IDisposable
     private const string Labels = "app=\"web\"\npico.dev/agent=\"sidecar\"";
     private static readonly TimeSpan Poll = TimeSpan.FromSeconds(5);
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly TestClock _clock = new();
     private readonly TestService _service = new() { Serve = TestService.EchoAsync };
     private volatile bool _isWithheld;

@@ -17,7 +17,7 @@ public sealed class LocalServerTests
         await using var node = new TestNode { Judge = r => r.EndpointId == "bad" ? "not yours" : null };
         using var service = new TestService();
         await using var agent = Start(node, service, "good", "bad");
-        await agent.Agent.WhenReady.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        await agent.Agent.WhenReady.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
         using var http = Client(agent);
 
         Assert.Equal("ok\n", await http.GetStringAsync("/health", TestContext.Current.CancellationToken));
@@ -39,7 +39,7 @@ public sealed class LocalServerTests
         using var service = new TestService();
         await using var agent = Start(node, service, "good");
         using var http = Client(agent);
-        using var soon = new CancellationTokenSource(Patience, TimeProvider.System);
+        using var soon = new CancellationTokenSource(Patience, PacedClock.Shared);
         await agent.Agent.WhenReady.WaitAsync(soon.Token);
         var (tunnel, handler) = await node.NextTunnelAsync(soon.Token);
         var registration = await handler.Registered.Reader.ReadAsync(soon.Token);

@@ -42,9 +42,9 @@ public sealed class LocalhostTests
     public async Task Service_OnOneLoopback_IsReached(string address)
     {
         using var service = new TestService(IPAddress.Parse(address));
-        var endpoint = new Endpoint(new EndpointSpec { Id = "a", Host = "localhost", Port = service.Port }, wasHealthy: false, TimeProvider.System);
+        var endpoint = new Endpoint(new EndpointSpec { Id = "a", Host = "localhost", Port = service.Port }, wasHealthy: false, PacedClock.Shared);
 
-        Assert.Null(await HealthCheck.RunAsync(endpoint, new HealthCheckSettings { Timeout = TimeSpan.FromSeconds(20) }, TimeProvider.System, Cancel));
+        Assert.Null(await HealthCheck.RunAsync(endpoint, new HealthCheckSettings { Timeout = TimeSpan.FromSeconds(20) }, PacedClock.Shared, Cancel));
         using var connection = await endpoint.Connector.ConnectAsync(TimeSpan.FromSeconds(10), Cancel);
     }
 
@@ -53,7 +53,7 @@ public sealed class LocalhostTests
     {
         await using var node = new TestNode();
         Assert.True(PortForwarderOptions.TryParseListen("0", out var listen));
-        var forwarder = new PortForwarder(new PortForwarderOptions { EndpointId = "db", Server = node.Url, Listen = listen }, NullLoggerFactory.Instance, TimeProvider.System);
+        var forwarder = new PortForwarder(new PortForwarderOptions { EndpointId = "db", Server = node.Url, Listen = listen }, NullLoggerFactory.Instance, PacedClock.Shared);
         using var stop = new CancellationTokenSource();
         var run = forwarder.RunAsync(stop.Token);
         using var four = await ConnectAsync(IPAddress.Loopback, forwarder.LocalAddress.Port);

@@ -15,7 +15,7 @@ public sealed class PicoAgentTests
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     private static CancellationToken Soon =>
-        CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken, new CancellationTokenSource(Patience, TimeProvider.System).Token).Token;
+        CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken, new CancellationTokenSource(Patience, PacedClock.Shared).Token).Token;
 
     private static AgentOptions Options(TestNode node, params EndpointSpec[] endpoints) => new()
     {
@@ -84,7 +84,7 @@ public sealed class PicoAgentTests
         await using var node = new TestNode();
         using var service = new TestService { Serve = TestService.EchoAsync };
         var options = Options(node, service.Spec("kept"));
-        options.Source = EndpointsFile.Open(file, "", options.Endpoints, TimeProvider.System, NullLoggerFactory.Instance);
+        options.Source = EndpointsFile.Open(file, "", options.Endpoints, PacedClock.Shared, NullLoggerFactory.Instance);
         await using var agent = new RunningAgent(options);
         var (tunnel, handler) = await node.NextTunnelAsync(Soon);
         var registered = new[] { await handler.Registered.Reader.ReadAsync(Soon), await handler.Registered.Reader.ReadAsync(Soon) };
@@ -306,7 +306,7 @@ public sealed class PicoAgentTests
     [Fact]
     public async Task Token_IsReadAgainAtEveryConnect()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         await using var node = new TestNode { Answer = "500 Oops" };
         var options = Options(node);
         options.TokenFile = folder.Write("token", "first\n");

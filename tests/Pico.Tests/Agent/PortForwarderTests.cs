@@ -10,7 +10,7 @@ namespace Pico.Tests.Agent;
 /// <summary>A forwarder against a node whose handler serves the streams.</summary>
 public sealed class PortForwarderTests : IAsyncDisposable
 {
-    private readonly CancellationTokenSource _soon = new(TimeSpan.FromSeconds(20), TimeProvider.System);
+    private readonly CancellationTokenSource _soon = new(TimeSpan.FromSeconds(20), PacedClock.Shared);
     private readonly CancellationTokenSource _stop = new();
     private readonly TestNode _node = new();
     private readonly PortForwarder _forwarder;
@@ -19,7 +19,7 @@ public sealed class PortForwarderTests : IAsyncDisposable
     public PortForwarderTests()
     {
         var options = new PortForwarderOptions { EndpointId = "DB", Server = _node.Url, GracePeriod = TimeSpan.FromSeconds(5) };
-        _forwarder = new PortForwarder(options, NullLoggerFactory.Instance, TimeProvider.System);
+        _forwarder = new PortForwarder(options, NullLoggerFactory.Instance, PacedClock.Shared);
         _run = _forwarder.RunAsync(_stop.Token);
     }
 
@@ -166,7 +166,7 @@ public sealed class PortForwarderTests : IAsyncDisposable
     {
         var options = new PortForwarderOptions { EndpointId = "-", Server = new Uri("ftp://host") };
 
-        var refused = Assert.Throws<AgentConfigurationException>(() => new PortForwarder(options, NullLoggerFactory.Instance, TimeProvider.System));
+        var refused = Assert.Throws<AgentConfigurationException>(() => new PortForwarder(options, NullLoggerFactory.Instance, PacedClock.Shared));
 
         Assert.Equal(2, refused.Errors.Count);
     }

@@ -15,20 +15,20 @@ public sealed class PumpAllocationTests(ITestOutputHelper output)
     [Fact]
     public async Task SteadyTraffic_AllocatesNothingPerRequest()
     {
-        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1), TimeProvider.System);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1), PacedClock.Shared);
         var token = timeout.Token;
         var (nodeSide, tunnelSide) = await ConnectAsync(token);
         await using var pair = await TunnelPair.CreateAsync(transports: (Transport(tunnelSide), Transport(nodeSide)));
         var (agentSide, service) = await ConnectAsync(token);
         _ = TestService.EchoAsync(service);
         var (client, stream) = await pair.OpenAsync(token);
-        var pump = new SocketSplicer(new ReceiveBuffers(1024 * 1024), TimeProvider.System, new ForwardingStatistics())
+        var pump = new SocketSplicer(new ReceiveBuffers(1024 * 1024), PacedClock.Shared, new ForwardingStatistics())
             .RunAsync(stream, new SocketConnection(agentSide));
 
         await Allocations.AssertNoneAsync(n => ExchangeAsync(client, n), output);
 
         client.CompleteOutput();
-        await pump.WaitAsync(TimeSpan.FromMinutes(1));
+        await pump.WaitAsync(TimeSpan.FromMinutes(1), PacedClock.Shared);
     }
 
     private static TunnelTransport Transport(Socket socket) => new StreamTransport(new NetworkStream(socket, ownsSocket: true), "socket");

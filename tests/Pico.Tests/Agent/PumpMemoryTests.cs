@@ -19,7 +19,7 @@ public sealed class PumpMemoryTests
         const int Times = 200;
         var cancel = TestContext.Current.CancellationToken;
         await using var pair = await TunnelPair.CreateAsync();
-        var pump = new SocketSplicer(new ReceiveBuffers(1024 * 1024), TimeProvider.System, new ForwardingStatistics());
+        var pump = new SocketSplicer(new ReceiveBuffers(1024 * 1024), PacedClock.Shared, new ForwardingStatistics());
         using var listener = new TcpListener(IPAddress.Loopback, 0) { Server = { ReceiveBufferSize = 4096 } };
         listener.Start();
         var upload = new byte[200_000];
@@ -35,7 +35,7 @@ public sealed class PumpMemoryTests
             var pumping = pump.RunAsync(stream, new SocketConnection(near));
             await client.WriteAsync(upload, cancel);
             client.Abort(StreamError.Cancelled);
-            await pumping.WaitAsync(Patience, TimeProvider.System, cancel);
+            await pumping.WaitAsync(Patience, PacedClock.Shared, cancel);
         }
 
         Assert.InRange(BlockPool.Medium.Made - before, 0, Times / 2);

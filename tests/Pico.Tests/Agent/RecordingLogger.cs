@@ -28,7 +28,7 @@ internal sealed class RecordingLogger : ILogger, ILoggerFactory
 
     public async Task WaitForAsync(string part, TimeSpan patience)
     {
-        using var timeout = new CancellationTokenSource(patience, TimeProvider.System);
+        using var timeout = new CancellationTokenSource(patience, PacedClock.Shared);
         while (true)
         {
             Task added;

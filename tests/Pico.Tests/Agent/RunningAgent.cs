@@ -11,7 +11,7 @@ internal sealed class RunningAgent : IAsyncDisposable
 
     public RunningAgent(AgentOptions options, ILoggerFactory? loggers = null, TimeProvider? time = null)
     {
-        Agent = new PicoAgent(options, loggers ?? NullLoggerFactory.Instance, time ?? TimeProvider.System);
+        Agent = new PicoAgent(options, loggers ?? NullLoggerFactory.Instance, time ?? PacedClock.Shared);
         Run = Agent.RunAsync(_stop.Token);
     }
 

@@ -16,7 +16,7 @@ public sealed class RunningStreamsTests
         Assert.False(none.IsCompleted);
         Assert.Equal(1, running.Count);
         running.End();
-        await none.WaitAsync(TimeSpan.FromSeconds(10), TimeProvider.System);
+        await none.WaitAsync(TimeSpan.FromSeconds(10), PacedClock.Shared);
         Assert.Equal(0, running.Count);
     }
 

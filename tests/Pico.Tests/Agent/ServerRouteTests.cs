@@ -16,7 +16,7 @@ public sealed class ServerRouteTests : IDisposable
 {
     private const string Name = "pico.test";
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly TestAuthority _authority = new("authority");
     private readonly X509Certificate2 _certificate;
     private readonly string _caFile;
@@ -143,7 +143,7 @@ public sealed class ServerRouteTests : IDisposable
     }
 
     private static TunnelDialer Dialer(Uri server, TlsSettings tls, HttpProxySettings? proxy = null) => new(
-        [server], "/pico/v1/tunnel", new ServerConnector(tls, proxy ?? new(), TimeSpan.FromSeconds(10), TimeProvider.System), new CredentialSource("", "", TimeProvider.System, NullLogger.Instance), TimeProvider.System);
+        [server], "/pico/v1/tunnel", new ServerConnector(tls, proxy ?? new(), TimeSpan.FromSeconds(10), PacedClock.Shared), new CredentialSource("", "", PacedClock.Shared, NullLogger.Instance), PacedClock.Shared);
 
     private SslServerAuthenticationOptions ServerTls(List<string> seen) => new()
     {

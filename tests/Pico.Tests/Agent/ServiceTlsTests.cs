@@ -13,7 +13,7 @@ public sealed class ServiceTlsTests : IDisposable
 {
     private const string Name = "inner.example";
 
-    private readonly CancellationTokenSource _soon = new(TimeSpan.FromSeconds(20), TimeProvider.System);
+    private readonly CancellationTokenSource _soon = new(TimeSpan.FromSeconds(20), PacedClock.Shared);
     private readonly X509Certificate2 _certificate = CreateCertificate();
     private readonly string _caFile = Path.GetTempFileName();
     private readonly SslServerAuthenticationOptions _tls;
@@ -110,7 +110,7 @@ public sealed class ServiceTlsTests : IDisposable
         var spec = Assert.Single(EndpointSpecParser.Parse([$"rpc/h2://127.0.0.1:{_service.Port}?insecure=true"], []));
 
         var failure = await Assert.ThrowsAnyAsync<Exception>(
-            () => new ServiceConnector(spec, TimeProvider.System).ConnectAsync(TimeSpan.FromSeconds(20), _soon.Token));
+            () => new ServiceConnector(spec, PacedClock.Shared).ConnectAsync(TimeSpan.FromSeconds(20), _soon.Token));
 
         Assert.Contains("does not offer HTTP/2", failure.Message, StringComparison.Ordinal);
     }
@@ -136,7 +136,7 @@ public sealed class ServiceTlsTests : IDisposable
     }
 
     private Task<ServiceConnection> ConnectAsync(TlsSettings tls, TestService? service = null) =>
-        new ServiceConnector(new EndpointSpec { Id = "secure", Host = "127.0.0.1", Port = (service ?? _service).Port, Tls = tls }, TimeProvider.System)
+        new ServiceConnector(new EndpointSpec { Id = "secure", Host = "127.0.0.1", Port = (service ?? _service).Port, Tls = tls }, PacedClock.Shared)
             .ConnectAsync(TimeSpan.FromSeconds(5), _soon.Token);
 
     private async Task EchoAsync(Socket socket)
@@ -163,7 +163,7 @@ public sealed class ServiceTlsTests : IDisposable
         names.AddDnsName(Name);
         request.CertificateExtensions.Add(names.Build());
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
-        var now = TimeProvider.System.GetUtcNow();
+        var now = PacedClock.Shared.GetUtcNow();
         using var certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddDays(1));
         return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pfx), null);
     }

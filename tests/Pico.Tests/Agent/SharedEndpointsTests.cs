@@ -11,7 +11,7 @@ public sealed class SharedEndpointsTests : IDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("pico-test-").FullName;
-    private readonly EndpointTable _table = new(TimeProvider.System);
+    private readonly EndpointTable _table = new(PacedClock.Shared);
     private readonly RecordingLogger _log = new();
     private readonly CancellationTokenSource _stop = new();
 
@@ -104,7 +104,7 @@ public sealed class SharedEndpointsTests : IDisposable
         Write(FilePath, "endpoints:\n- {id: web, address: 1, selector: {matchLabels: {app: web}}}\n- {id: api, address: 2, selector: {matchLabels: {app: api}}}\n- {id: flag, address: 3}\n");
         var flag = new EndpointSpec { Id = "flag", Host = "localhost", Port = 9 };
         _table.Update([flag]);
-        var file = new EndpointsFile(FilePath, LabelsPath, [flag], TimeProvider.System, _log);
+        var file = new EndpointsFile(FilePath, LabelsPath, [flag], PacedClock.Shared, _log);
         void Serve() => _table.Update([flag, .. file.Endpoints]);
         Assert.Contains("\"flag\" is given otherwise already", Assert.Single(file.Load()), StringComparison.Ordinal);
         Serve();
@@ -114,7 +114,7 @@ public sealed class SharedEndpointsTests : IDisposable
         var changed = _table.Changed;
 
         Write(LabelsPath, "app=\"api\"");
-        await changed.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        await changed.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
 
         Assert.Equal(["api", "flag"], _table.Endpoints.Keys.Order());
         await _stop.CancelAsync();

@@ -107,7 +107,7 @@ internal sealed class TestNode : IAsyncDisposable
                 WebSocket.CreateFromStream(stream, new WebSocketCreationOptions { IsServer = true, KeepAliveInterval = TimeSpan.Zero }));
             var hello = new TunnelHello { Id = Id, Name = Id, KnowsDry = KnowsDry };
             var tunnel = await TunnelConnection.AcceptAsync(
-                transport, hello, NoteAndAdmit, handler, TunnelOptions.Default, TimeProvider.System, NullLogger.Instance, CancellationToken.None);
+                transport, hello, NoteAndAdmit, handler, TunnelOptions.Default, PacedClock.Shared, NullLogger.Instance, CancellationToken.None);
             tunnel.Start();
             Tunnels.Writer.TryWrite((tunnel, handler));
         }

@@ -13,12 +13,11 @@ public sealed class TokenRotationTests : IDisposable
 {
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan NoticeTime = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LongestSpread = TimeSpan.FromSeconds(15);
 
     private readonly TestClock _time = new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
     private readonly RecordingLogger _logger = new();
-    private readonly TestFolder _folder = new();
-    private readonly CancellationTokenSource _soon = new(TimeSpan.FromMinutes(1), TimeProvider.System);
+    private readonly TempFolder _folder = new();
+    private readonly CancellationTokenSource _soon = new(TimeSpan.FromMinutes(1), PacedClock.Shared);
 
     private CancellationToken Soon => _soon.Token;
 
@@ -243,15 +242,9 @@ public sealed class TokenRotationTests : IDisposable
     /// <summary>The same for a token that is accepted. It also lets the random delay before the new tunnel pass.</summary>
     private async Task RotateAsync(TestNode node, string token)
     {
-        var before = _time.Delays;
         await ChangeAsync(node, token);
         Assert.True((await node.NextTunnelAsync(Soon)).Tunnel.Remote.IsDry);
         await _logger.WaitForAsync("replacing the tunnels", TimeSpan.FromMinutes(1));
-        // A delay of zero arms no timer.
-        await Eventually.TrueAsync(() => _time.Delays.Except(before).Any(IsSpread) || node.Requests.Reader.Count > 0);
-        if (node.Requests.Reader.Count == 0)
-            _time.Advance(LongestSpread);
-
-        static bool IsSpread(TimeSpan delay) => delay <= LongestSpread;
+        await _time.RunUntilAsync(node.Requests.Reader.WaitToReadAsync(Soon).AsTask(), speed: 6);
     }
 }

@@ -13,7 +13,7 @@ public sealed class TrustAnchorsTests : IDisposable
 {
     private const string Name = "peer.test";
 
-    private static readonly DateTimeOffset Now = TimeProvider.System.GetUtcNow();
+    private static readonly DateTimeOffset Now = PacedClock.Shared.GetUtcNow();
 
     private readonly TestAuthority _root = new("root");
     private readonly TestAuthority _issuing;

@@ -78,7 +78,7 @@ public sealed class TunnelDialerTests
                 }
             },
         };
-        var connector = new ServerConnector(TlsSettings.Default, new HttpProxySettings { Url = $"http://127.0.0.1:{proxy.Port}" }, ConnectTimeout, TimeProvider.System);
+        var connector = new ServerConnector(TlsSettings.Default, new HttpProxySettings { Url = $"http://127.0.0.1:{proxy.Port}" }, ConnectTimeout, PacedClock.Shared);
 
         await Assert.ThrowsAsync<TunnelException>(() => Dialer(connector, server).DialAsync(TestContext.Current.CancellationToken));
 
@@ -117,7 +117,7 @@ public sealed class TunnelDialerTests
     public async Task SilentServer_IsGivenUp()
     {
         using var service = new TestService();
-        var hasty = new ServerConnector(TlsSettings.Default, new(), TimeSpan.FromSeconds(1), TimeProvider.System);
+        var hasty = new ServerConnector(TlsSettings.Default, new(), TimeSpan.FromSeconds(1), PacedClock.Shared);
 
         var failure = await Assert.ThrowsAsync<TunnelException>(() => Dialer(hasty, $"ws://127.0.0.1:{service.Port}").DialAsync(TestContext.Current.CancellationToken));
 
@@ -155,7 +155,7 @@ public sealed class TunnelDialerTests
     [Fact]
     public async Task TokenFile_WithAPlaceholder_IsSaid()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var source = new TokenSource(folder.Write("token", "${PICO_TOKEN}"));
 
         var failure = await Assert.ThrowsAsync<TunnelException>(() => source.ReadAsync(TestContext.Current.CancellationToken));
@@ -235,8 +235,8 @@ public sealed class TunnelDialerTests
     }
 
     private static TunnelDialer Dialer(params string[] servers) =>
-        Dialer(new ServerConnector(TlsSettings.Default, new(), ConnectTimeout, TimeProvider.System), servers);
+        Dialer(new ServerConnector(TlsSettings.Default, new(), ConnectTimeout, PacedClock.Shared), servers);
 
     private static TunnelDialer Dialer(ServerConnector connector, params string[] servers) =>
-        new([.. servers.Select(s => new Uri(s))], "/pico/v1/tunnel", connector, new CredentialSource("", "", TimeProvider.System, NullLogger.Instance), TimeProvider.System);
+        new([.. servers.Select(s => new Uri(s))], "/pico/v1/tunnel", connector, new CredentialSource("", "", PacedClock.Shared, NullLogger.Instance), PacedClock.Shared);
 }

@@ -10,7 +10,7 @@ internal sealed class TestAuthority(string name, TestAuthority? issuer = null) :
     private const string ServerUse = "1.3.6.1.5.5.7.3.1";
     private const string ClientUse = "1.3.6.1.5.5.7.3.2";
 
-    private static readonly DateTimeOffset Start = TimeProvider.System.GetUtcNow().AddDays(-10);
+    private static readonly DateTimeOffset Start = PacedClock.Shared.GetUtcNow().AddDays(-10);
 
     /// <summary>Its own certificate, with the key.</summary>
     public X509Certificate2 Certificate { get; } = Make(name, issuer?.Certificate, isAuthority: true, [], Start.AddDays(40));

@@ -14,7 +14,7 @@ public sealed class CheckCustomersTests
     [InlineData("---\nspec: {credentials: [\n", 2, "line ", "a server does not start")]
     public async Task File_IsJudgedAsAServerWould(string appended, int exitCode, params string[] words)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
 
         var (code, output, error) = await CommandLine.RunAsync("check-customers", folder.Write("customers.yaml", Acme + appended));
 
@@ -28,7 +28,7 @@ public sealed class CheckCustomersTests
     [InlineData(Acme, "The last secret of acme expired at 2001-01-31T18:00:00Z")]
     public async Task File_ThatAdmitsNobody_GetsAWarning_AndStillPasses(string text, string warning)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var expired = text.Replace("}]", ", expires: 2001-01-31T18:00Z}]", StringComparison.Ordinal);
 
         var (code, output, error) = await CommandLine.RunAsync("check-customers", folder.Write("customers.yaml", expired));
@@ -44,7 +44,7 @@ public sealed class CheckCustomersTests
     [InlineData(", expires: 2001-01-31T18:00Z}]\n  suspended: true")]
     public async Task ExpiredSecret_BesideAValidOneOrOfASuspendedCustomer_GetsNoWarning(string end)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var text = Acme.Replace("}]", end.Replace("HASH", new string('a', 64), StringComparison.Ordinal), StringComparison.Ordinal);
 
         var (code, _, error) = await CommandLine.RunAsync("check-customers", folder.Write("customers.yaml", text));

@@ -8,7 +8,7 @@ internal static class CommandLine
     public static Task<(int ExitCode, string Out, string Error)> RunAsync(params string[] args) => RunInAsync([], args);
 
     public static Task<(int ExitCode, string Out, string Error)> RunInAsync(Dictionary<string, string> environment, params string[] args) =>
-        RunInAsync(environment, TimeProvider.System, args);
+        RunInAsync(environment, PacedClock.Shared, args);
 
     public static async Task<(int ExitCode, string Out, string Error)> RunInAsync(Dictionary<string, string> environment, TimeProvider time, params string[] args)
     {

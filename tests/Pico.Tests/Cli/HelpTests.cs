@@ -73,7 +73,7 @@ public sealed class HelpTests
         {
             using var output = new StringWriter { NewLine = "\n" };
             string[] arguments = [.. verb.Path.Split(' '), "--help", "all"];
-            await new PicoProgram(name, "", verbs).RunAsync(arguments, new Dictionary<string, string>(), output, output, TimeProvider.System);
+            await new PicoProgram(name, "", verbs).RunAsync(arguments, new Dictionary<string, string>(), output, output, PacedClock.Shared);
             var lines = $"{output}".Split('\n');
             var examples = verb.Text.Examples.SelectMany(example => $"  {example.CommandLine}".Split('\n')).ToArray();
             var words = Regex.Replace($"{output}", @"\s+", " ");

@@ -12,7 +12,7 @@ public sealed class InviteAccessTests : IDisposable
     private const string Server = "--server=wss://agents.example.com";
     private const string Proxy = "net/proxy://?allow=db.corp:5432+*.mongo.corp:27017";
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     private string Out => _folder.File("acme.yaml");
 

@@ -11,7 +11,7 @@ public sealed class InviteForApplicationsTests : IDisposable
 {
     private const string Server = "--server=wss://agents.example.com";
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     private string Out => _folder.File("acme.yaml");
 

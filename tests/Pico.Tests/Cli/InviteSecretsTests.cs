@@ -16,7 +16,7 @@ namespace Pico.Tests.Cli;
 /// <summary>Invitations that replace a secret, or carry a private CA.</summary>
 public sealed class InviteSecretsTests : IDisposable
 {
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 
@@ -35,7 +35,7 @@ public sealed class InviteSecretsTests : IDisposable
         var secret = NewSecret.Find(File.ReadAllBytes(token))!;
         var record = CustomerDocuments.Read(YamlDocuments.Read(yaml)).Single();
         Assert.Equal((credentials, new CustomerCredential(CustomerSecret.Hash(secret))), (record.Credentials.Count, record.Credentials[^1]));
-        Assert.All(record.Credentials.SkipLast(1), old => Assert.InRange((old.Expires!.Value - TimeProvider.System.GetUtcNow()).TotalDays, 13.9, 14));
+        Assert.All(record.Credentials.SkipLast(1), old => Assert.InRange((old.Expires!.Value - PacedClock.Shared.GetUtcNow()).TotalDays, 13.9, 14));
         var (installed, config) = (OptionsFile.Read(AgentSettings.Definitions, file, out _), File.ReadAllBytes(file));
         Assert.Null(NewSecret.Find(config) ?? NewSecret.FindProblem(secret, installed, config));
         _folder.Write("acme.yaml", Encoding.UTF8.GetString(NewSecret.Replace(config, installed.Agent.Token, secret)));
@@ -73,7 +73,7 @@ public sealed class InviteSecretsTests : IDisposable
     public async Task CaFile_IsJudgedByTheCertificateThatLastsLongest(int expectedExitCode, string? said, params int[] daysLeft)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var (now, file) = (TimeProvider.System.GetUtcNow(), _folder.File("acme.yaml"));
+        var (now, file) = (PacedClock.Shared.GetUtcNow(), _folder.File("acme.yaml"));
         var roots = daysLeft.Select(days =>
         {
             using var root = new CertificateRequest("CN=vendor", key, HashAlgorithmName.SHA256).CreateSelfSigned(now.AddYears(-10), now.AddDays(days));
@@ -95,7 +95,7 @@ public sealed class InviteSecretsTests : IDisposable
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=vendor", key, HashAlgorithmName.SHA256);
-        var (names, now) = (new SubjectAlternativeNameBuilder(), TimeProvider.System.GetUtcNow());
+        var (names, now) = (new SubjectAlternativeNameBuilder(), PacedClock.Shared.GetUtcNow());
         names.AddIpAddress(IPAddress.Loopback);
         request.CertificateExtensions.Add(names.Build());
         using var certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddDays(1));

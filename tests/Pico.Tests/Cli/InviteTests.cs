@@ -18,7 +18,7 @@ public sealed class InviteTests : IDisposable
         "net/proxy://?allow=*.mongo.corp:27017+10.2.0.0/24:443",
     ];
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     private string Out => _folder.File("acme.yaml");
 

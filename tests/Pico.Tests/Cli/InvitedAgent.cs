@@ -10,7 +10,7 @@ namespace Pico.Tests.Cli;
 internal static class InvitedAgent
 {
     /// <summary>Reads <paramref name="text"/> of the given <c>--for</c>. The container's files go to <paramref name="folder"/>.</summary>
-    public static AgentSettings Load(string form, string text, TestFolder folder)
+    public static AgentSettings Load(string form, string text, TempFolder folder)
     {
         var variables = form switch
         {
@@ -29,7 +29,7 @@ internal static class InvitedAgent
         return settings;
     }
 
-    private static Dictionary<string, string> Mount(string text, TestFolder folder)
+    private static Dictionary<string, string> Mount(string text, TempFolder folder)
     {
         var objects = YamlDocuments.Read(text).ToDictionary(document => $"{Find(document.Value, "kind")}", document => document.Value);
         var pod = Find(objects["Deployment"], "spec", "template", "spec");

@@ -21,7 +21,7 @@ public sealed class KubernetesAccessTests : IDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly FakeApiServer _api = new();
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly Accounts _accounts = new("key-1");
     private readonly RecordingLogger _log = new();
     private readonly ServerSettings _settings = new();
@@ -54,7 +54,7 @@ public sealed class KubernetesAccessTests : IDisposable
             deleted["metadata"]!["deletionTimestamp"] = "2026-01-01T00:00:00Z";
             _api.Put(Acme, deleted);
 
-            await Task.WhenAll(first.Tunnel.Completion, second.Tunnel.Completion).WaitAsync(Patience, TimeProvider.System);
+            await Task.WhenAll(first.Tunnel.Completion, second.Tunnel.Completion).WaitAsync(Patience, PacedClock.Shared);
         });
     }
 
@@ -81,11 +81,11 @@ public sealed class KubernetesAccessTests : IDisposable
         (_settings.Kubernetes.RevokedFolder, _settings.Kubernetes.RevokedConfigMap) = (_folder.Path, "revoked");
         return WithServerAsync(async server =>
         {
-            await using var agent = await ConnectAsync(server, _accounts.Token(TimeProvider.System.GetUtcNow(), "shop"));
+            await using var agent = await ConnectAsync(server, _accounts.Token(PacedClock.Shared.GetUtcNow(), "shop"));
 
             _api.Put("/api/v1/namespaces/pico/configmaps/revoked", """{"data": {"agents": "system:serviceaccount:shop:app"}}""");
 
-            await agent.Tunnel.Completion.WaitAsync(Patience, TimeProvider.System);
+            await agent.Tunnel.Completion.WaitAsync(Patience, PacedClock.Shared);
             var options = _settings.Server;
             Assert.Equal(files, (string[])[options.Upstream.Auth.RevokedFile, options.Proxy.Auth.RevokedFile, options.Admin.Auth.RevokedFile]);
         });
@@ -118,8 +118,8 @@ public sealed class KubernetesAccessTests : IDisposable
         options.Proxy.BindAddress = options.Upstream.BindAddress = options.Admin.BindAddress = options.Cluster.BindAddress = AnyPort;
         options.Proxy.ServicePorts = "20000-29999";
         options.Upstream.Issuers = [new IssuerOptions { Name = "cluster", HasPlatformKeys = true, IsLocal = true }];
-        using var access = KubernetesJoint.Join(_settings, _log, TimeProvider.System);
-        await using var server = new PicoServer(options, _log, TimeProvider.System);
+        using var access = KubernetesJoint.Join(_settings, _log, PacedClock.Shared);
+        await using var server = new PicoServer(options, _log, PacedClock.Shared);
         await server.StartAsync(TestContext.Current.CancellationToken);
         await test(server);
     }

@@ -18,12 +18,12 @@ public sealed class KubernetesJointTests : IDisposable
     private const string Claims = "/apis/pico.dev/v1alpha1/namespaces/";
 
     private readonly FakeApiServer _api = new();
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly Accounts _accounts = new("key-1");
     private readonly RecordingLogger _log = new();
     private bool _isForbidden;
 
-    private static DateTimeOffset Now => TimeProvider.System.GetUtcNow();
+    private static DateTimeOffset Now => PacedClock.Shared.GetUtcNow();
 
     public void Dispose()
     {
@@ -54,7 +54,7 @@ public sealed class KubernetesJointTests : IDisposable
         Assert.False(other.Handler.RegistrationEnded.Task.IsCompleted);
         _isForbidden = false;
 
-        var (_, reason) = await other.Handler.RegistrationEnded.Task.WaitAsync(TimeSpan.FromSeconds(20), TimeProvider.System, TestContext.Current.CancellationToken);
+        var (_, reason) = await other.Handler.RegistrationEnded.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken);
         Assert.Contains("endpoint free belongs to namespace shop", reason, StringComparison.Ordinal);
     }
 
@@ -86,12 +86,12 @@ public sealed class KubernetesJointTests : IDisposable
     {
         var settings = new ServerSettings();
         settings.Kubernetes.Selector = "app=pico";
-        Assert.Null(KubernetesJoint.Join(settings, _log, TimeProvider.System));
+        Assert.Null(KubernetesJoint.Join(settings, _log, PacedClock.Shared));
         Assert.Null(settings.Server.Cluster.Discovery);
         Assert.Contains(_log.Messages, m => m.Message.Contains("through cluster.join only", StringComparison.Ordinal));
 
         settings.Server.Upstream.Issuers = [new IssuerOptions { Name = "cluster", HasPlatformKeys = true, IsLocal = true }];
-        var error = Assert.Throws<ServerStartException>(() => KubernetesJoint.Join(settings, NullLoggerFactory.Instance, TimeProvider.System));
+        var error = Assert.Throws<ServerStartException>(() => KubernetesJoint.Join(settings, NullLoggerFactory.Instance, PacedClock.Shared));
         Assert.Contains("kube-config", error.Message, StringComparison.Ordinal);
     }
 
@@ -161,7 +161,7 @@ public sealed class KubernetesJointTests : IDisposable
         settings.Kubernetes.Selector = "app=pico";
         settings.Kubernetes.PodUid = "uid-1";
         settings.Server.Upstream.Issuers = [new IssuerOptions { Name = "cluster", HasPlatformKeys = true, IsLocal = true }];
-        var access = KubernetesJoint.Join(settings, _log, TimeProvider.System);
+        var access = KubernetesJoint.Join(settings, _log, PacedClock.Shared);
         var server = await TestServer.StartAsync(
             o =>
             {

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
-using Pico.IntegrationTests.Fixtures;
 using Pico.Tests.Server;
 using TestService = Pico.Tests.Agent.TestService;
 
@@ -17,7 +16,7 @@ public sealed class RealProcessTests
     [Fact(Timeout = 300_000)]
     public async Task ServerAgentAndForward_AsProcesses_CarryHttpAndTcp()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         await CommandLine.RunAsync("token", "key", "--out", folder.Path);
         var token = (await CommandLine.RunAsync("token", "mint", "--key", folder.File("pico.key"), "--endpoints", "web,db", "--expires", "1h")).Out.Trim();
         await using var web = await StartEchoingWebAsync(TestContext.Current.CancellationToken);

@@ -18,7 +18,7 @@ namespace Pico.Tests.Cli;
 public sealed class ServerInPodTests : IAsyncDisposable
 {
     private readonly FakeApiServer _api = new();
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly RecordingLogger _log = new();
     private FakeApiPort? _port;
     private IDisposable? _access;
@@ -62,7 +62,7 @@ public sealed class ServerInPodTests : IAsyncDisposable
     [Fact(Timeout = 120_000)]
     public async Task LingeringServer_WhosePodsDeadlineIsShortened_ShowsIt_AndEndsAtIt()
     {
-        var now = DateTimeOffset.FromUnixTimeSeconds(TimeProvider.System.GetUtcNow().ToUnixTimeSeconds());
+        var now = DateTimeOffset.FromUnixTimeSeconds(PacedClock.Shared.GetUtcNow().ToUnixTimeSeconds());
         await using var cluster = await TestCluster.StartAsync(1);
         await using var server = await StartAsync(cluster, o => (o.Proxy.Ports, o.SessionGracePeriod) = ([Port("db")], TimeSpan.FromHours(1)));
         await using var database = await server.ServeTcpAsync("db");
@@ -102,7 +102,7 @@ public sealed class ServerInPodTests : IAsyncDisposable
                     Server = { Proxy = o.Proxy, Upstream = o.Upstream, Cluster = o.Cluster },
                     Kubernetes = { ConfigFile = _folder.Write("config", _port.KubeConfig), Selector = "app=pico", PodUid = "uid-1" },
                 };
-                _access = KubernetesJoint.Join(settings, _log, TimeProvider.System);
+                _access = KubernetesJoint.Join(settings, _log, PacedClock.Shared);
             },
             _log);
     }

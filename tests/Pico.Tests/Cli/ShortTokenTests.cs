@@ -8,7 +8,7 @@ namespace Pico.Tests.Cli;
 /// <summary>Tokens for the door: <c>--short</c> and <c>--cut-off</c> of <c>pico token mint</c>.</summary>
 public sealed class ShortTokenTests : IDisposable
 {
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 

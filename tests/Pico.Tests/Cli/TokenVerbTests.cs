@@ -8,7 +8,7 @@ namespace Pico.Tests.Cli;
 [System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
 public sealed class TokenVerbTests : IDisposable
 {
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     public static TheoryData<string> Algorithms => [.. TokenAlgorithm.All];
 

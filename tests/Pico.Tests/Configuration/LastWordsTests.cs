@@ -13,7 +13,7 @@ public sealed class LastWordsTests
         var verb = new Verb<object>(text, () => new OptionSet<object>(), (_, _) => throw failure);
         using var output = new StringWriter();
 
-        var exitCode = await new PicoProgram("pico", "", [verb]).RunAsync(["run"], new Dictionary<string, string>(), output, output, TimeProvider.System);
+        var exitCode = await new PicoProgram("pico", "", [verb]).RunAsync(["run"], new Dictionary<string, string>(), output, output, PacedClock.Shared);
 
         Assert.Equal((ExitCode.Failure, $"pico: {LastWords.NoMemory}"), (exitCode, output.ToString().TrimEnd()));
     }

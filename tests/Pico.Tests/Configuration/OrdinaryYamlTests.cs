@@ -8,7 +8,7 @@ namespace Pico.Tests.Configuration;
 /// <summary>What people write in other programs' YAML files works in Pico's.</summary>
 public sealed class OrdinaryYamlTests : IDisposable
 {
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 

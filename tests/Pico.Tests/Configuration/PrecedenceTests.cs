@@ -58,7 +58,7 @@ public sealed class PrecedenceTests
     [InlineData(true, 3)]
     public void File_WithOptionsOfAnotherVerb_IsForBoth_UnlessAFlagNamesIt(bool byFlag, int problems)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var file = folder.Write("pico.yaml", "enabled: false\nelsewhere:\n  only-there: 1\ngroup: 7\ncolor: {of: this}\n");
         var other = new OptionSet<SampleOptions>();
         foreach (var name in (string[])["elsewhere.only-there", "group", "color.of"])

@@ -10,7 +10,7 @@ public sealed class SecretTests : IDisposable
 {
     private const string Placeholder = "${PICO_UPSTREAM_AUTH_SECRET_VALUE}";
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 

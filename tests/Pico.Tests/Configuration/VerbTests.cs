@@ -16,7 +16,7 @@ public sealed class VerbTests
         var asked = new List<string>();
         var program = new PicoProgram("sample", "For tests.", [Create("first", asked), Create("second", asked)]);
 
-        await program.RunAsync(line.Split(' '), new Dictionary<string, string>(), TextWriter.Null, TextWriter.Null, TimeProvider.System);
+        await program.RunAsync(line.Split(' '), new Dictionary<string, string>(), TextWriter.Null, TextWriter.Null, PacedClock.Shared);
 
         Assert.Equal(defined, string.Join(' ', asked));
     }
@@ -27,7 +27,7 @@ public sealed class VerbTests
         var asked = new List<string>();
         var program = new PicoProgram("sample", "For tests.", [Create("first", asked), Create("second", asked)]);
 
-        Assert.Equal(ExitCode.Clean, await program.RunAsync(["first"], new Dictionary<string, string> { ["PICO_SECOND_COUNT"] = "1" }, TextWriter.Null, TextWriter.Null, TimeProvider.System));
+        Assert.Equal(ExitCode.Clean, await program.RunAsync(["first"], new Dictionary<string, string> { ["PICO_SECOND_COUNT"] = "1" }, TextWriter.Null, TextWriter.Null, PacedClock.Shared));
     }
 
     [Theory]
@@ -43,7 +43,7 @@ public sealed class VerbTests
         using var errors = new StringWriter();
 
         var exitCode = await program.RunAsync(
-            printsOnly ? ["first", "--print-config"] : ["first"], new Dictionary<string, string> { ["PICO_SDK_PATH"] = "/opt/pico-sdk" }, output, errors, TimeProvider.System);
+            printsOnly ? ["first", "--print-config"] : ["first"], new Dictionary<string, string> { ["PICO_SDK_PATH"] = "/opt/pico-sdk" }, output, errors, PacedClock.Shared);
 
         Assert.Equal(ExitCode.Clean, exitCode);
         Assert.DoesNotContain("PICO_SDK_PATH", output.ToString(), StringComparison.Ordinal);

@@ -157,11 +157,11 @@ public sealed class CustomerRulesTests(ITestOutputHelper output)
         var text = new StringBuilder();
         for (var i = 0; i < 10_000; i++)
             text.Append($"---\n{Head}metadata:\n  name: c{i}\nspec:\n  credentials:\n    - sha256: {i:x64}\n  endpoints:\n    - name: db\n      port: 5432\n");
-        var began = TimeProvider.System.GetTimestamp();
+        var began = PacedClock.Shared.GetTimestamp();
 
         var list = new CustomerList(CustomerDocuments.Read(YamlDocuments.Read(text.ToString())));
 
-        output.WriteLine($"{TimeProvider.System.GetElapsedTime(began).TotalMilliseconds:F0} ms");
+        output.WriteLine($"{PacedClock.Shared.GetElapsedTime(began).TotalMilliseconds:F0} ms");
         Assert.Equal(10_000, list.All.Count);
         Assert.Equal("c9999", list.FindEndpoint("C9999-DB")?.Customer.Name);
         Assert.Equal("c9", Assert.Single(list.HoldersOf($"{9:x64}")).Name);

@@ -65,7 +65,7 @@ public sealed class SocketWatchTests : IDisposable
 
         await PollAsync(1);
 
-        var cause = await _broken.Task.WaitAsync(TimeSpan.FromSeconds(30), TimeProvider.System, TestContext.Current.CancellationToken);
+        var cause = await _broken.Task.WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared, TestContext.Current.CancellationToken);
         Assert.Equal(SocketError.ConnectionReset, Assert.IsType<SocketException>(cause).SocketErrorCode);
     }
 

@@ -240,9 +240,9 @@ public sealed class GossipNodeTests : IAsyncDisposable
 
     private static async Task WaitAsync(Func<bool> condition)
     {
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30), TimeProvider.System);
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30), PacedClock.Shared);
         while (!condition())
-            await Task.Delay(TimeSpan.FromMilliseconds(20), TimeProvider.System, limit.Token);
+            await Task.Delay(TimeSpan.FromMilliseconds(20), PacedClock.Shared, limit.Token);
     }
 
     private async Task<(LiveNode A, LiveNode B)> PairAsync(string network)

@@ -22,8 +22,8 @@ internal sealed class LiveNode : IGossipObserver, IAsyncDisposable
         _listener = new TcpListener(address, port);
         _listener.Start();
         var bind = (IPEndPoint)_listener.LocalEndpoint;
-        var options = configure(new GossipOptions { Life = new NodeLife(id, TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds()), Bind = bind, RejoinInterval = TimeSpan.FromMilliseconds(200) });
-        Node = new GossipNode(options, this, TimeProvider.System, loggers);
+        var options = configure(new GossipOptions { Life = new NodeLife(id, PacedClock.Shared.GetUtcNow().ToUnixTimeMilliseconds()), Bind = bind, RejoinInterval = TimeSpan.FromMilliseconds(200) });
+        Node = new GossipNode(options, this, PacedClock.Shared, loggers);
     }
 
     public GossipNode Node { get; }
@@ -44,7 +44,7 @@ internal sealed class LiveNode : IGossipObserver, IAsyncDisposable
     /// <summary>Waits until what the observer heard is so.</summary>
     public async Task UntilAsync(Func<LiveNode, bool> condition)
     {
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30), TimeProvider.System);
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30), PacedClock.Shared);
         while (!condition(this))
             await _changed.WaitAsync(limit.Token);
     }

@@ -14,7 +14,7 @@ public sealed class CredentialFileTests(OpenSslFiles files) : IClassFixture<Open
 {
     private const string Secret = "0123456789abcdef0123456789abcdef";
 
-    private TestFolder Folder => files.Folder;
+    private TempFolder Folder => files.Folder;
 
     [Theory]
     [InlineData("secret-files", "sec1.pub", "a PEM public key and no secret; give it to admin.auth.public-key-files")]
@@ -106,7 +106,7 @@ public sealed class CredentialFileTests(OpenSslFiles files) : IClassFixture<Open
     [InlineData(Secret + "AA==\r\n", null, null)]
     public async Task Secret_VerifiesAsText_AndAsOthersReadIt_AndWhatIsOddIsSaid(string bytes, string? warning, string? otherReading)
     {
-        var (time, log, file) = (TimeProvider.System, new RecordingLogger(), Folder.File("secret"));
+        var (time, log, file) = (PacedClock.Shared, new RecordingLogger(), Folder.File("secret"));
         File.WriteAllBytes(file, Encoding.Latin1.GetBytes(bytes));
         await using var gate = new TokenGate(new TokenAuthOptions { SecretFiles = [file] }, "admin.auth", time, log);
         await gate.StartAsync(CancellationToken.None);

@@ -13,7 +13,7 @@ namespace Pico.Tests.Inputs;
 /// <summary>What people type from the habits of other tools works, or gets a hint.</summary>
 public sealed class HabitTests : IDisposable
 {
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     [Theory]
     [InlineData("pico server", true)]

@@ -13,7 +13,7 @@ public sealed class LogRotationTests
     [InlineData("copytruncate", "one\n")]
     public void Line_RightAfterARotationWithCompression_IsInTheNewFile(string way, string before)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var path = folder.File("log");
         using var log = new LogOutput(path, new TestClock());
         log.Write(System.Text.Encoding.ASCII.GetBytes(before));
@@ -33,7 +33,7 @@ public sealed class LogRotationTests
     [InlineData("a longer line\n")]
     public void NewFile_ThatAnotherWriterHasFilled_IsNotTakenForTheOldOne(string other)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var path = folder.File("log");
         using var log = new LogOutput(path, new TestClock());
         log.Write("one\n"u8);

@@ -86,7 +86,7 @@ public sealed class MutationTests(ITestOutputHelper output)
             if (i % 250_000 == 0)
                 output.WriteLine($"after {i}: {GC.GetTotalMemory(forceFullCollection: true) / 1024} KiB in use");
         }
-    }).WaitAsync(TimeSpan.FromMinutes(10), TimeProvider.System);
+    }).WaitAsync(TimeSpan.FromMinutes(10), PacedClock.Shared);
 
     private static byte[] Mutate(byte[] sample, Random random)
     {

@@ -43,7 +43,7 @@ public sealed class OpenSslFiles : IAsyncLifetime
         cat rsa2.pub two-joined.pub > three-joined.pub
         """;
 
-    internal TestFolder Folder { get; } = new();
+    internal TempFolder Folder { get; } = new();
 
     public async ValueTask InitializeAsync()
     {

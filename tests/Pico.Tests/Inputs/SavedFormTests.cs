@@ -18,7 +18,7 @@ public sealed class SavedFormTests : IDisposable
     private const string Read = "web/http://localhost:5173?host=local,a/http://localhost:1?health=tcp&health-interval=5400000ms";
     private const string Agent = "pico-agent agent --config @f --print-config";
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly RecordingLogger _log = new();
 
     [Theory]
@@ -86,7 +86,7 @@ public sealed class SavedFormTests : IDisposable
     {
         File.WriteAllText(_folder.File("f"), yaml, Encoding.Latin1);
 
-        Assert.Contains(message, Assert.Single(new EndpointsFile(_folder.File("f"), "", [], TimeProvider.System, _log).Load()), StringComparison.Ordinal);
+        Assert.Contains(message, Assert.Single(new EndpointsFile(_folder.File("f"), "", [], PacedClock.Shared, _log).Load()), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -142,5 +142,5 @@ public sealed class SavedFormTests : IDisposable
         _log.Dispose();
     }
 
-    private EndpointsFile Open() => EndpointsFile.Open(_folder.File("f"), "", [], TimeProvider.System, _log);
+    private EndpointsFile Open() => EndpointsFile.Open(_folder.File("f"), "", [], PacedClock.Shared, _log);
 }

@@ -10,13 +10,13 @@ internal static class Typed
     public const string Server = "pico server --log.level error --proxy.bind-addr 127.0.0.1:0 --upstream.bind-addr 127.0.0.1:0 --admin.bind-addr 127.0.0.1:0 --cluster.bind-addr 127.0.0.1:0";
 
     /// <summary>Asserts the exit code and a part of what is printed. Gives all of that, with files by their names alone.</summary>
-    public static async Task<string> ExpectAsync(this TestFolder folder, string line, int exitCode, string part, Dictionary<string, string>? environment = null)
+    public static async Task<string> ExpectAsync(this TempFolder folder, string line, int exitCode, string part, Dictionary<string, string>? environment = null)
     {
         var words = line.Split(' ').Select(w => w.StartsWith('@') ? folder.File(w[1..]) : w).ToArray();
         var program = words[0] == "pico" ? PicoVerbs.CreateProgram() : AgentVerbs.CreateProgram();
         using var output = new StringWriter();
         using var both = TextWriter.Synchronized(output);
-        var ended = await program.RunAsync(words[1..], environment ?? [], both, both, TimeProvider.System).WaitAsync(TimeSpan.FromMinutes(2), TimeProvider.System);
+        var ended = await program.RunAsync(words[1..], environment ?? [], both, both, PacedClock.Shared).WaitAsync(TimeSpan.FromMinutes(2), PacedClock.Shared);
         var text = output.ToString().Replace(folder.Path + "/", "", StringComparison.Ordinal);
         Assert.True(ended == exitCode && text.Contains(part, StringComparison.Ordinal), $"{line} ended with {ended}: {text}");
         return text;

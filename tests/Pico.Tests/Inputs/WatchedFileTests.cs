@@ -7,7 +7,7 @@ public sealed class WatchedFileTests : IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly TestClock _clock = new();
 
     public void Dispose() => _folder.Dispose();

@@ -6,7 +6,7 @@ namespace Pico.Tests.Inputs;
 /// <summary>A wrong file ends every verb with 2, so that a service manager does not start it again and again.</summary>
 public sealed class WrongFileTests : IDisposable
 {
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 
@@ -27,7 +27,7 @@ public sealed class WrongFileTests : IDisposable
     {
         _folder.Write("wrong", "{ not what it should be");
         _folder.Write("private", TokenMint.Rsa.ExportPkcs8PrivateKeyPem());
-        _folder.Write("token", TokenMint.Create("HS256", TimeProvider.System.GetUtcNow()));
+        _folder.Write("token", TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow()));
 
         Assert.DoesNotContain("--key.", await _folder.ExpectAsync(line, 2, part), StringComparison.Ordinal);
     }

@@ -72,5 +72,5 @@ public sealed class AgentFilesTests : IDisposable
     }
 
     private IReadOnlyList<EndpointSpec> Read(string labels) =>
-        EndpointsFile.Open(Path.Combine(_folder, PicoNames.ConfigMapKey), labels, [], TimeProvider.System, NullLoggerFactory.Instance).Endpoints;
+        EndpointsFile.Open(Path.Combine(_folder, PicoNames.ConfigMapKey), labels, [], PacedClock.Shared, NullLoggerFactory.Instance).Endpoints;
 }

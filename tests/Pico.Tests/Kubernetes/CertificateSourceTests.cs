@@ -13,7 +13,7 @@ public sealed class CertificateSourceTests : IDisposable
     private const string Secret = "/api/v1/namespaces/pico/secrets/pico-webhook-certificate";
 
     private readonly FakeApiServer _api = new();
-    private readonly TestClock _clock = new(TimeProvider.System.GetUtcNow());
+    private readonly TestClock _clock = new(PacedClock.Shared.GetUtcNow());
 
     public void Dispose() => _api.Dispose();
 
@@ -67,7 +67,7 @@ public sealed class CertificateSourceTests : IDisposable
 
     private async Task PrepareAsync()
     {
-        using var client = _api.Connect(TimeProvider.System);
+        using var client = _api.Connect(PacedClock.Shared);
         var keeper = new CertificateKeeper(client, "pico", new(), _clock, NullLogger.Instance);
         await _clock.SkipPausesAsync(keeper.PrepareAsync(TestContext.Current.CancellationToken), TimeSpan.FromSeconds(3));
     }

@@ -93,8 +93,8 @@ public sealed class CleanupTests
     public async Task Cleanup_AtAServerWithAPath_AsksBelowIt_AndFailsIfNoApiIsThere(string server)
     {
         using var api = new FakeApiServer { Intercept = static _ => new(HttpStatusCode.NotFound) };
-        var client = new KubeClient(new HttpClient(api, disposeHandler: false) { BaseAddress = new(server) }, null, TimeProvider.System);
-        using var cleanup = new ControllerCleanup(new ControllerOptions { Namespace = "pico" }, "pico-controller", client, TimeProvider.System, NullLogger.Instance);
+        var client = new KubeClient(new HttpClient(api, disposeHandler: false) { BaseAddress = new(server) }, null, PacedClock.Shared);
+        using var cleanup = new ControllerCleanup(new ControllerOptions { Namespace = "pico" }, "pico-controller", client, PacedClock.Shared, NullLogger.Instance);
 
         var failure = await Assert.ThrowsAsync<IOException>(() => cleanup.RunAsync(TestContext.Current.CancellationToken));
 
@@ -114,7 +114,7 @@ public sealed class CleanupTests
         api.Put("/api/v1/namespaces/pico/secrets/pico-webhook-certificate", Managed);
         api.Put("/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints/a", Manifests.ForPods("a", "a"));
         api.Put("/api/v1/namespaces/pico/secrets/mine", "{}");
-        using var cleanup = new ControllerCleanup(new ControllerOptions { Namespace = "pico" }, "", api.Connect(TimeProvider.System), TimeProvider.System, NullLogger.Instance);
+        using var cleanup = new ControllerCleanup(new ControllerOptions { Namespace = "pico" }, "", api.Connect(PacedClock.Shared), PacedClock.Shared, NullLogger.Instance);
 
         var count = await cleanup.RunAsync(TestContext.Current.CancellationToken);
 
@@ -132,7 +132,7 @@ public sealed class CleanupTests
         api.Put("/api/v1/namespaces/shop/configmaps/pico-agent-endpoints", """{"metadata": {"labels": {"app.kubernetes.io/managed-by": "pico-controller"}}}""");
         var time = new TestClock();
         using var cleanup = new ControllerCleanup(
-            new ControllerOptions { Namespace = "pico" }, "pico-controller", api.Connect(TimeProvider.System), time, NullLogger.Instance);
+            new ControllerOptions { Namespace = "pico" }, "pico-controller", api.Connect(PacedClock.Shared), time, NullLogger.Instance);
 
         var running = cleanup.RunAsync(TestContext.Current.CancellationToken);
         await api.WaitAsync(a => a.Count("GET /api/v1/namespaces/pico/pods?") > 0, "it looks for the controllers' pods");
@@ -154,7 +154,7 @@ public sealed class CleanupTests
         api.Put("/api/v1/namespaces/shop/configmaps/pico-agent-endpoints", """{"metadata": {"labels": {"app.kubernetes.io/managed-by": "pico-controller"}}}""");
         api.Put("/api/v1/namespaces/billing/configmaps/pico-agent-endpoints", """{"metadata": {"labels": {"app.kubernetes.io/managed-by": "somebody"}}}""");
         using var cleanup = new ControllerCleanup(
-            new ControllerOptions { Namespace = "pico" }, "pico-controller", api.Connect(TimeProvider.System), TimeProvider.System, NullLogger.Instance);
+            new ControllerOptions { Namespace = "pico" }, "pico-controller", api.Connect(PacedClock.Shared), PacedClock.Shared, NullLogger.Instance);
 
         Assert.Equal(1, await cleanup.RunAsync(TestContext.Current.CancellationToken));
         Assert.NotNull(api.Get("/api/v1/namespaces/billing/configmaps/pico-agent-endpoints"));

@@ -15,7 +15,7 @@ public sealed class ControllerStopTests : IDisposable
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly FakeApiServer _api = new();
 
     [Fact]
@@ -31,7 +31,7 @@ public sealed class ControllerStopTests : IDisposable
 
         await stop.CancelAsync();
 
-        await running.WaitAsync(Soon, TimeProvider.System, TestContext.Current.CancellationToken);
+        await running.WaitAsync(Soon, PacedClock.Shared, TestContext.Current.CancellationToken);
         Assert.Equal("", (string?)_api.Get(Lease)!["spec"]!["holderIdentity"]);
     }
 
@@ -50,7 +50,7 @@ public sealed class ControllerStopTests : IDisposable
 
         await stop.CancelAsync();
 
-        await running.WaitAsync(Soon, TimeProvider.System, TestContext.Current.CancellationToken);
+        await running.WaitAsync(Soon, PacedClock.Shared, TestContext.Current.CancellationToken);
     }
 
     [Fact]
@@ -72,7 +72,7 @@ public sealed class ControllerStopTests : IDisposable
             await client.ConnectAsync(address, TestContext.Current.CancellationToken);
         Assert.False(running.IsCompleted);
         await time.ElapseAsync(TimeSpan.FromSeconds(3));
-        await running.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        await running.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
         await controller.DisposeAsync();
         using var late = new TcpClient();
         await Assert.ThrowsAnyAsync<SocketException>(async () => await late.ConnectAsync(address, TestContext.Current.CancellationToken));
@@ -88,6 +88,6 @@ public sealed class ControllerStopTests : IDisposable
     {
         var options = new ControllerOptions { BindAddress = "127.0.0.1:0", KubeConfigFile = _folder.Write("kubeconfig", kubeConfig) };
         options.Webhook.BindAddress = webhook ? "127.0.0.79:0" : ""; // no other test's listener takes the released port
-        return new(options, ControllerVerb.AgentOptions, loggers, time ?? TimeProvider.System);
+        return new(options, ControllerVerb.AgentOptions, loggers, time ?? PacedClock.Shared);
     }
 }

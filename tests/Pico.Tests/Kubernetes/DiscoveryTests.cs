@@ -158,7 +158,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
     public async Task Claims_ThatChange_AreTold_AndStayWhileTheApiServerIsAway()
     {
         const string Path = "/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints/a";
-        var claims = new EndpointClaims(Access(), [], NullLoggerFactory.Instance, TimeProvider.System);
+        var claims = new EndpointClaims(Access(), [], NullLoggerFactory.Instance, PacedClock.Shared);
         claims.Changed += id => _told.Writer.TryWrite($"{id} {claims.OwnerOf(id)}");
         _ = claims.RunAsync(_stop.Token);
         await claims.Known;
@@ -203,23 +203,23 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
     public async Task Claims_WithoutPermission_AreNotKnown_AndAreOnceItIsThere()
     {
         _api.Intercept = static _ => FakeApiServer.Fail(HttpStatusCode.Forbidden, "may not list picoendpoints");
-        var claims = new EndpointClaims(Access(), [], NullLoggerFactory.Instance, TimeProvider.System);
+        var claims = new EndpointClaims(Access(), [], NullLoggerFactory.Instance, PacedClock.Shared);
         _ = claims.RunAsync(_stop.Token);
         await _api.WaitAsync(a => a.Count("GET /apis/pico.dev/v1alpha1/picoendpoints?") >= 3, "it tries again");
         Assert.False(claims.Known.IsCompleted);
         _api.Intercept = static _ => null;
 
-        await claims.Known.WaitAsync(TimeSpan.FromSeconds(20), TimeProvider.System, TestContext.Current.CancellationToken);
+        await claims.Known.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken);
     }
 
     [Fact]
     public async Task Claims_WhereThereIsNoSuchResource_AreKnownToBeNone()
     {
         _api.Intercept = static _ => FakeApiServer.Fail(HttpStatusCode.NotFound, "NotFound");
-        var claims = new EndpointClaims(Access(), [], NullLoggerFactory.Instance, TimeProvider.System);
+        var claims = new EndpointClaims(Access(), [], NullLoggerFactory.Instance, PacedClock.Shared);
         _ = claims.RunAsync(_stop.Token);
 
-        await claims.Known.WaitAsync(TimeSpan.FromSeconds(20), TimeProvider.System, TestContext.Current.CancellationToken);
+        await claims.Known.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken);
         Assert.Null(claims.OwnerOf("orders"));
     }
 
@@ -229,10 +229,10 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
         _api.Put("/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints/a", Manifests.ForPods("orders", "orders"));
         var refusals = 2;
         _api.Intercept = _ => Interlocked.Decrement(ref refusals) >= 0 ? FakeApiServer.Fail(HttpStatusCode.NotFound, "NotFound") : null;
-        var claims = new EndpointClaims(Access(), [], NullLoggerFactory.Instance, TimeProvider.System);
+        var claims = new EndpointClaims(Access(), [], NullLoggerFactory.Instance, PacedClock.Shared);
         _ = claims.RunAsync(_stop.Token);
 
-        await claims.Known.WaitAsync(TimeSpan.FromSeconds(20), TimeProvider.System, TestContext.Current.CancellationToken);
+        await claims.Known.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken);
         Assert.Equal("shop", claims.OwnerOf("orders"));
     }
 
@@ -263,9 +263,9 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
     {
         _api.Put("/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints/a", Manifests.ForPods("orders", "orders"));
         _api.Put("/apis/pico.dev/v1alpha1/namespaces/else/picoendpoints/a", Manifests.ForPods("else", "orders"));
-        var claims = new EndpointClaims(Access(), ["shop", "billing"], NullLoggerFactory.Instance, TimeProvider.System);
+        var claims = new EndpointClaims(Access(), ["shop", "billing"], NullLoggerFactory.Instance, PacedClock.Shared);
         _ = claims.RunAsync(_stop.Token);
-        await claims.Known.WaitAsync(TimeSpan.FromSeconds(20), TimeProvider.System, TestContext.Current.CancellationToken);
+        await claims.Known.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken);
 
         Assert.Equal(("shop", null), (claims.OwnerOf("orders"), claims.OwnerOf("else")));
         Assert.Equal(0, _api.Count("GET /apis/pico.dev/v1alpha1/picoendpoints"));
@@ -284,7 +284,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
     [Fact]
     public async Task Claims_AreTheOldestValidOnes_WhateverTheCase()
     {
-        var claims = new EndpointClaims(Access(), [], NullLoggerFactory.Instance, TimeProvider.System);
+        var claims = new EndpointClaims(Access(), [], NullLoggerFactory.Instance, PacedClock.Shared);
         _api.Put("/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints/a", Manifests.ForPods("orders", "orders"));
         _api.Now += TimeSpan.FromMinutes(1);
         _api.Put("/apis/pico.dev/v1alpha1/namespaces/evil/picoendpoints/a", Manifests.ForPods("orders", "orders"));
@@ -368,13 +368,13 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
         _api.Dispose();
     }
 
-    private KubeAccess Access() => KubeAccess.Over(_api.Connect(TimeProvider.System), "pico");
+    private KubeAccess Access() => KubeAccess.Over(_api.Connect(PacedClock.Shared), "pico");
 
     private void Start(ServerPodsQuery? query = null)
     {
         _api.Put("/api/v1/namespaces/pico/services/pico-gossip", """{"spec": {"selector": {"app": "pico"}}}""");
         _api.Put("/api/v1/nodes/machine", """{"metadata": {"labels": {"topology.kubernetes.io/zone": "eu-1"}}}""");
-        var pods = new ServerPods(Access(), query ?? new ServerPodsQuery("pico", "", "pico-gossip"), NullLoggerFactory.Instance, TimeProvider.System);
+        var pods = new ServerPods(Access(), query ?? new ServerPodsQuery("pico", "", "pico-gossip"), NullLoggerFactory.Instance, PacedClock.Shared);
         _ = pods.RunAsync(this, _stop.Token);
     }
 
@@ -387,7 +387,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
 
     private async Task<string> NextAsync()
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(20), TimeProvider.System);
+        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(20), PacedClock.Shared);
         return await _told.Reader.ReadAsync(patience.Token);
     }
 }

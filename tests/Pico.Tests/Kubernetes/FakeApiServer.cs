@@ -104,7 +104,7 @@ internal sealed class FakeApiServer : HttpMessageHandler
     /// <summary>Waits until it is so.</summary>
     public async Task WaitAsync(Func<FakeApiServer, bool> condition, string what)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(20), TimeProvider.System);
+        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(20), PacedClock.Shared);
         while (true)
         {
             var changed = _changed.Task;

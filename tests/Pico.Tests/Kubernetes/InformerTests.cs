@@ -21,7 +21,7 @@ public sealed class InformerTests : IDisposable
             Put($"n{i}");
 
         var informer = Start();
-        await informer.Synced.WaitAsync(TimeSpan.FromSeconds(20), TimeProvider.System, TestContext.Current.CancellationToken);
+        await informer.Synced.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken);
 
         Assert.Equal(1201, _store.Count);
         Assert.Equal(3, _api.Count("GET /api/v1/services?limit="));
@@ -38,7 +38,7 @@ public sealed class InformerTests : IDisposable
         _api.Intercept = _ => answer is { } status ? new(status) : throw new HttpRequestException(HttpRequestError.ConnectionError);
         using var failed = new SemaphoreSlim(0);
         var informer = new Informer<V1Service, V1Service>(
-            _api.Connect(TimeProvider.System), ResourceTypes.Services, new(null), static s => s, _store, time, NullLogger.Instance, _ => failed.Release());
+            _api.Connect(PacedClock.Shared), ResourceTypes.Services, new(null), static s => s, _store, time, NullLogger.Instance, _ => failed.Release());
         _ = informer.RunAsync(_stop.Token);
         for (var failures = 0; failures < 20; failures++)
         {
@@ -193,7 +193,7 @@ public sealed class InformerTests : IDisposable
     private Informer<V1Service, V1Service> Start(string? @namespace = null)
     {
         var informer = new Informer<V1Service, V1Service>(
-            _api.Connect(TimeProvider.System), ResourceTypes.Services, new ListQuery(@namespace), static s => s, _store, TimeProvider.System, NullLogger.Instance);
+            _api.Connect(PacedClock.Shared), ResourceTypes.Services, new ListQuery(@namespace), static s => s, _store, PacedClock.Shared, NullLogger.Instance);
         _ = informer.RunAsync(_stop.Token);
         return informer;
     }

@@ -226,12 +226,12 @@ public sealed class InjectionFitTests : IDisposable
     {
         Put("/api/v1/nodes", $"status: {{nodeInfo: {{kubeletVersion: {kubelet} }} }}");
         _answers["/version"] = new JsonObject { ["major"] = "1", ["minor"] = minor };
-        using var client = _api.Connect(TimeProvider.System);
+        using var client = _api.Connect(PacedClock.Shared);
         using var stop = new CancellationTokenSource();
-        var version = new ApiVersion(client, TimeProvider.System, NullLogger.Instance) { Mode = mode };
+        var version = new ApiVersion(client, PacedClock.Shared, NullLogger.Instance) { Mode = mode };
 
         var running = version.RunAsync(stop.Token);
-        await version.Known.WaitAsync(TimeSpan.FromSeconds(30), TimeProvider.System, TestContext.Current.CancellationToken);
+        await version.Known.WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared, TestContext.Current.CancellationToken);
         await stop.CancelAsync();
         await running;
 
@@ -249,7 +249,7 @@ public sealed class InjectionFitTests : IDisposable
 
     private async Task<(JsonObject Pod, InjectionResult Result)> InjectAsync(string annotations, string spec)
     {
-        using var client = _api.Connect(TimeProvider.System);
+        using var client = _api.Connect(PacedClock.Shared);
         var facts = await new NamespaceReader(client, new TestClock(), NullLogger.Instance).ReadAsync("shop", TestContext.Current.CancellationToken);
         var pod = Manifests.Parse($"metadata: {{labels: {{app: web}}, annotations: {{ {annotations} }} }}\nspec: {{ {spec} }}");
         var result = Injector().Inject(pod, "shop", new(1, 34), facts, hasSleepHooks: true);

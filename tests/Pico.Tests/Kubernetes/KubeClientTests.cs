@@ -13,7 +13,7 @@ namespace Pico.Tests.Kubernetes;
 public sealed class KubeClientTests : IDisposable
 {
     private readonly FakeApiServer _api = new();
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly TestClock _clock = new();
 
     public void Dispose()

@@ -35,7 +35,7 @@ public sealed class LeaderElectorTests : IDisposable
         await WaitAsync("first begins");
 
         await stop.CancelAsync();
-        await first.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        await first.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
         Assert.Equal("", Holder());
         _ = Start("second");
         await WaitAsync("second begins");
@@ -91,12 +91,12 @@ public sealed class LeaderElectorTests : IDisposable
             RenewDeadline = TimeSpan.FromSeconds(renewSeconds),
             RetryPeriod = TimeSpan.FromMilliseconds(100),
         };
-        var elector = new LeaderElector(_api.Connect(TimeProvider.System), "pico", identity, options, TimeProvider.System, NullLogger.Instance);
+        var elector = new LeaderElector(_api.Connect(PacedClock.Shared), "pico", identity, options, PacedClock.Shared, NullLogger.Instance);
         return elector.RunAsync(
             async lost =>
             {
                 Tell(identity + " begins");
-                await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 Tell(identity + " ends");
             },
             stop ?? _stop.Token);

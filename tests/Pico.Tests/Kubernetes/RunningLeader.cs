@@ -22,7 +22,7 @@ internal sealed class RunningLeader : IAsyncDisposable
 
     public RunningLeader(FakeApiServer api, ControllerOptions options, TimeProvider? clock = null)
     {
-        var time = clock ?? TimeProvider.System;
+        var time = clock ?? PacedClock.Shared;
         (_api, options.Namespace, options.Webhook.CertificateFile) = (api, "pico", "given");
         var client = api.Connect(time);
         var version = new ApiVersion(client, time, NullLogger.Instance);

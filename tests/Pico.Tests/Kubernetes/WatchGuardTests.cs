@@ -72,7 +72,7 @@ public sealed class WatchGuardTests : IDisposable
         };
 
         var failing = _guard.WhenFailingAsync(_time, TestContext.Current.CancellationToken);
-        await _time.FireTimersUntilAsync(back.Task, isAwaited: left => left <= TimeSpan.FromSeconds(2));
+        await _time.RunUntilAsync(back.Task, speed: 25);
 
         Assert.InRange(_time.GetElapsedTime(began), TimeSpan.Zero, WatchGuard.Limit);
         Assert.False(failing.IsCompleted);

@@ -106,16 +106,16 @@ public sealed class WebhookTests : IAsyncDisposable
     private static string? Authority(FakeApiServer api) => (string?)api.Get(Configuration)!["webhooks"]![0]!["clientConfig"]!["caBundle"];
 
     private Task Keep() =>
-        new CertificateKeeper(_api.Connect(TimeProvider.System), "pico", _options, TimeProvider.System, NullLogger.Instance).RunAsync(_stop.Token);
+        new CertificateKeeper(_api.Connect(PacedClock.Shared), "pico", _options, PacedClock.Shared, NullLogger.Instance).RunAsync(_stop.Token);
 
     private async Task<WebhookHost> StartAsync()
     {
-        var bundle = CertificateMaker.Next(null, null, ["localhost"], TimeProvider.System.GetUtcNow(), TimeSpan.FromDays(1))!;
+        var bundle = CertificateMaker.Next(null, null, ["localhost"], PacedClock.Shared.GetUtcNow(), TimeSpan.FromDays(1))!;
         _certificate.Use(bundle.Certificate, bundle.Key);
-        var version = new ApiVersion(_api.Connect(TimeProvider.System), TimeProvider.System, NullLogger.Instance);
+        var version = new ApiVersion(_api.Connect(PacedClock.Shared), PacedClock.Shared, NullLogger.Instance);
         var injector = new PodInjector(new AgentTemplate(), new InjectionPolicy([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef");
         var metrics = new ControllerMetrics(_services.GetRequiredService<IMeterFactory>());
-        var host = new WebhookHost(_options, injector, version, _certificate, metrics, TimeProvider.System, NullLoggerFactory.Instance);
+        var host = new WebhookHost(_options, injector, version, _certificate, metrics, PacedClock.Shared, NullLoggerFactory.Instance);
         await host.StartAsync(TestContext.Current.CancellationToken);
         return host;
     }

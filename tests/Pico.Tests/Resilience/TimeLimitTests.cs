@@ -34,7 +34,7 @@ public sealed class TimeLimitTests
 
     private static async Task<int> NeverAsync(CancellationToken stop)
     {
-        await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, stop);
+        await Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared, stop);
         return 0;
     }
 }

@@ -38,7 +38,7 @@ internal sealed class TestAgent : IAsyncDisposable
             hello ?? new TunnelHello { Id = "agent-1", Name = "test", Software = "test/1" },
             handler,
             TunnelOptions.Default,
-            TimeProvider.System,
+            PacedClock.Shared,
             NullLogger.Instance,
             TestContext.Current.CancellationToken);
         tunnel.Start();

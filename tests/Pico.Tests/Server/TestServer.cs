@@ -33,7 +33,7 @@ internal sealed class TestServer : IAsyncDisposable
     {
         var options = Options();
         configure?.Invoke(options);
-        var server = new PicoServer(options, loggers, time);
+        var server = new PicoServer(options, loggers, time ?? PacedClock.Shared);
         await server.StartAsync(TestContext.Current.CancellationToken);
         return new TestServer(server);
     }
@@ -60,7 +60,7 @@ internal sealed class TestServer : IAsyncDisposable
     {
         var links = AppOf(Server).Services.GetRequiredService<PeerLinks>();
         links.Dispose();
-        await links.CloseAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(30), TimeProvider.System);
+        await links.CloseAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared);
         await Server.DisposeAsync();
     }
 

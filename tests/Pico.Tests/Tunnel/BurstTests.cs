@@ -9,7 +9,7 @@ public sealed class BurstTests
 {
     private const int Streams = 8;
 
-    private static CancellationToken Deadline => new CancellationTokenSource(TimeSpan.FromSeconds(20), TimeProvider.System).Token;
+    private static CancellationToken Deadline => new CancellationTokenSource(TimeSpan.FromSeconds(20), PacedClock.Shared).Token;
 
     [Theory]
     [InlineData(100, true)]
@@ -57,7 +57,7 @@ public sealed class BurstTests
         var frames = Enumerable.Range(0, Streams).Select(i => (uint)((2 * i) + 1)).ToList();
         byte[] script = [.. Frames.Hello("peer"), .. frames.SelectMany(id => Frames.Open(id)), .. frames.SelectMany(id => Frames.Data(id, bytes))];
         var tunnel = await TunnelConnection.AcceptAsync(
-            new ScriptedTransport(script, script.Length), new TunnelHello { Id = "relay" }, _ => null, relay, TunnelOptions.Default, TimeProvider.System,
+            new ScriptedTransport(script, script.Length), new TunnelHello { Id = "relay" }, _ => null, relay, TunnelOptions.Default, PacedClock.Shared,
             NullLogger.Instance, CancellationToken.None);
         tunnel.Start();
         return tunnel;

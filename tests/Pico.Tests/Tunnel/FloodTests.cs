@@ -42,9 +42,9 @@ public sealed class FloodTests
         var transport = new ScriptedTransport([.. script], 64 * 1024, blockSends: true) { Repeats = Repeats, RepeatFrom = start.Count };
         var before = GC.GetTotalMemory(forceFullCollection: true);
         var tunnel = await TunnelConnection.AcceptAsync(
-            transport, new TunnelHello { Id = "self" }, _ => null, new TestHandler(), Options, TimeProvider.System, NullLogger.Instance, CancellationToken.None);
+            transport, new TunnelHello { Id = "self" }, _ => null, new TestHandler(), Options, PacedClock.Shared, NullLogger.Instance, CancellationToken.None);
         tunnel.Start();
-        var end = await tunnel.Completion.WaitAsync(TimeSpan.FromSeconds(30), TimeProvider.System);
+        var end = await tunnel.Completion.WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared);
         Assert.Contains(end.Error, new[] { TunnelError.TransportLost, TunnelError.Flood, TunnelError.ProtocolError });
         Assert.Equal(0, tunnel.StreamCount);
         Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, 8_000_000);
@@ -58,9 +58,9 @@ public sealed class FloodTests
             script.AddRange(Frames.Open(1 + 2 * i));
         var transport = new ScriptedTransport([.. script], 64 * 1024, blockSends: true) { RepeatFrom = Frames.Hello("peer").Length };
         var tunnel = await TunnelConnection.AcceptAsync(
-            transport, new TunnelHello { Id = "self" }, _ => null, new TestHandler(), Options with { MaxStreams = 100 }, TimeProvider.System, NullLogger.Instance, CancellationToken.None);
+            transport, new TunnelHello { Id = "self" }, _ => null, new TestHandler(), Options with { MaxStreams = 100 }, PacedClock.Shared, NullLogger.Instance, CancellationToken.None);
         tunnel.Start();
-        var end = await tunnel.Completion.WaitAsync(TimeSpan.FromSeconds(30), TimeProvider.System);
+        var end = await tunnel.Completion.WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared);
         Assert.Equal(TunnelError.Flood, end.Error);
     }
 }

@@ -42,8 +42,8 @@ public sealed class FrameFuzzTests(ITestOutputHelper output)
         try
         {
             tunnel = asServer
-                ? await TunnelConnection.AcceptAsync(transport, hello, _ => null, handler, TunnelOptions.Default, TimeProvider.System, NullLogger.Instance, CancellationToken.None)
-                : await TunnelConnection.ConnectAsync(transport, hello, handler, TunnelOptions.Default, TimeProvider.System, NullLogger.Instance, CancellationToken.None);
+                ? await TunnelConnection.AcceptAsync(transport, hello, _ => null, handler, TunnelOptions.Default, PacedClock.Shared, NullLogger.Instance, CancellationToken.None)
+                : await TunnelConnection.ConnectAsync(transport, hello, handler, TunnelOptions.Default, PacedClock.Shared, NullLogger.Instance, CancellationToken.None);
         }
         catch (TunnelException e)
         {
@@ -52,8 +52,8 @@ public sealed class FrameFuzzTests(ITestOutputHelper output)
 
         var own = Enumerable.Range(0, opens).Select(_ => OpenAndEchoAsync(tunnel)).ToList();
         tunnel.Start();
-        var end = await tunnel.Completion.WaitAsync(Watchdog, TimeProvider.System);
-        await Task.WhenAll(own).WaitAsync(Watchdog, TimeProvider.System);
+        var end = await tunnel.Completion.WaitAsync(Watchdog, PacedClock.Shared);
+        await Task.WhenAll(own).WaitAsync(Watchdog, PacedClock.Shared);
         Assert.Equal(0, tunnel.StreamCount);
         return end.Error;
     }

@@ -29,7 +29,7 @@ internal sealed class FrameworkWebSocketTransport(WebSocket webSocket) : TunnelT
 
     public override async ValueTask CloseAsync(TimeSpan deadline)
     {
-        using var timeout = new CancellationTokenSource(deadline, TimeProvider.System);
+        using var timeout = new CancellationTokenSource(deadline, PacedClock.Shared);
         try
         {
             if (webSocket.State is WebSocketState.Open or WebSocketState.CloseReceived)

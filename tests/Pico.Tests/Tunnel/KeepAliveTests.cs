@@ -130,7 +130,7 @@ public sealed class KeepAliveTests
         time.Advance(TimeSpan.FromSeconds(10));
         Assert.False(tunnel.Completion.IsCompleted);
         time.Pass(TimeSpan.FromSeconds(20));
-        var end = await tunnel.Completion.WaitAsync(TimeSpan.FromSeconds(10), TimeProvider.System);
+        var end = await tunnel.Completion.WaitAsync(TimeSpan.FromSeconds(10), PacedClock.Shared);
         Assert.Equal(TunnelError.PingTimeout, end.Error);
     }
 
@@ -139,7 +139,7 @@ public sealed class KeepAliveTests
     {
         var options = TunnelOptions.Default with { SilentAfter = TimeSpan.FromMilliseconds(400), PingTimeout = TimeSpan.FromMinutes(5) };
         await using var tunnel = await TunnelConnection.AcceptAsync(
-            new SilentTransport(Frames.Hello("peer")), new TunnelHello { Id = "self" }, _ => null, new TestHandler(), options, TimeProvider.System, NullLogger.Instance, CancellationToken.None);
+            new SilentTransport(Frames.Hello("peer")), new TunnelHello { Id = "self" }, _ => null, new TestHandler(), options, PacedClock.Shared, NullLogger.Instance, CancellationToken.None);
         tunnel.Start();
 
         await Eventually.TrueAsync(() =>

@@ -28,7 +28,7 @@ public sealed class MessageLimitTests
         transport.LimitMessages(limit);
         await gateway.SendAsync(Frames.Hello("node"), WebSocketMessageType.Binary, endOfMessage: true, Cancel);
         await using var tunnel = await TunnelConnection.ConnectAsync(
-            transport, new TunnelHello { Id = "agent" }, new TestHandler(), TunnelOptions.Default, TimeProvider.System, NullLogger.Instance, Cancel);
+            transport, new TunnelHello { Id = "agent" }, new TestHandler(), TunnelOptions.Default, PacedClock.Shared, NullLogger.Instance, Cancel);
         tunnel.Start();
 
         await gateway.CloseOutputAsync(code, text, Cancel);

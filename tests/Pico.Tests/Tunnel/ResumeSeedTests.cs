@@ -26,7 +26,7 @@ public sealed class ResumeSeedTests(ITestOutputHelper output)
         {
             try
             {
-                resumes += await RunAsync(seed).WaitAsync(TimeSpan.FromSeconds(60), TimeProvider.System, TestContext.Current.CancellationToken);
+                resumes += await RunAsync(seed).WaitAsync(TimeSpan.FromSeconds(60), PacedClock.Shared, TestContext.Current.CancellationToken);
             }
             catch (Exception)
             {
@@ -49,7 +49,7 @@ public sealed class ResumeSeedTests(ITestOutputHelper output)
         {
             try
             {
-                await RunWithAgentAsync(seed, met).WaitAsync(TimeSpan.FromSeconds(60), TimeProvider.System, TestContext.Current.CancellationToken);
+                await RunWithAgentAsync(seed, met).WaitAsync(TimeSpan.FromSeconds(60), PacedClock.Shared, TestContext.Current.CancellationToken);
             }
             catch (Exception)
             {

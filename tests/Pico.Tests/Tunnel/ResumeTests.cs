@@ -170,7 +170,7 @@ public sealed class ResumeTests
         Assert.True(transport.TryAttach(second.Client, peerReceived: 0));
         await Eventually.TrueAsync(() => transport.IsDetached); // its first acknowledgement has failed
 
-        Assert.True(await transport.TakeConnectionAsync().WaitAsync(TimeSpan.FromSeconds(30), TimeProvider.System, Cancel));
+        Assert.True(await transport.TakeConnectionAsync().WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared, Cancel));
         Assert.Equal(0, await transport.ReceiveAsync(new byte[1]));
         Assert.True(transport.LeaveConnection());
     }

@@ -15,7 +15,7 @@ public sealed class SendingThreadTests : IAsyncLifetime
         (_client, _transport) = (client, new ObservedTransport(server));
     }
 
-    private static CancellationToken Deadline => new CancellationTokenSource(TimeSpan.FromSeconds(20), TimeProvider.System).Token;
+    private static CancellationToken Deadline => new CancellationTokenSource(TimeSpan.FromSeconds(20), PacedClock.Shared).Token;
 
     public async ValueTask InitializeAsync() => _pair = await TunnelPair.CreateAsync(time: new TestClock(), transports: (_client, _transport));
 

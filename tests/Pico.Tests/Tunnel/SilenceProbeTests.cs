@@ -26,7 +26,7 @@ public sealed class SilenceProbeTests
             var receiver = new FrameReceiver(side, keepsBlock: true);
             while (!side.TakeSignOfLife())
             {
-                Assert.True(receiver.EndRead(await receiver.BeginRead().AsTask().WaitAsync(Patience, TimeProvider.System)));
+                Assert.True(receiver.EndRead(await receiver.BeginRead().AsTask().WaitAsync(Patience, PacedClock.Shared)));
                 Assert.False(receiver.TryUnwrap());
             }
 

@@ -97,7 +97,7 @@ public sealed class StreamEndTests
         await using var pair = await TunnelPair.CreateAsync();
         var (server, client) = await pair.OpenAsync(Deadline);
         using var service = new SilentService();
-        var pumping = new SocketSplicer(new ReceiveBuffers(1024 * 1024), TimeProvider.System, new ForwardingStatistics()).RunAsync(client, service);
+        var pumping = new SocketSplicer(new ReceiveBuffers(1024 * 1024), PacedClock.Shared, new ForwardingStatistics()).RunAsync(client, service);
         if (afterHalfClose)
             server.CompleteOutput();
         else
@@ -113,7 +113,7 @@ public sealed class StreamEndTests
         await using var pair = await TunnelPair.CreateAsync();
         var (near, a) = await pair.OpenAsync(Deadline);
         var (far, b) = await pair.OpenAsync(Deadline);
-        var splice = StreamSplice.RunAsync(new(a, b, TimeProvider.System), Deadline);
+        var splice = StreamSplice.RunAsync(new(a, b, PacedClock.Shared), Deadline);
         near.CompleteOutput();
         Assert.True((await far.Input.ReadAsync(Deadline)).IsCompleted);
         near.Abort(StreamError.IdleTimeout);
@@ -127,7 +127,7 @@ public sealed class StreamEndTests
         await using var pair = await TunnelPair.CreateAsync();
         var (near, a) = await pair.OpenAsync(Deadline);
         var service = new StandingReader();
-        var splice = StreamSplice.RunAsync(new(a, service, TimeProvider.System), Deadline);
+        var splice = StreamSplice.RunAsync(new(a, service, PacedClock.Shared), Deadline);
         await near.WriteAsync("more than it takes"u8.ToArray(), Deadline);
         await service.StandsStill.Task.WaitAsync(Deadline);
 
@@ -142,7 +142,7 @@ public sealed class StreamEndTests
         await using var pair = await TunnelPair.CreateAsync();
         var (service, b) = await pair.OpenAsync(Deadline);
         var client = new StandingReader();
-        var splice = StreamSplice.RunAsync(new(client, b, TimeProvider.System), Deadline);
+        var splice = StreamSplice.RunAsync(new(client, b, PacedClock.Shared), Deadline);
         await service.WriteAsync("more than it takes"u8.ToArray(), Deadline);
         await client.StandsStill.Task.WaitAsync(Deadline);
 
@@ -162,7 +162,7 @@ public sealed class StreamEndTests
             taken += piece;
         });
         client.CompleteInput();
-        var splice = StreamSplice.RunAsync(new(client, service, TimeProvider.System), Deadline);
+        var splice = StreamSplice.RunAsync(new(client, service, PacedClock.Shared), Deadline);
 
         await service.EndWithAsync("the last words"u8.ToArray());
 
@@ -305,7 +305,7 @@ public sealed class StreamEndTests
         var handler = new TestHandler();
         var transport = new ScriptedTransport([.. Frames.Hello("peer"), .. Frames.Open(1, uint.MaxValue), .. Frames.Open(3, int.MaxValue)], 1000);
         var tunnel = await TunnelConnection.AcceptAsync(
-            transport, new TunnelHello { Id = "self" }, _ => null, handler, TunnelOptions.Default, TimeProvider.System, NullLogger.Instance, Deadline);
+            transport, new TunnelHello { Id = "self" }, _ => null, handler, TunnelOptions.Default, PacedClock.Shared, NullLogger.Instance, Deadline);
         tunnel.Start();
         await tunnel.Completion.WaitAsync(Deadline);
         Assert.Equal(1, handler.Opened.Reader.Count);

@@ -23,9 +23,9 @@ public sealed class StressTests(ITestOutputHelper output)
                 await MisuseAsync(await opener.OpenAsync(TunnelPair.Tcp, CancellationToken.None), random);
         }));
 
-        await Task.WhenAll(workers).WaitAsync(TimeSpan.FromSeconds(120), TimeProvider.System);
-        await pair.Server.WhenIdleAsync(CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(20), TimeProvider.System);
-        await pair.Client.WhenIdleAsync(CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(20), TimeProvider.System);
+        await Task.WhenAll(workers).WaitAsync(TimeSpan.FromSeconds(120), PacedClock.Shared);
+        await pair.Server.WhenIdleAsync(CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared);
+        await pair.Client.WhenIdleAsync(CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared);
         Assert.True(pair.Server.IsOpen && pair.Client.IsOpen);
     }
 
@@ -38,7 +38,7 @@ public sealed class StressTests(ITestOutputHelper output)
             {
                 for (var writes = random.Next(6); writes > 0; writes--)
                 {
-                    using var cancel = random.Next(10) == 0 ? new CancellationTokenSource(TimeSpan.FromMilliseconds(random.Next(3)), TimeProvider.System) : null;
+                    using var cancel = random.Next(10) == 0 ? new CancellationTokenSource(TimeSpan.FromMilliseconds(random.Next(3)), PacedClock.Shared) : null;
                     var writing = stream.WriteAsync(new byte[random.Next(1, 150_000)], cancel?.Token ?? CancellationToken.None);
                     if (random.Next(8) == 0)
                         stream.Abort(StreamError.Cancelled);

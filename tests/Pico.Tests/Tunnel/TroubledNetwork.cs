@@ -43,7 +43,7 @@ internal sealed class TroubledNetwork(ResumablePair pair, Wire first, Random ran
         var resumer = new TunnelResumer(pair.Client, dialer, default, succession, _clock, NullLogger.Instance);
         while (!work.IsCompleted)
         {
-            await Task.WhenAny(work, Task.Delay(TimeSpan.FromMilliseconds(1), TimeProvider.System));
+            await Task.WhenAny(work, Task.Delay(TimeSpan.FromMilliseconds(1), PacedClock.Shared));
             Assert.False(pair.Client.Completion.IsCompleted || pair.Server.Completion.IsCompleted, "the tunnel has ended");
             while (pair.ClientOwner.Lost.Reader.TryRead(out _))
                 resumer.OnConnectionLost("broken");

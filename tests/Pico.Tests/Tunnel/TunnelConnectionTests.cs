@@ -9,7 +9,7 @@ namespace Pico.Tests.Tunnel;
 
 public sealed class TunnelConnectionTests
 {
-    private static CancellationToken Deadline => new CancellationTokenSource(TimeSpan.FromSeconds(20), TimeProvider.System).Token;
+    private static CancellationToken Deadline => new CancellationTokenSource(TimeSpan.FromSeconds(20), PacedClock.Shared).Token;
 
     [Fact]
     public async Task Handshake_TellsEachSideWhoTheOtherIs()
@@ -33,7 +33,7 @@ public sealed class TunnelConnectionTests
         var (client, server) = MemoryTransport.CreateStreams();
         await client.WriteAsync("GET / HTTP/1.1\r\nHost: x\r\n\r\n"u8.ToArray(), Deadline);
         var refused = await Assert.ThrowsAsync<TunnelException>(() => TunnelConnection.AcceptAsync(
-            new Pico.Tunnel.Transports.StreamTransport(server, "x"), new TunnelHello { Id = "n" }, _ => null, new TestHandler(), TunnelOptions.Default, TimeProvider.System, NullLogger.Instance, Deadline));
+            new Pico.Tunnel.Transports.StreamTransport(server, "x"), new TunnelHello { Id = "n" }, _ => null, new TestHandler(), TunnelOptions.Default, PacedClock.Shared, NullLogger.Instance, Deadline));
         Assert.Equal(TunnelError.ProtocolError, refused.Error);
     }
 
@@ -279,9 +279,9 @@ public sealed class TunnelConnectionTests
     {
         var (client, server) = MemoryTransport.CreatePair();
         var accept = TunnelConnection.AcceptAsync(
-            server, new TunnelHello { Id = "n" }, _ => new TunnelEnd(TunnelError.Draining, "going down"), new TestHandler(), TunnelOptions.Default, TimeProvider.System, NullLogger.Instance, Deadline);
+            server, new TunnelHello { Id = "n" }, _ => new TunnelEnd(TunnelError.Draining, "going down"), new TestHandler(), TunnelOptions.Default, PacedClock.Shared, NullLogger.Instance, Deadline);
         var refused = await Assert.ThrowsAsync<TunnelException>(() => TunnelConnection.ConnectAsync(
-            client, new TunnelHello { Id = "a" }, new TestHandler(), TunnelOptions.Default, TimeProvider.System, NullLogger.Instance, Deadline));
+            client, new TunnelHello { Id = "a" }, new TestHandler(), TunnelOptions.Default, PacedClock.Shared, NullLogger.Instance, Deadline));
         await Assert.ThrowsAsync<TunnelException>(() => accept);
         return refused;
     }

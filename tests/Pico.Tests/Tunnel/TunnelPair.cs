@@ -26,7 +26,7 @@ internal sealed class TunnelPair : IAsyncDisposable
     {
         var (clientEnd, serverEnd) = transports ?? MemoryTransport.CreatePair();
         options ??= TunnelOptions.Default;
-        time ??= TimeProvider.System;
+        time ??= PacedClock.Shared;
         var clientHandler = new TestHandler();
         var serverHandler = new TestHandler();
         var accept = TunnelConnection.AcceptAsync(

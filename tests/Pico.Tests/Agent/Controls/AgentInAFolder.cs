@@ -6,7 +6,7 @@ using Pico.Tests.Server;
 namespace Pico.Tests.Agent.Controls;
 
 /// <summary>Stands for the service manager. The agent is installed, and runs, if its file is in the folder. Making a plan must change nothing there.</summary>
-internal sealed class AgentInAFolder(TestFolder folder, string name = "acme") : InstalledAgent(name), IServiceSetup
+internal sealed class AgentInAFolder(TempFolder folder, string name = "acme") : InstalledAgent(name), IServiceSetup
 {
     /// <summary>The files that its service has; null for all.</summary>
     public string[]? HandedOver { get; init; }
@@ -41,7 +41,7 @@ internal sealed class AgentInAFolder(TestFolder folder, string name = "acme") : 
     {
         var config = AgentConfig.Read(this, path);
         Assert.False(config.HasMistakes, File.ReadAllText(path));
-        return InstallPlan.CreateAsync(this, this, config, File.ReadAllBytes(path), IsInstalled ? [this, .. others] : others, TimeProvider.System);
+        return InstallPlan.CreateAsync(this, this, config, File.ReadAllBytes(path), IsInstalled ? [this, .. others] : others, PacedClock.Shared);
     }
 
     public override string CommandLine(string arguments) => arguments;

@@ -17,7 +17,7 @@ public sealed class AgentProblemsTests : IDisposable
     private const string Proxy = "net/proxy://?allow=db.corp:1";
     private const int Burst = 1000; // more than a pipe holds
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 
@@ -75,8 +75,8 @@ public sealed class AgentProblemsTests : IDisposable
     [Fact]
     public void File_ThatTwoAgentsShareDuringARestart_HasTheLinesOfBoth()
     {
-        using var old = new LogOutput(_folder.File("log"), TimeProvider.System);
-        using var next = new LogOutput(_folder.File("log"), TimeProvider.System);
+        using var old = new LogOutput(_folder.File("log"), PacedClock.Shared);
+        using var next = new LogOutput(_folder.File("log"), PacedClock.Shared);
 
         old.Write("1\n"u8);
         next.Write("2\n"u8);
@@ -89,7 +89,7 @@ public sealed class AgentProblemsTests : IDisposable
     public async Task EndpointsFile_WithASlip_FailsTheStatus()
     {
         var path = _folder.Write("endpoints.yaml", "endpoints: []");
-        await using var agent = await StartAsync(Proxy, o => o.Source = EndpointsFile.Open(path, "", o.Endpoints, TimeProvider.System, new RecordingLogger()));
+        await using var agent = await StartAsync(Proxy, o => o.Source = EndpointsFile.Open(path, "", o.Endpoints, PacedClock.Shared, new RecordingLogger()));
 
         _folder.Write("endpoints.yaml", "endpoints:\n- web/4000?colour=red\n");
 
@@ -122,7 +122,7 @@ public sealed class AgentProblemsTests : IDisposable
     private static async Task<(int ExitCode, string Text)> RunAsync(params string[] arguments)
     {
         using var output = new StringWriter();
-        var exitCode = await AgentVerbs.CreateProgram().RunAsync(arguments, new Dictionary<string, string>(), output, output, TimeProvider.System);
+        var exitCode = await AgentVerbs.CreateProgram().RunAsync(arguments, new Dictionary<string, string>(), output, output, PacedClock.Shared);
         return (exitCode, output.ToString());
     }
 }

@@ -45,7 +45,7 @@ public sealed class AgentStatusTests
     [InlineData("file/status")]
     public void Socket_ThatTheFileSystemRefuses_IsReportedWithThatCause(string path)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         folder.Write("file", "");
 
         var refusal = Assert.Throws<AgentConfigurationException>(() => new RunningAgent(new AgentOptions { StatusSocket = folder.File(path) }));
@@ -69,7 +69,7 @@ public sealed class AgentStatusTests
     [InlineData("101 Switching Protocols", "web → http://localhost:1, REFUSED: not yours")]
     public async Task Status_OfAnAgentThatIsRefused_FailsWithTheReason(string answer, string part)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         await using var node = new TestNode { Answer = answer, Judge = _ => "not yours" };
         var options = new AgentOptions { Servers = [node.Url], Endpoints = [Spec("web/1")], GracePeriod = TimeSpan.Zero, StatusSocket = folder.File("status") };
         await using var agent = new RunningAgent(options);
@@ -107,7 +107,7 @@ public sealed class AgentStatusTests
     [Fact]
     public async Task Socket_ReplacesOnlyASocketThatWasLeft_AndNoEmptyFileOrLink()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var (left, empty, link) = (folder.File("left"), folder.Write("lock", ""), folder.File("link"));
         using var dead = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         dead.Bind(new UnixDomainSocketEndPoint(left));
@@ -125,7 +125,7 @@ public sealed class AgentStatusTests
     {
         using var output = new StringWriter();
         var exitCode = await AgentVerbs.CreateProgram().RunAsync(
-            ["status", .. arguments], new Dictionary<string, string>(), output, output, TimeProvider.System);
+            ["status", .. arguments], new Dictionary<string, string>(), output, output, PacedClock.Shared);
         return (exitCode, output.ToString());
     }
 }

@@ -27,7 +27,7 @@ public sealed class CheckConsentTests
     [InlineData("endpoints: a/1", "--endpoints=a/1?health=/mine", "", false)]
     public async Task File_HasItsFilesAndRequestsNamed_AndIsAskedAbout_UnlessTheyAreInForce(string text, string flag, string line, bool asks)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var output = new StringWriter();
         using var error = new StringWriter();
         folder.Write("new.secret", CustomerSecret.Create());
@@ -39,7 +39,7 @@ public sealed class CheckConsentTests
 
         var exitCode = await new PicoProgram("pico-agent", "", [verb]).RunAsync(
             ["check", "--config", path, .. flag.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
-            new Dictionary<string, string>(), output, error, TimeProvider.System);
+            new Dictionary<string, string>(), output, error, PacedClock.Shared);
 
         Assert.Equal((0, asks), (exitCode, $"{error}".Contains("no terminal to ask at", StringComparison.Ordinal)));
         Assert.Equal(line.Length == 0, $"{output}".Length == 0);

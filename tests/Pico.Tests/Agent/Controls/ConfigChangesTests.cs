@@ -48,7 +48,7 @@ public sealed class ConfigChangesTests
 
     private static AgentSettings Read(string endpoints)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var settings = OptionsFile.Read(AgentSettings.Definitions, folder.Write("acme.yaml", $"endpoints: {endpoints}\n"), out var problems);
         Assert.Empty(problems);
         return settings;

@@ -69,7 +69,7 @@ public sealed class ConnectionLogTests
     [Fact]
     public void Output_ThatCannotBeOpened_KeepsTheAgentFromStarting()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var options = new AgentOptions { ConnectionLog = folder.File("missing/connections.log") };
 
         var refusal = Assert.Throws<AgentConfigurationException>(() => new RunningAgent(options));
@@ -80,7 +80,7 @@ public sealed class ConnectionLogTests
     [Fact]
     public async Task Output_ThatFailsForAWhile_StopsNewConnections_AndLosesNoLine()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var (clock, logger, spec) = (new TestClock(), new RecordingLogger(), Spec("db/tcp://db.corp:1"));
         var logs = Directory.CreateDirectory(folder.File("logs"));
         await using var log = new ConnectionLog(folder.File("logs/connections.log"), clock, logger);

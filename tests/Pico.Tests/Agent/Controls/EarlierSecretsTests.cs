@@ -7,7 +7,7 @@ namespace Pico.Tests.Agent.Controls;
 /// <summary>What <c>install</c> remembers of the tokens that it has replaced.</summary>
 public sealed class EarlierSecretsTests : IDisposable
 {
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly string _first = CustomerSecret.Create();
     private readonly string _second = CustomerSecret.Create();
 

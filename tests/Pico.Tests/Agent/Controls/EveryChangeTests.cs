@@ -128,7 +128,7 @@ public sealed class EveryChangeTests
 
     private static async Task<Effect> JudgeAsync(string installed, string next)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         Array.ForEach(["one", "two", "key", "empty"], name => folder.Write(name, ""));
         var agent = new AgentInAFolder(folder).With(installed.Replace("@", folder.Path, StringComparison.Ordinal));
 

@@ -12,7 +12,7 @@ public sealed class FailedAttemptsTests : IAsyncDisposable
     private static readonly Outcome Down = new(ConnectionResult.Unreachable, "refused") { MayBeRepeated = true };
     private static readonly Outcome Full = new(ConnectionResult.Overloaded, "full") { MayBeRepeated = true };
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly TestClock _clock = new();
     private readonly ConnectionLog _log;
 

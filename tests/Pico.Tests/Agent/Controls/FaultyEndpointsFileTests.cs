@@ -15,7 +15,7 @@ public sealed class FaultyEndpointsFileTests : IDisposable
     private static readonly string[] Slips =
         ["  colour: red\n", "  health: \"open\n", "\thealth: tcp\n", "  health-interval: soon\n", " health: [\n", "oops: 1\n"];
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 
@@ -91,7 +91,7 @@ public sealed class FaultyEndpointsFileTests : IDisposable
         }
     }
 
-    private EndpointsFile Open() => EndpointsFile.Open(_folder.Write("endpoints.yaml", Start), "", [], TimeProvider.System, new RecordingLogger());
+    private EndpointsFile Open() => EndpointsFile.Open(_folder.Write("endpoints.yaml", Start), "", [], PacedClock.Shared, new RecordingLogger());
 
     private void Edit(EndpointsFile file, string text)
     {

@@ -17,8 +17,8 @@ public sealed class InstallPlanTests : IDisposable
     private const string Server = "server: wss://vendor.test\n";
     private const string Plain = $"{Server}connection-log: stdout\nendpoints: [acme-db/tcp://db:5432]\n";
 
-    private readonly TestFolder _installed = new();
-    private readonly TestFolder _home = new();
+    private readonly TempFolder _installed = new();
+    private readonly TempFolder _home = new();
 
     public void Dispose()
     {

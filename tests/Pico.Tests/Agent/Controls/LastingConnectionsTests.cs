@@ -13,7 +13,7 @@ public sealed class LastingConnectionsTests
     [Fact]
     public async Task Connection_ThatLasts_HasOneLineAfterAMinute_AndItsUsualOneWithTheSameTimeAndCaller()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var (clock, file) = (new TestClock(), folder.File("log"));
         await using var log = new ConnectionLog(file, clock, NullLogger.Instance);
         var (brief, lasting) = (Connect(log, port: 1), Connect(log, port: 2));
@@ -37,7 +37,7 @@ public sealed class LastingConnectionsTests
     [Fact]
     public async Task TenThousand_ThatBecomeDueAtOnce_NeverFillTheQueue_AndAllGetTheirLine()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var (clock, file) = (new TestClock(), folder.File("log"));
         await using var log = new ConnectionLog(file, clock, NullLogger.Instance);
         for (var port = 1; port <= 10_000; port++)

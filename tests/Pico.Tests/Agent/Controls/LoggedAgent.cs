@@ -36,9 +36,9 @@ internal sealed class LoggedAgent : IAsyncDisposable
         _agent = new RunningAgent(options, time: time);
     }
 
-    public static CancellationToken Soon => new CancellationTokenSource(TimeSpan.FromSeconds(60), TimeProvider.System).Token;
+    public static CancellationToken Soon => new CancellationTokenSource(TimeSpan.FromSeconds(60), PacedClock.Shared).Token;
 
-    public TestFolder Folder { get; } = new();
+    public TempFolder Folder { get; } = new();
 
     public PicoAgent Agent => _agent.Agent;
 

@@ -39,7 +39,7 @@ public sealed class MaxBandwidthTests(ITestOutputHelper output)
     [InlineData("99999999999999999999999999GB/s")]
     public void Rate_ThatIsUnclearOrOutOfRange_IsRefusedWithWhatWouldBeRight(string text)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
 
         OptionsFile.Read(AgentSettings.Definitions, folder.Write("acme.yaml", $"endpoints: a/1\nmax-bandwidth: {text}\n"), out var problems);
 

@@ -14,7 +14,7 @@ public sealed class OlderServerCheckTests
 
         var exitCode = await AgentVerbs.CreateProgram().RunAsync(
             ["check", "net/proxy://?allow=db.corp:5432", "--server", $"{node.Url}", "--server-connect-timeout", "1m"],
-            new Dictionary<string, string>(), output, output, TimeProvider.System);
+            new Dictionary<string, string>(), output, output, PacedClock.Shared);
 
         var (tunnel, handler) = await node.NextTunnelAsync(Soon);
         await tunnel.Completion.WaitAsync(Soon);

@@ -76,7 +76,7 @@ public sealed class OpenStreamsTests
     public async Task Endpoint_ThatLeavesTheFile_HasItsStreamsResetOnBothSides_AndRecorded()
     {
         using var service = new TestService();
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         await using var agent = await StartWithFileAsync(folder, $"db/tcp://127.0.0.1:{service.Port}");
         await using var stream = await agent.OpenAsync();
         using var socket = await service.Connections.Reader.ReadAsync(Soon);
@@ -93,7 +93,7 @@ public sealed class OpenStreamsTests
     {
         using var first = new TestService { Serve = TestService.EchoAsync };
         using var second = new TestService { Serve = TestService.EchoAsync };
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         await using var agent = await StartWithFileAsync(folder, $"net/proxy://?allow=127.0.0.1:{first.Port}+127.0.0.1:{second.Port}");
         await using var lost = await ConnectAsync(agent, first.Port);
         await using var kept = await ConnectAsync(agent, second.Port);
@@ -122,10 +122,10 @@ public sealed class OpenStreamsTests
         await Assert.ThrowsAsync<SocketException>(async () => await socket.ReceiveAsync(new byte[1], Soon));
     }
 
-    private static Task<LoggedAgent> StartWithFileAsync(TestFolder folder, string endpoint) => StartAsync(endpoint, options =>
+    private static Task<LoggedAgent> StartWithFileAsync(TempFolder folder, string endpoint) => StartAsync(endpoint, options =>
     {
         var path = folder.Write("endpoints.yaml", $"endpoints: ['{endpoint}']");
-        (options.Endpoints, options.Source) = ([], EndpointsFile.Open(path, "", [], TimeProvider.System, new RecordingLogger()));
+        (options.Endpoints, options.Source) = ([], EndpointsFile.Open(path, "", [], PacedClock.Shared, new RecordingLogger()));
     });
 
     private static async Task<TunnelStream> ConnectAsync(LoggedAgent agent, int port)

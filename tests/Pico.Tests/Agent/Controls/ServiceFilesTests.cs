@@ -75,7 +75,7 @@ public sealed class ServiceFilesTests
     [InlineData(239, " /etc/erp.key /run/pico-agent@acme/credentials/NAME\nEnvironment=CREDENTIALS_DIRECTORY=/run/pico-agent@acme/credentials\n")]
     public void Unit_HandsOverTheClientKeyOfAnEndpoint_AlsoFromAnEndpointsFile(int systemd, string lines)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var file = folder.Write("endpoints.yaml", "endpoints:\n- erp/https://erp.corp?client-certificate=/etc/erp.pem&client-key=/etc/erp.key");
 
         var unit = ServiceUnit.Write(new("acme"), new() { EndpointsFile = file }, new(systemd, HasLogLimitPerService: true));
@@ -97,7 +97,7 @@ public sealed class ServiceFilesTests
     [Fact]
     public void Changes_ThatAreUndone_LeaveTheFilesAsTheyWere()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var old = folder.Write("old", "before");
         File.SetUnixFileMode(old, FileChanges.Public);
         var changes = new FileChanges();

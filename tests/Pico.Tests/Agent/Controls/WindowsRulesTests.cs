@@ -47,7 +47,7 @@ public sealed class WindowsRulesTests
     [Fact]
     public void Log_OverSeveralStarts_KeepsItsNewestLinesWholeAndInOrder_WithinItsBound()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var lines = Enumerable.Range(100, 100).Select(number => $"line {number}").ToArray();
         foreach (var start in lines.Chunk(7))
         {

@@ -112,8 +112,8 @@ public sealed class CredentialPolicyTests : IAsyncDisposable
 
     private SharedDialer CreateDialer(Uri server)
     {
-        var connector = new ServerConnector(TlsSettings.Default, new HttpProxySettings { Url = "none" }, TimeSpan.FromMinutes(1), TimeProvider.System);
-        var dialer = new TunnelDialer([server], "/pico/v1/tunnel", connector, new CredentialSource("", "", _time, _log), TimeProvider.System);
+        var connector = new ServerConnector(TlsSettings.Default, new HttpProxySettings { Url = "none" }, TimeSpan.FromMinutes(1), PacedClock.Shared);
+        var dialer = new TunnelDialer([server], "/pico/v1/tunnel", connector, new CredentialSource("", "", _time, _log), PacedClock.Shared);
         return new(dialer, DialRule.Default, () => 0.5, _time);
     }
 

@@ -30,7 +30,7 @@ public sealed class LongOutageTests
             await context.Response.WriteAsync("ok", context.RequestAborted);
         });
         // A node whose clock stands still waits, as one does that hears only silence.
-        await using var server = await TestServer.StartAsync(time: new TestClock(TimeProvider.System.GetUtcNow()));
+        await using var server = await TestServer.StartAsync(time: new TestClock(PacedClock.Shared.GetUtcNow()));
         using var proxy = new TestBalancer(server.Server.UpstreamAddress);
         using var log = new RecordingLogger();
         var options = new AgentOptions { Endpoints = EndpointSpecParser.Parse([$"web/{service.Port}"], []), Servers = [proxy.Url], Connections = 1 };
@@ -42,7 +42,7 @@ public sealed class LongOutageTests
 
         proxy.Target = null;
         proxy.Cut();
-        await Task.WhenAll(log.WaitForAsync("No tunnel: ", Patience), Task.Delay(TimeSpan.FromSeconds(10), TimeProvider.System, Cancel));
+        await Task.WhenAll(log.WaitForAsync("No tunnel: ", Patience), Task.Delay(TimeSpan.FromSeconds(10), PacedClock.Shared, Cancel));
         proxy.Target = server.Server.UpstreamAddress;
 
         await log.WaitForAsync("resumed at", Patience);

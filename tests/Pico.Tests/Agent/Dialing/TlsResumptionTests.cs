@@ -17,7 +17,7 @@ public sealed class TlsResumptionTests
     public async Task Connection_AfterAReset_ResumesItsSession_AndSoGetsNoCertificate()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var authority = new TestAuthority("authority");
         using var certificate = authority.Issue("resumed.test");
         var settings = new TlsSettings { CaFile = TestAuthority.WriteChain(folder.Path, "ca.crt", authority.Certificate) };

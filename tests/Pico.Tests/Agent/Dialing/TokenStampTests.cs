@@ -8,7 +8,7 @@ namespace Pico.Tests.Agent.Dialing;
 /// <summary><c>forward</c> asks for its token at each connection, and reads the file only if that may have changed.</summary>
 public sealed class TokenStampTests : IDisposable
 {
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly TestClock _time = new();
     private bool _hasStamps;
 
@@ -77,11 +77,11 @@ public sealed class TokenStampTests : IDisposable
     private async Task<CredentialSource> ReadUntilSettledAsync()
     {
         var source = new CredentialSource("", Token, _time, NullLogger.Instance) { IsAskedOften = true };
-        var began = TimeProvider.System.GetTimestamp();
+        var began = PacedClock.Shared.GetTimestamp();
         // Reading brings the path into the kernel's cache. An old kernel never gives a stamp.
         await Eventually.TrueAsync(() =>
         {
-            var isLate = TimeProvider.System.GetElapsedTime(began) > TimeSpan.FromSeconds(3);
+            var isLate = PacedClock.Shared.GetElapsedTime(began) > TimeSpan.FromSeconds(3);
             _hasStamps = File.ReadAllText(Token).Length > 0 && FileStamp.TryTake(Token) is not null;
             return _hasStamps || isLate;
         });

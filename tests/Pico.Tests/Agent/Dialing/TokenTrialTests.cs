@@ -13,9 +13,9 @@ public sealed class TokenTrialTests : IAsyncDisposable
 {
     private readonly TestClock _time = new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
     private readonly RecordingLogger _logger = new();
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly TestNode _node = new() { KnowsDry = true };
-    private readonly CancellationTokenSource _soon = new(TimeSpan.FromMinutes(1), TimeProvider.System);
+    private readonly CancellationTokenSource _soon = new(TimeSpan.FromMinutes(1), PacedClock.Shared);
     private readonly CredentialSource _source;
     private readonly TunnelDialer _dialer;
     private readonly TestService _service = new();
@@ -24,10 +24,10 @@ public sealed class TokenTrialTests : IAsyncDisposable
     public TokenTrialTests()
     {
         _source = new CredentialSource("", _folder.File("token"), _time, _logger);
-        var connector = new ServerConnector(TlsSettings.Default, new HttpProxySettings { Url = "none" }, TimeSpan.FromMinutes(1), TimeProvider.System);
-        _dialer = new TunnelDialer([_node.Url], "/", connector, _source, TimeProvider.System);
+        var connector = new ServerConnector(TlsSettings.Default, new HttpProxySettings { Url = "none" }, TimeSpan.FromMinutes(1), PacedClock.Shared);
+        _dialer = new TunnelDialer([_node.Url], "/", connector, _source, PacedClock.Shared);
         _endpoints = [_service.Spec() with { Id = "orders" }, _service.Spec() with { Id = "db" }];
-        _source.Examiner = new TokenExaminer(_dialer, "agent", () => _endpoints, TimeProvider.System);
+        _source.Examiner = new TokenExaminer(_dialer, "agent", () => _endpoints, PacedClock.Shared);
     }
 
     private CancellationToken Soon => _soon.Token;
@@ -163,10 +163,10 @@ public sealed class TokenTrialTests : IAsyncDisposable
     {
         await using var server = await TestServer.StartAsync(options => options.Upstream.MaxTunnels = 1);
         await using var other = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
-        var connector = new ServerConnector(TlsSettings.Default, new HttpProxySettings { Url = "none" }, TimeSpan.FromMinutes(1), TimeProvider.System);
-        var dialer = new TunnelDialer([new($"ws://{server.Server.UpstreamAddress}")], "/pico/v1/tunnel", connector, _source, TimeProvider.System);
+        var connector = new ServerConnector(TlsSettings.Default, new HttpProxySettings { Url = "none" }, TimeSpan.FromMinutes(1), PacedClock.Shared);
+        var dialer = new TunnelDialer([new($"ws://{server.Server.UpstreamAddress}")], "/pico/v1/tunnel", connector, _source, PacedClock.Shared);
         var first = await BeginAsync("first");
-        _source.Examiner = new TokenExaminer(dialer, "agent", () => _endpoints, TimeProvider.System);
+        _source.Examiner = new TokenExaminer(dialer, "agent", () => _endpoints, PacedClock.Shared);
 
         await ChangeAsync("second");
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
@@ -16,7 +17,7 @@ public sealed class TwoRegionsTests
 
     private static readonly TunnelHello Hello = new() { Id = "agent" };
 
-    private readonly TestClock _clock = new(TimeProvider.System.GetUtcNow());
+    private readonly TestClock _clock = new(PacedClock.Shared.GetUtcNow());
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -150,18 +151,17 @@ public sealed class TwoRegionsTests
     }
 
     /// <summary>
-    /// Real time, except for the pauses between looks. They are the only delays of these agents that last over 3 s.
+    /// The paced clock, except for the pauses that the loop of <see cref="TunnelSearch"/> makes between its looks.
     /// So minutes between looks can pass without a keep-alive that ends the tunnels.
     /// </summary>
-    private sealed class SearchClock(TestClock looks) : TimeProvider
+    private sealed class SearchClock(TestClock looks) : DelegatingClock
     {
-        // Elapsed time counts a tenth. Otherwise a dial that takes a second on a busy machine would get another beside it, at the next URL.
-        public override long TimestampFrequency => 10 * System.TimestampFrequency;
-
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
-            var isLook = dueTime > TimeSpan.FromSeconds(3) && state?.GetType().Name.StartsWith("DelayPromise", StringComparison.Ordinal) == true;
-            return (isLook ? looks : System).CreateTimer(callback, state, dueTime, period);
+            var callers = new StackTrace().GetFrames().Select(frame => frame.GetMethod()?.DeclaringType);
+            var owner = callers.FirstOrDefault(type => type?.Namespace == typeof(TunnelSearch).Namespace);
+            var isLook = owner?.Name.Contains("LookWhileMisplaced", StringComparison.Ordinal) == true;
+            return (isLook ? looks : PacedClock.Shared).CreateTimer(callback, state, dueTime, period);
         }
     }
 }

@@ -74,7 +74,7 @@ public sealed class StatusCheckTests
         using var http = new HttpClient();
         using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{set.Server.ProxyAddress}/") { Headers = { { "x-pico-endpoint", "web" } } };
         var running = http.SendAsync(request, TestContext.Current.CancellationToken);
-        await asked.Task.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+        await asked.Task.WaitAsync(TimeSpan.FromSeconds(10), PacedClock.Shared, TestContext.Current.CancellationToken);
         var stopping = set.Server.StopAsync(TestContext.Current.CancellationToken);
 
         // Clients meet another node, which they ask about this.
@@ -114,7 +114,7 @@ public sealed class StatusCheckTests
     public async Task Check_OfAnAgentThatHasGone_AddsOnlyALaterRefusal(bool isLater)
     {
         await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.Secret = TokenMint.Secret);
-        var token = TokenMint.Create("HS256", TimeProvider.System.GetUtcNow());
+        var token = TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow());
         await using (var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: token))
         {
             Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
@@ -140,7 +140,7 @@ public sealed class StatusCheckTests
     {
         await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.Secret = TokenMint.Secret);
         await using var agent = await TestAgent.ConnectAsync(
-            server.Server.UpstreamAddress, token: TokenMint.Create("HS256", TimeProvider.System.GetUtcNow(), new { endpoints = new[] { "orders" } }));
+            server.Server.UpstreamAddress, token: TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { "orders" } }));
         Assert.NotNull(await agent.RegisterAsync("web", EndpointProtocol.Http));
         await WhenToldAsync(server, "was not registered");
 
@@ -208,9 +208,9 @@ public sealed class StatusCheckTests
     public async Task Check_WithATokenThatIsNotGoodForIt_SaysWhy(bool hasExpired, string step, string advice)
     {
         await using var set = await SetUp.StartAsync(TestService.Answering("hello"), o => o.Proxy.Auth.Secret = TokenMint.Secret);
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var file = Path.Combine(folder.Path, "token");
-        var now = TimeProvider.System.GetUtcNow();
+        var now = PacedClock.Shared.GetUtcNow();
         await File.WriteAllTextAsync(
             file,
             hasExpired ? TokenMint.Create("HS256", now, lifetime: TimeSpan.FromHours(-1), validAfter: TimeSpan.FromHours(-2)) : TokenMint.Create("HS256", now, new { endpoints = new[] { "orders" } }),

@@ -128,8 +128,8 @@ public sealed class StatusVerbTests
     public async Task Server_ThatWantsAToken_SaysSo(bool hasExpiredOne, string expected)
     {
         await using var server = await TestServer.StartAsync(o => o.Admin.Auth.Secret = TokenMint.Secret);
-        using var folder = new TestFolder();
-        var now = TimeProvider.System.GetUtcNow();
+        using var folder = new TempFolder();
+        var now = PacedClock.Shared.GetUtcNow();
         var file = Path.Combine(folder.Path, "token");
         await File.WriteAllTextAsync(file, TokenMint.Create("HS256", now, lifetime: TimeSpan.FromHours(-1), validAfter: TimeSpan.FromHours(-2)), TestContext.Current.CancellationToken);
 

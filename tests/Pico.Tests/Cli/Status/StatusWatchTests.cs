@@ -23,13 +23,13 @@ public sealed class StatusWatchTests
         var settings = new StatusSettings { Section = StatusSection.Endpoints, Output = (StatusOutput)format, Admin = { Server = $"http://{server.Server.AdminAddress}" } };
         using var client = new AdminClient(settings.Admin);
 
-        var watching = new StatusWatch(client, settings, new Screen(output, 80, 24, HasColour: false), TextWriter.Null, TimeProvider.System).RunAsync(stop.Token);
-        await output.HearAsync("first").WaitAsync(Patience, TestContext.Current.CancellationToken);
+        var watching = new StatusWatch(client, settings, new Screen(output, 80, 24, HasColour: false), TextWriter.Null, PacedClock.Shared).RunAsync(stop.Token);
+        await output.HearAsync("first").WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
         await agent.RegisterAsync("second", EndpointProtocol.Http);
-        await output.HearAsync("second").WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await output.HearAsync("second").WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
         await stop.CancelAsync();
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watching.WaitAsync(Patience, TestContext.Current.CancellationToken));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watching.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken));
         Assert.Equal(settings.Output == StatusOutput.Table, output.ToString().StartsWith("\e[2J\e[H", StringComparison.Ordinal));
     }
 
@@ -41,14 +41,14 @@ public sealed class StatusWatchTests
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
         var settings = new StatusSettings { Section = StatusSection.Nodes, Admin = { Server = $"http://{server.Server.AdminAddress}" } };
         using var client = new AdminClient(settings.Admin);
-        var watching = new StatusWatch(client, settings, new Screen(output, 80, 24, HasColour: false), TextWriter.Null, TimeProvider.System).RunAsync(stop.Token);
-        await output.HearAsync("ready").WaitAsync(Patience, TestContext.Current.CancellationToken);
+        var watching = new StatusWatch(client, settings, new Screen(output, 80, 24, HasColour: false), TextWriter.Null, PacedClock.Shared).RunAsync(stop.Token);
+        await output.HearAsync("ready").WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
 
         await server.DisposeAsync();
 
-        await output.HearAsync("Trying again.").WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await output.HearAsync("Trying again.").WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
         await stop.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watching.WaitAsync(Patience, TestContext.Current.CancellationToken));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watching.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken));
     }
 
     /// <summary>A writer that tells when a word was written.</summary>

@@ -248,7 +248,7 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
         Put("acme", "endpoints: []");
         await using (_scene.Lead())
             await UntilAsync("acme", "Ready True Ready");
-        using var cleanup = new ControllerCleanup(new() { Namespace = "pico" }, "", Api.Connect(TimeProvider.System), TimeProvider.System, NullLogger.Instance);
+        using var cleanup = new ControllerCleanup(new() { Namespace = "pico" }, "", Api.Connect(PacedClock.Shared), PacedClock.Shared, NullLogger.Instance);
 
         await cleanup.RunAsync(TestContext.Current.CancellationToken);
 

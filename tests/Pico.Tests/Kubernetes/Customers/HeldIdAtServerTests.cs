@@ -15,12 +15,12 @@ public sealed class HeldIdAtServerTests
     {
         using var api = new FakeApiServer();
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        using var access = KubeAccess.Over(api.Connect(TimeProvider.System), "pico");
+        using var access = KubeAccess.Over(api.Connect(PacedClock.Shared), "pico");
         var workload = Manifests.Parse("spec: {endpointId: acme-db, selector: {matchLabels: {app: db}}, port: 1, access: {networks: [192.0.2.0/24]}}");
         api.Put("/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints/db", workload);
         api.Put(Record, Manifests.Parse("{spec: {endpoints: [{name: db}]}, status: {heldIds: [acme-db, orders]}}"));
         api.Put("/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints/orders", Manifests.ForPods("orders", "orders"));
-        var claims = new EndpointClaims(access, [], NullLoggerFactory.Instance, TimeProvider.System, "pico");
+        var claims = new EndpointClaims(access, [], NullLoggerFactory.Instance, PacedClock.Shared, "pico");
         var running = claims.RunAsync(stop.Token);
         await claims.Known;
         // As at a server's start, when the PicoEndpoints are read first.
@@ -28,7 +28,7 @@ public sealed class HeldIdAtServerTests
         var owners = Channel.CreateUnbounded<string>();
         claims.Changed += id => owners.Writer.TryWrite($"{id} {claims.OwnerOf(id)}");
 
-        var reading = new CustomerRecords(access, "pico", NullLoggerFactory.Instance, TimeProvider.System) { Claims = claims }.RunAsync(_ => { }, stop.Token);
+        var reading = new CustomerRecords(access, "pico", NullLoggerFactory.Instance, PacedClock.Shared) { Claims = claims }.RunAsync(_ => { }, stop.Token);
 
         Assert.Equal("acme-db ", await owners.Reader.ReadAsync(stop.Token));
         Assert.Equal((EndpointPolicy.None, "shop"), (claims.PolicyOf("acme-db"), claims.OwnerOf("orders")));

@@ -280,7 +280,7 @@ public sealed class RemoteReconcileTests : IAsyncLifetime
         await using (_scene.Lead())
             await _scene.UntilAsync("db", Created);
         Api.Put(Services + "copy", Api.Get(Services + "db")!);
-        using var cleanup = new ControllerCleanup(new() { Namespace = "pico" }, "", Api.Connect(TimeProvider.System), TimeProvider.System, NullLogger.Instance);
+        using var cleanup = new ControllerCleanup(new() { Namespace = "pico" }, "", Api.Connect(PacedClock.Shared), PacedClock.Shared, NullLogger.Instance);
 
         Assert.Equal(2, await cleanup.RunAsync(TestContext.Current.CancellationToken));
 

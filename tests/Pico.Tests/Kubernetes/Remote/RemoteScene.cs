@@ -110,7 +110,7 @@ internal sealed class RemoteScene : IAsyncDisposable
         {
             var answer = JsonSerializer.Serialize(Answer(), PortChanges.Json);
             await context.Response.WriteAsync(answer == last ? ":\n\n" : $"event: status\ndata: {last = answer}\n\n", CancellationToken.None);
-            await Task.Delay(BetweenLooks, TimeProvider.System, CancellationToken.None);
+            await Task.Delay(BetweenLooks, PacedClock.Shared, CancellationToken.None);
         }
     }
 

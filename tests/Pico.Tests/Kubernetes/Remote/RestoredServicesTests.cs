@@ -144,7 +144,7 @@ public sealed class RestoredServicesTests : IAsyncLifetime
     public async Task Cleanup_LeavesAServiceThatWaitsForItsRecord()
     {
         Restore(Service);
-        using var cleanup = new ControllerCleanup(new() { Namespace = "pico" }, "", Api.Connect(TimeProvider.System), TimeProvider.System, NullLogger.Instance);
+        using var cleanup = new ControllerCleanup(new() { Namespace = "pico" }, "", Api.Connect(PacedClock.Shared), PacedClock.Shared, NullLogger.Instance);
 
         await cleanup.RunAsync(TestContext.Current.CancellationToken);
 

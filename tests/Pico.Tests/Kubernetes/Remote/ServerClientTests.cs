@@ -12,11 +12,11 @@ public sealed class ServerClientTests
     [Fact]
     public async Task Ask_NeedsThePinnedCertificateAndTheToken_AndReadsBothAgain()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var authority = new TestAuthority("authority");
         using var right = authority.Issue("pico-admin");
         using var wrong = authority.Issue("pico-admin");
-        var (accounts, now) = (new Accounts("key-1"), TimeProvider.System.GetUtcNow());
+        var (accounts, now) = (new Accounts("key-1"), PacedClock.Shared.GetUtcNow());
         await using var server = await TestServer.StartAsync(o =>
         {
             o.Admin.Tls.CertificateFile = TestAuthority.WriteChain(folder.Path, "tls.crt", right);
@@ -25,7 +25,7 @@ public sealed class ServerClientTests
             o.Upstream.PlatformKeys = _ => Task.FromResult(accounts.Jwks);
         });
         var options = new RemoteOptions { CertificateFile = TestAuthority.WriteChain(folder.Path, "pin.crt", wrong), TokenFile = folder.Write("token", accounts.Token(now, "pico")) };
-        using var client = new ServerClient(options, TimeProvider.System);
+        using var client = new ServerClient(options, PacedClock.Shared);
 
         await UntilAsync(e => e is HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError });
         TestAuthority.WriteChain(folder.Path, "pin.crt", right, authority.Certificate);

@@ -40,7 +40,7 @@ public sealed class LateNodeTests(ITestOutputHelper output)
     private static async Task LetASecondPassAsync()
     {
         for (var step = 0; step < 20; step++)
-            await Task.Delay(TimeSpan.FromMilliseconds(50), TimeProvider.System, CancellationToken.None);
+            await Task.Delay(TimeSpan.FromMilliseconds(50), PacedClock.Shared, CancellationToken.None);
     }
 
     private static async Task CheckAsync(string change, bool isAtTunnelsNode, TimeSpan later)
@@ -54,7 +54,7 @@ public sealed class LateNodeTests(ITestOutputHelper output)
         scene.Change(ChangeOf(change), isAtTunnelsNode, !isAtTunnelsNode);
         await Eventually.TrueAsync(async () => !await session.TryUseAsync());
         await scene.UntilRefusedAsync("jobs/sync");
-        await Task.Delay(later, TimeProvider.System, Stop);
+        await Task.Delay(later, PacedClock.Shared, Stop);
 
         var served = scene.Served;
         foreach (var way in WayIn.OfAccounts)
@@ -84,10 +84,10 @@ public sealed class LateNodeTests(ITestOutputHelper output)
         scene.Change(listing, atTunnelsNode: false);
         Assert.Equal("403", await scene.Door.AskAsync(DoorCaller.Connect, AccessScene.Database, scene.Token("reports/nightly")));
 
-        var (began, second) = (TimeProvider.System.GetTimestamp(), LetASecondPassAsync());
+        var (began, second) = (PacedClock.Shared.GetTimestamp(), LetASecondPassAsync());
         scene.Change(listing, atClientsNode: false);
         await scene.UntilServedAsync("reports/nightly");
-        output.WriteLine($"Admitted after {TimeProvider.System.GetElapsedTime(began).TotalMilliseconds:0} ms.");
+        output.WriteLine($"Admitted after {PacedClock.Shared.GetElapsedTime(began).TotalMilliseconds:0} ms.");
         return !second.IsCompleted;
     }
 }

@@ -18,7 +18,7 @@ public sealed class DrainPathTests
 
         Assert.Equal(HttpStatusCode.Accepted, await PostAsync(server));
 
-        await server.Server.DrainRequested.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
+        await server.Server.DrainRequested.WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared, TestContext.Current.CancellationToken);
     }
 
     [Theory]
@@ -64,7 +64,7 @@ public sealed class DrainPathTests
     {
         await using var services = new ServiceCollection()
             .AddSingleton(new ServerOptions().Auth)
-            .AddSingleton(TimeProvider.System)
+            .AddSingleton(PacedClock.Shared)
             .AddLogging()
             .AddSingleton<AuthGates>()
             .AddSingleton<NodeLifecycle>()

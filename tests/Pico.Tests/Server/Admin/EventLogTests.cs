@@ -97,7 +97,7 @@ public sealed class EventLogTests
 
         Add(1);
 
-        await waiting.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+        await waiting.WaitAsync(TimeSpan.FromSeconds(10), PacedClock.Shared, TestContext.Current.CancellationToken);
         Assert.False(_log.WhenAfter(_log.ReadLast(1).Items[0].Id).IsCompleted);
     }
 

@@ -20,7 +20,7 @@ public sealed class EventStreamTests
         Assert.False(sending.IsCompleted);
         _time.Advance(TimeSpan.FromMilliseconds(1));
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => sending.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => sending.WaitAsync(TimeSpan.FromSeconds(10), PacedClock.Shared, TestContext.Current.CancellationToken));
     }
 
     [Fact]

@@ -70,8 +70,7 @@ public sealed class LiveAnswersTests
         foreach (var stream in streams)
             stream.Dispose();
 
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-        deadline.CancelAfter(TimeSpan.FromSeconds(20));
+        using var deadline = Deadline.After(TimeSpan.FromSeconds(20), PacedClock.Shared);
         while (true)
         {
             deadline.Token.ThrowIfCancellationRequested();
@@ -126,8 +125,7 @@ public sealed class LiveAnswersTests
         /// <summary>Gives the first line that has <paramref name="text"/>; fails if the stream ends before.</summary>
         public async Task<string> ReadUntilAsync(string text)
         {
-            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-            deadline.CancelAfter(TimeSpan.FromSeconds(20));
+            using var deadline = Deadline.After(TimeSpan.FromSeconds(20), PacedClock.Shared);
             while (true)
             {
                 var line = await lines.ReadLineAsync(deadline.Token) ?? throw new EndOfStreamException($"There was no '{text}'.");

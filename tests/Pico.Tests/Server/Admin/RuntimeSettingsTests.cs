@@ -12,7 +12,7 @@ public sealed class RuntimeSettingsTests
     [Fact]
     public async Task LogLevel_IsSetAndSetBack()
     {
-        var levels = new LogLevels(LogLevel.Information, TimeProvider.System);
+        var levels = new LogLevels(LogLevel.Information, PacedClock.Shared);
         await using var server = await TestServer.StartAsync(o => o.Admin.LogLevels = new ServerLogLevels(levels));
 
         var (status, said) = await PutAsync(server, "/log-level?level=debug&category=Pico.Server.Proxy&for=600");
@@ -34,7 +34,7 @@ public sealed class RuntimeSettingsTests
     [InlineData("/access-log?enabled=true&sample=2")]
     public async Task Setting_ThatCannotBe_IsRefused(string path)
     {
-        var levels = new LogLevels(LogLevel.Information, TimeProvider.System);
+        var levels = new LogLevels(LogLevel.Information, PacedClock.Shared);
         await using var server = await TestServer.StartAsync(o => o.Admin.LogLevels = new ServerLogLevels(levels));
         Assert.Equal(HttpStatusCode.BadRequest, (await PutAsync(server, path)).Status);
         Assert.Equal(LogLevel.Information, levels.Of("Pico"));

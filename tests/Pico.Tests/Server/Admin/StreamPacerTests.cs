@@ -29,6 +29,6 @@ public sealed class StreamPacerTests
         if (hasChange)
             _changes.Raise();
         await _clock.ElapseAsync(expected);
-        await waiting.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
+        await waiting.WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared, TestContext.Current.CancellationToken);
     }
 }

@@ -15,7 +15,7 @@ public sealed class ClientTokensOnPortsTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private static DateTimeOffset Now => TimeProvider.System.GetUtcNow();
+    private static DateTimeOffset Now => PacedClock.Shared.GetUtcNow();
 
     private static string Good => TokenMint.Create("ES256", Now, new { endpoints = new[] { "orders", "rpc", "db" } });
 
@@ -95,7 +95,7 @@ public sealed class ClientTokensOnPortsTests
 
         // The client is told to come with another token; what it has open lives on.
         date.Advance(TimeSpan.FromSeconds(2));
-        Assert.Equal(TunnelError.TokenExpired, (await client.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(20), Cancel)).Reason);
+        Assert.Equal(TunnelError.TokenExpired, (await client.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, Cancel)).Reason);
         await Assert.ThrowsAsync<StreamException>(() => OpenAsync(client, "db"));
         await stream.WriteAsync("ping"u8.ToArray(), Cancel);
         Assert.Equal(4, (await stream.Input.ReadAtLeastAsync(4, Cancel)).Buffer.Length);

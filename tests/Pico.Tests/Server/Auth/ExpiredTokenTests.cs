@@ -12,7 +12,7 @@ public sealed class ExpiredTokenTests
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
     private static readonly object OfAcme = new { endpoints = new[] { "acme-web", "acme-db-*" } };
 
-    private static DateTimeOffset Now => TimeProvider.System.GetUtcNow();
+    private static DateTimeOffset Now => PacedClock.Shared.GetUtcNow();
 
     [Theory]
     [InlineData("acme-web", "it has the subject tests and permits acme-web, acme-db-*")]
@@ -61,7 +61,7 @@ public sealed class ExpiredTokenTests
         Assert.False(agent.Handler.GoneAway.Task.IsCompleted);
         clock.Advance(left);
 
-        var (reason, _) = await agent.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromMinutes(1), TimeProvider.System, TestContext.Current.CancellationToken);
+        var (reason, _) = await agent.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromMinutes(1), PacedClock.Shared, TestContext.Current.CancellationToken);
         Assert.Equal(TunnelError.TokenExpired, reason);
         await RefuseAsync(server, token);
     }

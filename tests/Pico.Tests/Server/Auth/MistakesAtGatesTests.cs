@@ -16,7 +16,7 @@ namespace Pico.Tests.Server.Auth;
 /// <summary>What a port does with a token, a revoked list or a key that is not quite as it was meant.</summary>
 public sealed class MistakesAtGatesTests : IDisposable
 {
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly RecordingLogger _log = new();
     private readonly TestClock _clock = new(DateTimeOffset.FromUnixTimeSeconds(1_800_000_000));
 

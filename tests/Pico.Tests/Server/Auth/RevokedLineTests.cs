@@ -40,7 +40,7 @@ public sealed class RevokedLineTests
     [InlineData("json")]
     public async Task Lines_OfTokenInspect_RevokeWhatTheyName(string format)
     {
-        var jwt = TokenMint.Create("ES256", TimeProvider.System.GetUtcNow());
+        var jwt = TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow());
 
         var (ofSecret, ofJwt) = (await NamesAsync(Secret), await NamesAsync(jwt));
 
@@ -59,7 +59,7 @@ public sealed class RevokedLineTests
         var customers = new TestCustomers();
         var options = new TokenAuthOptions { CustomerSource = customers };
         options.RevokedFeed.Set($"ann@example.com\nsha256:{Hash[..15]}\n{Hash[..63]}\n{Secret[..^1]}\nacme\n{Guid.NewGuid():N}\n{Hash}  acme.token\n");
-        await using var gate = new TokenGate(options, "upstream.auth", TimeProvider.System, log);
+        await using var gate = new TokenGate(options, "upstream.auth", PacedClock.Shared, log);
         await gate.StartAsync(TestContext.Current.CancellationToken);
 
         customers.Add("acme", "{name: db}");

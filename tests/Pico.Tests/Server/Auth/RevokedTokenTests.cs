@@ -17,9 +17,9 @@ namespace Pico.Tests.Server.Auth;
 /// <summary>A revoked token opens nothing, and what it has opened ends.</summary>
 public sealed class RevokedTokenTests : IDisposable
 {
-    private readonly TestFolder _folder = new();
-    private readonly string _token = TokenMint.Create("ES256", TimeProvider.System.GetUtcNow());
-    private readonly string _other = TokenMint.Create("ES256", TimeProvider.System.GetUtcNow(), withSubject: false);
+    private readonly TempFolder _folder = new();
+    private readonly string _token = TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow());
+    private readonly string _other = TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow(), withSubject: false);
     private RevokedFeed _feed = null!;
 
     public void Dispose() => _folder.Dispose();

@@ -102,7 +102,7 @@ public sealed class TokenCacheTests
     [Fact]
     public async Task Gate_FindsWhatItVerified_UntilItsKeysAreReplaced()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var file = folder.Write("secret", TokenMint.Secret);
         await using var gate = new TokenGate(new TokenAuthOptions { SecretFiles = [file] }, "test.auth", _time, NullLogger.Instance);
         await gate.StartAsync(TestContext.Current.CancellationToken);

@@ -6,7 +6,7 @@ namespace Pico.Tests.Server.Auth;
 public sealed class TokenInspectorTests : IDisposable
 {
     private readonly TestClock _time = new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 

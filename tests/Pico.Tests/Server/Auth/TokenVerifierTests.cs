@@ -149,7 +149,7 @@ public sealed class TokenVerifierTests
     [Fact]
     public async Task KeyFile_ReadOnDemand_IsStillLookedAtWithTheNextInterval()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var file = folder.File("keys.pem");
         await File.WriteAllTextAsync(file, TokenMint.Rsa.ExportSubjectPublicKeyInfoPem());
         await using var keys = new TokenKeys(new TokenAuthOptions { PublicKeyFiles = [file] }, "test.auth", _time, NullLogger.Instance);
@@ -233,7 +233,7 @@ public sealed class TokenVerifierTests
     [Fact]
     public async Task KeyFile_WhoseOnlyKeyIsReplaced_IsReadAgainWhenASignatureDoesNotFit()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var file = folder.Write("secret", TokenMint.Secret);
         await using var keys = new TokenKeys(new TokenAuthOptions { SecretFiles = [file] }, "test.auth", _time, NullLogger.Instance);
         await keys.StartAsync(CancellationToken.None);

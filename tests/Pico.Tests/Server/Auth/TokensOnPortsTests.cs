@@ -9,7 +9,7 @@ namespace Pico.Tests.Server.Auth;
 /// <summary>Tokens where they are asked for: agents on the upstream port, operators on the admin port.</summary>
 public sealed class TokensOnPortsTests
 {
-    private static DateTimeOffset Now => TimeProvider.System.GetUtcNow();
+    private static DateTimeOffset Now => PacedClock.Shared.GetUtcNow();
 
     [Fact]
     public async Task Agent_WithoutAGoodToken_GetsNoTunnel()
@@ -53,7 +53,7 @@ public sealed class TokensOnPortsTests
         await using var stream = await client.Tunnel.OpenAsync(new StreamOpen { EndpointId = "db", Protocol = EndpointProtocol.Tcp }, TestContext.Current.CancellationToken);
 
         date.Advance(TimeSpan.FromSeconds(3));
-        var (reason, _) = await agent.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(20), TimeProvider.System, TestContext.Current.CancellationToken);
+        var (reason, _) = await agent.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken);
         Assert.Equal(TunnelError.TokenExpired, reason);
 
         // The stream that was open still works, and the tunnel ends when it does.
@@ -64,7 +64,7 @@ public sealed class TokensOnPortsTests
         Assert.False(agent.Tunnel.Completion.IsCompleted);
         stream.CompleteOutput();
         await agent.Tunnel.DeregisterAsync(1, TestContext.Current.CancellationToken);
-        Assert.Equal(TunnelError.TokenExpired, (await agent.Tunnel.Completion.WaitAsync(TimeSpan.FromSeconds(20), TimeProvider.System, TestContext.Current.CancellationToken)).Error);
+        Assert.Equal(TunnelError.TokenExpired, (await agent.Tunnel.Completion.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken)).Error);
     }
 
     [Theory]

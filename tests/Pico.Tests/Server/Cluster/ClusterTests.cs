@@ -115,18 +115,18 @@ public sealed class ClusterTests
         await using var first = await AgentAsync(cluster[1], "slow", EndpointProtocol.Http, Server.TestService.Answering("never", () =>
         {
             asked.TrySetResult();
-            return Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System);
+            return Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared);
         }));
         await using var second = await AgentAsync(cluster[1], "web", EndpointProtocol.Http, Server.TestService.Answering("from 1"));
         await using var third = await AgentAsync(cluster[2], "web", EndpointProtocol.Http, Server.TestService.Answering("from 2"));
         await cluster.KnowAsync("slow", 1);
         await cluster.KnowAsync("web", 2);
         var running = PostAsync(cluster[0], "", "1.1", "slow");
-        await asked.Task.WaitAsync(Patience, Cancel);
+        await asked.Task.WaitAsync(Patience, PacedClock.Shared, Cancel);
 
         await cluster[1].KillAsync();
 
-        var failed = await Assert.ThrowsAsync<HttpRequestException>(() => running.WaitAsync(Patience, Cancel));
+        var failed = await Assert.ThrowsAsync<HttpRequestException>(() => running.WaitAsync(Patience, PacedClock.Shared, Cancel));
         Assert.Equal(HttpStatusCode.BadGateway, failed.StatusCode);
         for (var i = 0; i < 20; i++)
             Assert.Equal("from 2", await PostAsync(cluster[0], "", "1.1"));
@@ -150,11 +150,11 @@ public sealed class ClusterTests
             Cancel);
 
         var draining = cluster[1].Server.StopAsync(Cancel);
-        await leaving.Handler.GoneAway.Task.WaitAsync(Patience, Cancel);
+        await leaving.Handler.GoneAway.Task.WaitAsync(Patience, PacedClock.Shared, Cancel);
         await using var replacement = await AgentAsync(cluster[2], "web", EndpointProtocol.Http, Server.TestService.Answering("hello")); // as agents do: make before break
         await cluster.KnowAsync("web", 2);
         leaving.Tunnel.GoAway(TunnelError.None, "replaced");
-        await draining.WaitAsync(Patience, Cancel);
+        await draining.WaitAsync(Patience, PacedClock.Shared, Cancel);
 
         await cluster[0].StatusAsync(s => s.Endpoints[0].Upstreams.All(u => u.NodeId == "node-2"));
         await over.CancelAsync();

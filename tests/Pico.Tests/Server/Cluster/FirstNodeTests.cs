@@ -73,7 +73,7 @@ public sealed class FirstNodeTests
     [Fact]
     public async Task FirstNode_WhoseKeysCannotBeRead_OpensNoPortWithoutThem()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var file = folder.Write("gossip.key", "no key\n");
         using var log = new RecordingLogger();
 
@@ -126,7 +126,7 @@ public sealed class FirstNodeTests
     [Slow(OnlyWaits = true)] // the port opens again after ten seconds, and the gossip then needs a running clock
     public async Task FirstNode_WhoseKeysCannotBeReadWhenSomebodyKnocks_IsJoinedOnceTheyCan()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var key = Convert.ToBase64String(new byte[32]);
         var file = folder.Write("gossip.key", key);
         using var log = new RecordingLogger();

@@ -11,7 +11,7 @@ public sealed class GossipKeysTests : IDisposable
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(10);
 
     private readonly TestClock _time = new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly RecordingLogger _log = new();
     private readonly List<int> _taken = [];
 

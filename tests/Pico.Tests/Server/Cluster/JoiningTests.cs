@@ -83,7 +83,7 @@ public sealed class JoiningTests
         await crashed.StatusAsync(s => s.Endpoints.Count == 1);
         await crashed.DisposeAsync();
 
-        var clock = new TestClock(TimeProvider.System.GetUtcNow());
+        var clock = new TestClock(PacedClock.Shared.GetUtcNow());
         await using var again = await StartAsync([], bind: address, time: clock);
 
         // The node hears of the other in its first round of waiting, and gives it one more round to tell its routes.
@@ -109,13 +109,13 @@ public sealed class JoiningTests
         await other.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == 2);
         await crashed.DisposeAsync();
         using var log = new RecordingLogger();
-        var began = TimeProvider.System.GetTimestamp();
+        var began = PacedClock.Shared.GetTimestamp();
 
         await using var again = await StartAsync(hasJoinTargets ? [other.Server.ClusterAddress.ToString()] : [], bind: address, log: log, time: new ClockBehind());
 
         var self = (await again.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == 2)).Nodes[0];
         await other.StatusAsync(s => s.Nodes is [_, { State: "ready" } node] && node.StartedAt < self.StartedAt!.Value.AddMinutes(1));
-        TestContext.Current.TestOutputHelper!.WriteLine($"A member after {TimeProvider.System.GetElapsedTime(began).TotalSeconds:0.0} s.");
+        TestContext.Current.TestOutputHelper!.WriteLine($"A member after {PacedClock.Shared.GetElapsedTime(began).TotalSeconds:0.0} s.");
         Assert.Contains(log.Messages, m => m.Message.Contains("clock is behind, or was ahead", StringComparison.Ordinal));
         Assert.Null(again.Server.Failure);
     }
@@ -124,7 +124,7 @@ public sealed class JoiningTests
         string[] join, string id = "node", string key = Key, string bind = "127.0.0.1:0", int joinSeconds = 60, RecordingLogger? log = null, TimeProvider? time = null) =>
         TestServer.StartAsync(o => (o.NodeId, o.Cluster) = (id, new() { BindAddress = bind, Join = join, Key = key, JoinTimeout = TimeSpan.FromSeconds(joinSeconds) }), log, time);
 
-    private sealed class ClockBehind : TimeProvider
+    private sealed class ClockBehind : DelegatingClock
     {
         public override DateTimeOffset GetUtcNow() => base.GetUtcNow().AddMinutes(-5);
     }

@@ -42,14 +42,14 @@ internal sealed class LinkedNode : IAsyncDisposable
             .AddSingleton(options)
             .AddSingleton(options.Proxy)
             .AddSingleton(options.Upstream)
-            .AddSingleton(time ?? TimeProvider.System)
+            .AddSingleton(time ?? PacedClock.Shared)
             .AddSingleton(loggers ?? NullLoggerFactory.Instance)
             .AddLogging()
             .AddMetrics()
             .AddSingleton(TestMetrics.Create())
             .AddSingleton(options.CreateIdentity())
             .AddSingleton<NodeLifecycle>()
-            .AddSingleton(new AuthGates(options.Auth, time ?? TimeProvider.System, NullLogger<AuthGates>.Instance))
+            .AddSingleton(new AuthGates(options.Auth, time ?? PacedClock.Shared, NullLogger<AuthGates>.Instance))
             .AddUpstreams(options.Upstream, options.Proxy.Defaults with { RestartWait = TimeSpan.Zero })
             .AddObserving(options.Tracing, options.Proxy.AccessLog)
             .AddTunnels(options.Upstream)
@@ -60,7 +60,7 @@ internal sealed class LinkedNode : IAsyncDisposable
         Life = new NodeLife(id, 1);
         Address = Get<ClusterPort>().Bind(new IPEndPoint(IPAddress.Loopback, 0));
         Gossip = new GossipNode(
-            new GossipOptions { Life = Life, Bind = new IPEndPoint(IPAddress.Loopback, Address.Port) }, Get<MemberObserver>(), TimeProvider.System, NullLoggerFactory.Instance);
+            new GossipOptions { Life = Life, Bind = new IPEndPoint(IPAddress.Loopback, Address.Port) }, Get<MemberObserver>(), PacedClock.Shared, NullLoggerFactory.Instance);
         Get<ClusterPort>().Start(Gossip);
         Member = new Member(Life, advertised ?? Address, new NoValues(), MemberState.Alive);
     }
@@ -108,11 +108,10 @@ internal sealed class LinkedNode : IAsyncDisposable
     /// <summary>Has an agent register an endpoint here.</summary>
     public async Task<TestHandler> ServeAsync(string endpoint, Func<TunnelStream, Task>? serve = null, EndpointProtocol protocol = EndpointProtocol.Tcp)
     {
-        await TestCluster.WarmUpAsync();
         var pair = await TunnelPair.CreateAsync();
         _agents.Add(pair);
         pair.ClientHandler.Serve = serve;
-        Assert.Null(Routes.Add(new LocalUpstream(pair.Server, new Registration { Id = 1, EndpointId = endpoint, Protocol = protocol }, TimeProvider.System)));
+        Assert.Null(Routes.Add(new LocalUpstream(pair.Server, new Registration { Id = 1, EndpointId = endpoint, Protocol = protocol }, PacedClock.Shared)));
         return pair.ClientHandler;
     }
 

@@ -119,7 +119,7 @@ public sealed class PeerLinkHandshakeTests : IAsyncDisposable
         _a.Hear(_b, "db");
         Assert.True(_a.Routes.TryGet("db", out var endpoint));
         var b = (RemoteUpstream)endpoint.Upstreams[0];
-        var byAgent = new EndpointUpstreams(new RemoteUpstream(b.Peer, "db", Agent, new(b.Protocol, 1), TimeProvider.System));
+        var byAgent = new EndpointUpstreams(new RemoteUpstream(b.Peer, "db", Agent, new(b.Protocol, 1), PacedClock.Shared));
         var opening = b.OpenAsync(client: null, trace: default, TestContext.Current.CancellationToken).AsTask();
         await Eventually.TrueAsync(() => b.IsEjected); // it hesitates
 

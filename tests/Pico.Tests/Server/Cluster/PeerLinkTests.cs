@@ -41,8 +41,10 @@ public sealed class PeerLinkTests : IAsyncDisposable
         Assert.Equal(Client, (await agent.Opened.Reader.ReadAsync(TestContext.Current.CancellationToken)).Open.ClientAddress);
     }
 
-    [Fact]
-    public async Task Links_ThatAreDisposedOf_EndTheirOpenStreams()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Links_ThatAreDisposedOf_EndTheirOpenStreams(bool hasDrained)
     {
         await using var c = new LinkedNode("node-c");
         var streams = new List<TunnelStream>();
@@ -55,6 +57,12 @@ public sealed class PeerLinkTests : IAsyncDisposable
             // While the routes of the second node are removed, the first link has time to notice that it is left.
             for (var i = 0; i < 2000; i++)
                 _a.Hear(other, $"idle-{i}");
+        }
+
+        if (hasDrained)
+        {
+            _ = _a.Get<PeerLinks>().CloseAsync(TestContext.Current.CancellationToken);
+            await Eventually.TrueAsync(() => _a.Get<PeerDirectory>().All.All(peer => peer.Link.Current is null));
         }
 
         _a.Get<PeerLinks>().Dispose();

@@ -103,5 +103,5 @@ public sealed class PeerQuestionTests : IAsyncDisposable, IPeerAnswers
         Assert.Empty(_asked);
     }
 
-    private Task<PeerAnswer> AskAsync(string question) => PeerQuestion.AskAsync(Peer, question, TimeProvider.System, Cancel);
+    private Task<PeerAnswer> AskAsync(string question) => PeerQuestion.AskAsync(Peer, question, PacedClock.Shared, Cancel);
 }

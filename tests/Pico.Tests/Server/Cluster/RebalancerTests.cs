@@ -51,7 +51,7 @@ public sealed class RebalancerTests : IAsyncDisposable
         Assert.Equal(0, AskedCount()); // the first look comes after one to two intervals, and the second in a row counts
         Look(8);
         Assert.Equal(3, AskedCount()); // those that were asked count as gone
-        var asked = await (await Task.WhenAny(Asked()).WaitAsync(Patience, TestContext.Current.CancellationToken));
+        var asked = await (await Task.WhenAny(Asked()).WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken));
 
         Assert.Equal(TunnelError.Rebalance, asked.Reason);
     }

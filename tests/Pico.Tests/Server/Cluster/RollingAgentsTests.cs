@@ -71,7 +71,7 @@ public sealed class RollingAgentsTests(ITestOutputHelper output)
             var service = await HttpService.StartAsync(HttpProtocols.Http1, static async context =>
             {
                 if (context.Request.Path.Value == "/slow")
-                    await Task.Delay(TimeSpan.FromMilliseconds(200), TimeProvider.System, CancellationToken.None);
+                    await Task.Delay(TimeSpan.FromMilliseconds(200), PacedClock.Shared, CancellationToken.None);
                 await context.Response.WriteAsync("hello", CancellationToken.None);
             });
             var agent = new RunningAgent(new AgentOptions

@@ -7,42 +7,12 @@ namespace Pico.Tests.Server.Cluster;
 /// <summary>Real nodes in this process, on loopback, with gossip and links between them.</summary>
 internal sealed class TestCluster : IAsyncDisposable
 {
-    private static readonly Lazy<Task> FirstLink = new(LinkTwoNodesAsync);
-
     private readonly List<TestServer> _nodes = [];
 
     public TestServer this[int index] => _nodes[index];
 
-    /// <summary>
-    /// Completes when two nodes of this process have talked over a link. The runtime compiles all code for the first link, and on a busy machine
-    /// that takes longer than the seconds for which a node waits for another. It never fails, since all tests share it.
-    /// </summary>
-    public static async Task WarmUpAsync() => await FirstLink.Value.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
     /// <summary>Starts <paramref name="count"/> nodes, <c>node-0</c> and so on, and waits until each is ready and knows the others.</summary>
     public static async Task<TestCluster> StartAsync(int count, Action<ServerOptions>? configure = null, ILoggerFactory? loggers = null, TimeProvider? time = null)
-    {
-        await WarmUpAsync();
-        return await StartNodesAsync(count, configure, loggers, time);
-    }
-
-    /// <summary>Waits until every node but those left out knows so many upstreams of an endpoint.</summary>
-    public async Task KnowAsync(string endpoint, int upstreams, params int[] leftOut)
-    {
-        for (var i = 0; i < _nodes.Count; i++)
-        {
-            if (!leftOut.Contains(i))
-                await _nodes[i].StatusAsync(s => (s.Endpoints.FirstOrDefault(e => e.Id == endpoint)?.Upstreams.Sum(u => u.Count) ?? 0) == upstreams);
-        }
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var node in _nodes)
-            await node.DisposeAsync();
-    }
-
-    private static async Task<TestCluster> StartNodesAsync(int count, Action<ServerOptions>? configure, ILoggerFactory? loggers, TimeProvider? time)
     {
         var cluster = new TestCluster();
         var key = Convert.ToBase64String(new byte[GossipKey.Length]);
@@ -65,13 +35,19 @@ internal sealed class TestCluster : IAsyncDisposable
         return cluster;
     }
 
-    private static async Task LinkTwoNodesAsync()
+    /// <summary>Waits until every node but those left out knows so many upstreams of an endpoint.</summary>
+    public async Task KnowAsync(string endpoint, int upstreams, params int[] leftOut)
     {
-        await using var cluster = await StartNodesAsync(2, configure: null, loggers: null, time: null);
-        await Eventually.TrueAsync(async () =>
+        for (var i = 0; i < _nodes.Count; i++)
         {
-            using var answer = await cluster[0].AdminAsync("/status?node=node-1");
-            return answer.IsSuccessStatusCode;
-        });
+            if (!leftOut.Contains(i))
+                await _nodes[i].StatusAsync(s => (s.Endpoints.FirstOrDefault(e => e.Id == endpoint)?.Upstreams.Sum(u => u.Count) ?? 0) == upstreams);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var node in _nodes)
+            await node.DisposeAsync();
     }
 }

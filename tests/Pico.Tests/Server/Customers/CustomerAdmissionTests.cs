@@ -116,7 +116,7 @@ public sealed class CustomerAdmissionTests
     [InlineData("acme-db", true)]
     public async Task Id_ThatARecordGets_StaysOnlyWithATokenThatNamesItInFull(string? permits, bool stays)
     {
-        var token = permits is null ? null : TokenMint.Create("ES256", TimeProvider.System.GetUtcNow(), new { endpoints = new[] { permits } });
+        var token = permits is null ? null : TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { permits } });
         await using var server = await TestServer.StartAsync(
             o => (o.Upstream.Auth.CustomerSource, o.Upstream.Auth.PublicKey) = (_customers, token is null ? "" : TokenMint.PublicKeys));
         await using var agent = await server.ServeTcpAsync("acme-db", token);

@@ -15,7 +15,7 @@ public sealed class CustomersFileTests : IDisposable
 
     private static readonly TimeSpan RereadDelay = TimeSpan.FromMilliseconds(250);
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly RecordingLogger _log = new();
     private readonly string _secret = CustomerSecret.Create();
 

@@ -88,7 +88,7 @@ public sealed class PrivateEndpointTests
         Assert.Equal("service", await http.GetStringAsync($"http://127.0.0.1:{(await server.PortAsync("acme-web")).Port}/", Stop));
     }
 
-    private static string Token(string permits) => TokenMint.Create("ES256", TimeProvider.System.GetUtcNow(), new { endpoints = new[] { permits } });
+    private static string Token(string permits) => TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { permits } });
 
     private static string Bearer(string permits) => $"Authorization: Bearer {Token(permits)}";
 

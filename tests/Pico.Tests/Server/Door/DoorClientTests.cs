@@ -32,7 +32,7 @@ public sealed class DoorClientTests
         });
         await site.Cluster.KnowAsync("acme-net", 1);
         var proxy = $"{scheme}://{site.Cluster[1].Server.ProxyAddress}";
-        var token = TokenMint.Create("HS256", TimeProvider.System.GetUtcNow(), new { endpoints = new[] { "acme-net" } }, withSubject: false);
+        var token = TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { "acme-net" } }, withSubject: false);
 
         var handler = new SocketsHttpHandler
         {

@@ -90,13 +90,13 @@ public sealed class DoorLogTests
     [MemberData(nameof(Site.Ways), MemberType = typeof(Site))]
     public async Task HttpRequest_HasItsOwnSubjectInTheAccessLog_AndNotThatOfTheRequestBefore(string way)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var file = folder.File("access.log");
         await using var site = await Site.StartAsync(way, configure: o =>
             (o.Proxy.Auth.PublicKey, o.Proxy.AccessLog.IsEnabled, o.Proxy.AccessLog.Output) = (TokenMint.PublicKeys, true, file));
         await site.AddAgentAsync("web", await site.AddServiceAsync());
 
-        await site.AskAsync("GET web/known", $"Authorization: Bearer {TokenMint.Create("ES256", TimeProvider.System.GetUtcNow())}");
+        await site.AskAsync("GET web/known", $"Authorization: Bearer {TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow())}");
         await site.AskAsync("GET web/unknown");
 
         string[] lines = [];

@@ -114,7 +114,7 @@ public sealed class DoorProtocolTests
     [Fact(Timeout = 120_000)]
     public async Task PortWithTls_TakesBothProtocolsInsideTls_AndNeitherInClear()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("localhost");
         await using var scene = await DoorScene.StartAsync(
             o => (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = TestCertificate.Write(certificate, folder.Path));

@@ -20,7 +20,7 @@ internal sealed class DoorScene : IAsyncDisposable
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly TcpListener _service = new(IPAddress.Loopback, 0);
     private readonly List<RunningAgent> _agents = [];
     private TestCluster? _cluster;

@@ -138,7 +138,7 @@ public sealed class EndCauseTests
         Proxy.General.TestService.StartAsync(way == Grpc ? HttpProtocols.Http2 : HttpProtocols.Http1, async context =>
         {
             await context.Response.WriteAsync("hello");
-            await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, context.RequestAborted);
+            await Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared, context.RequestAborted);
         });
 
     private static async Task<IAsyncDisposable> OpenAsync(DoorScene scene, string way, string token, HttpClient http)

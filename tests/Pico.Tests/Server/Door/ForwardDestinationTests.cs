@@ -25,7 +25,7 @@ public sealed class ForwardDestinationTests
             Server = new($"ws://{scene.Server.Server.ProxyAddress}"),
             Token = scene.Token("acme-net"),
         };
-        await using var forwarder = new PortForwarder(options, log, TimeProvider.System);
+        await using var forwarder = new PortForwarder(options, log, PacedClock.Shared);
         var running = forwarder.RunAsync(stop.Token);
 
         await AssertTurnedAwayAsync(forwarder.LocalAddresses[1].Port);
@@ -61,7 +61,7 @@ public sealed class ForwardDestinationTests
     [Fact(Timeout = 180_000)]
     public async Task Check_ReportsOnlyWhatItHasTried()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var closed = Reserve(out var closedPort);
         await using var scene = await DoorScene.StartAsync(isRelayed: true);
         await scene.AddCustomerAsync("acme", address: $"proxy://?allow={scene.Service}+127.0.0.1:{closedPort}");

@@ -16,7 +16,7 @@ public sealed class ForwardToAllTests : IAsyncDisposable
     private const string Key = "0123456789abcdef";
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = DoorScene.Patience };
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly RecordingLogger _log = new();
     private readonly Socket _reserved;
     private readonly int _port;
@@ -262,7 +262,7 @@ public sealed class ForwardToAllTests : IAsyncDisposable
             GracePeriod = TimeSpan.Zero,
         };
         // Without a server, time stands still. So no request is late on a busy machine.
-        var (forwarder, stop) = (new PortForwarder(options, _log, server is null ? new TestClock() : TimeProvider.System), new CancellationTokenSource());
+        var (forwarder, stop) = (new PortForwarder(options, _log, server is null ? new TestClock() : PacedClock.Shared), new CancellationTokenSource());
         _started = (forwarder, stop, forwarder.RunAsync(stop.Token));
     }
 

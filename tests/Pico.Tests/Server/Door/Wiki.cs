@@ -25,7 +25,7 @@ internal sealed class Wiki : IAsyncDisposable
             var isEndless = context.Request.Path == "/endless";
             context.Response.ContentLength = isEndless ? long.MaxValue : name.Length;
             await context.Response.WriteAsync(name);
-            await Task.Delay(isEndless ? Timeout.InfiniteTimeSpan : TimeSpan.Zero, TimeProvider.System, context.RequestAborted);
+            await Task.Delay(isEndless ? Timeout.InfiniteTimeSpan : TimeSpan.Zero, PacedClock.Shared, context.RequestAborted);
         });
         return wiki;
     }

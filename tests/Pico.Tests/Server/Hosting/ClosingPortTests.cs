@@ -5,8 +5,6 @@ namespace Pico.Tests.Server.Hosting;
 
 public sealed class ClosingPortTests
 {
-    private static readonly TimeSpan LastHandshakes = TimeSpan.FromMilliseconds(200);
-
     private int _answers;
     private int _connecting;
 
@@ -20,9 +18,8 @@ public sealed class ClosingPortTests
         await Eventually.TrueAsync(() => Volatile.Read(ref _answers) > 200);
 
         var stopping = server.Server.StopAsync(TestContext.Current.CancellationToken);
-        await clock.WhenTimerAsync(LastHandshakes);
         await Eventually.TrueAsync(() => Volatile.Read(ref _connecting) == clients.Length); // the port drops their SYNs
-        await clock.FireTimersUntilAsync(stopping, left => left <= LastHandshakes);
+        await clock.RunUntilAsync(stopping);
 
         await Task.WhenAll(clients);
     }

@@ -11,9 +11,6 @@ public sealed class DrainTests
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(300);
 
-    // Passes before a drain begins. The timers that run from the node's start then never have a round time left.
-    private static readonly TimeSpan Offset = TimeSpan.FromMilliseconds(1);
-
     private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -28,10 +25,10 @@ public sealed class DrainTests
         using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(20) };
         using var request = Request(server, Version.Parse(version));
         var response = http.SendAsync(request, TestContext.Current.CancellationToken);
-        await _asked.Task.WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await _asked.Task.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
 
         var stopping = server.Server.StopAsync(TestContext.Current.CancellationToken);
-        await agent.Handler.GoneAway.Task.WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await agent.Handler.GoneAway.Task.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
         Assert.Equal("draining", (await server.StatusAsync()).Nodes[0].State);
         Assert.False(stopping.IsCompleted);
         await agent.Tunnel.DeregisterAsync(1, TestContext.Current.CancellationToken);
@@ -39,7 +36,7 @@ public sealed class DrainTests
 
         using var answered = await response;
         Assert.Equal("hello", await answered.Content.ReadAsStringAsync(TestContext.Current.CancellationToken));
-        await stopping.WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await stopping.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
         Assert.Equal(TunnelError.Draining, (await agent.Tunnel.Completion).Error);
     }
 
@@ -51,9 +48,9 @@ public sealed class DrainTests
         using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(20) };
         using var request = Request(server, HttpVersion.Version11);
         var response = http.SendAsync(request, TestContext.Current.CancellationToken);
-        await _asked.Task.WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await _asked.Task.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
 
-        await server.Server.StopAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(15), TestContext.Current.CancellationToken);
+        await server.Server.StopAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(15), PacedClock.Shared, TestContext.Current.CancellationToken);
 
         await Assert.ThrowsAsync<HttpRequestException>(() => response);
     }
@@ -69,7 +66,7 @@ public sealed class DrainTests
         await AskAsync(client);
         using var reader = new StreamReader(client.GetStream());
 
-        await server.Server.StopAsync(TestContext.Current.CancellationToken).WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await server.Server.StopAsync(TestContext.Current.CancellationToken).WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
 
         Assert.DoesNotContain("HTTP/1.1", await reader.ReadToEndAsync(TestContext.Current.CancellationToken), StringComparison.Ordinal);
     }
@@ -91,7 +88,7 @@ public sealed class DrainTests
 
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         await hurry.CancelAsync();
-        await stopping.WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await stopping.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
     }
 
     [Fact]
@@ -102,7 +99,6 @@ public sealed class DrainTests
         await using var server = await TestServer.StartAsync(o => (o.DrainDelay, o.GracePeriod, o.Proxy.BindAddress) = (TimeSpan.FromSeconds(1), Hour, "127.0.95.1:0"), time: time);
         _answer.SetResult();
         await using var agent = await AgentAsync(server);
-        time.Advance(Offset);
         var stopping = server.Server.StopAsync(TestContext.Current.CancellationToken);
 
         for (var passed = Step; passed < TimeSpan.FromSeconds(3); passed += Step)
@@ -114,7 +110,7 @@ public sealed class DrainTests
         Assert.True(await IsAnsweredAsync(server));
         var refused = Eventually.TrueAsync(async () => !await IsAnsweredAsync(server));
         var both = Task.WhenAll(refused, stopping);
-        await time.FireTimersUntilAsync(both, IsOfTheDrain);
+        await time.RunUntilAsync(both);
     }
 
     [Fact]
@@ -124,7 +120,6 @@ public sealed class DrainTests
         await using var server = await TestServer.StartAsync(o => (o.DrainDelay, o.GracePeriod) = (TimeSpan.FromSeconds(1), Hour), time: time);
         _answer.SetResult();
         await using var agent = await AgentAsync(server);
-        time.Advance(Offset);
         var kept = new List<TcpClient>();
         for (var i = 0; i < 8; i++)
         {
@@ -142,11 +137,9 @@ public sealed class DrainTests
             Assert.Contains("Connection: close", await AskAsync(client), StringComparison.OrdinalIgnoreCase);
         }
 
-        await time.FireTimersUntilAsync(stopping, IsOfTheDrain);
+        await time.RunUntilAsync(stopping);
         kept.ForEach(client => client.Dispose());
     }
-
-    private static bool IsOfTheDrain(TimeSpan left) => left <= TimeSpan.FromSeconds(1) && left.Milliseconds % 5 == 0;
 
     private static async Task<string> AskAsync(TcpClient client)
     {

@@ -39,7 +39,7 @@ public sealed class LingerTests : IDisposable
         var stopping = cluster[stopped].Server.StopAsync(TestContext.Current.CancellationToken);
 
         var shown = await UntilLingeringAsync(sessions: 2);
-        Assert.InRange(shown.Until - TimeProvider.System.GetUtcNow(), Hour - TimeSpan.FromMinutes(2), Hour);
+        Assert.InRange(shown.Until - PacedClock.Shared.GetUtcNow(), Hour - TimeSpan.FromMinutes(2), Hour);
         await session.EchoAsync();
         session.Close();
         await UntilLingeringAsync(sessions: 1);
@@ -145,7 +145,7 @@ public sealed class LingerTests : IDisposable
             (o.Cluster.Discovery, o.Cluster.BindAddress, o.Cluster.JoinTimeout) = (discovery, "127.0.0.1:0", TimeSpan.FromSeconds(1));
         });
         await using var server = await TestServer.StartAsync(configure, _log, _time);
-        await _time.FireTimersUntilAsync(server.StatusAsync(status => status.Nodes[0].State == "ready"), isAwaited: left => left.TotalSeconds <= 1);
+        await _time.RunUntilAsync(server.StatusAsync(status => status.Nodes[0].State == "ready"));
         await using var database = await server.ServeTcpAsync("db");
         await using var session = await OpenSessionAsync(server);
         var deadline = _time.GetUtcNow() + gracePeriod;
@@ -154,7 +154,7 @@ public sealed class LingerTests : IDisposable
 
         await discovery.DeleteAsync("node-1", "own", deadline, gracePeriod); // the signal can come first
         await _time.ElapseAsync((gracePeriod - DrainDeadline.TimeToExit) / 2);
-        await _time.ClosePortsUntilAsync(database.Handler.GoneAway.Task);
+        await _time.RunUntilAsync(database.Handler.GoneAway.Task);
         await session.EchoAsync();
         if (lingers)
             await server.StatusAsync(status => status.Nodes[0].Lingering?.Until == deadline);
@@ -249,7 +249,7 @@ public sealed class LingerTests : IDisposable
     {
         var stopping = server.Server.StopAsync(Stop);
         var lingering = server.StatusAsync(status => status.Nodes[0].Lingering is not null);
-        await _time.ClosePortsUntilAsync(lingering);
+        await _time.RunUntilAsync(lingering);
         return stopping;
     }
 

@@ -11,7 +11,7 @@ public sealed class PlainAddressTests
     [Fact]
     public async Task Server_OnAllAddresses_ShowsIPv4AsSuch_InLogsAndStatus()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var log = new RecordingLogger();
         string status;
         await using (var server = await TestServer.StartAsync(

@@ -45,7 +45,7 @@ public sealed class PortTests
     [InlineData("2.0")]
     public async Task Proxy_WithCertificate_SpeaksBothVersionsByAlpn(string version)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("orders.test");
         var files = TestCertificate.Write(certificate, folder.Path);
         await using var server = await TestServer.StartAsync(o => (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = files);
@@ -67,7 +67,7 @@ public sealed class PortTests
     [Fact]
     public async Task Upstream_WithCertificate_AcceptsTunnelsOverTls()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("node");
         var files = TestCertificate.Write(certificate, folder.Path);
         await using var server = await TestServer.StartAsync(o => (o.Upstream.Tls.CertificateFile, o.Upstream.Tls.KeyFile) = files);

@@ -44,14 +44,14 @@ public sealed class SlowAndGoneClientsTests
         }
 
         // Requests that are still in flight would hold up the drain.
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(200), TimeProvider.System);
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(200), PacedClock.Shared);
         await Eventually.TrueAsync(() => agent.Handler.Opened.Reader.Count >= lengths.Length); // one that has not begun is not in flight either
         await server.StatusAsync(static s => s.Nodes[0].RequestsInFlight < 20);
         while (await pace.WaitForNextTickAsync(Cancel) && (await server.StatusAsync()).Nodes[0].RequestsInFlight > 0)
             clients.Pop().Dispose();
         var stopping = server.Server.StopAsync(Cancel);
-        await agent.Handler.GoneAway.Task.WaitAsync(Patience, Cancel);
-        await Task.WhenAny(stopping, Task.Delay(TimeSpan.FromSeconds(2), TimeProvider.System, Cancel));
+        await agent.Handler.GoneAway.Task.WaitAsync(Patience, PacedClock.Shared, Cancel);
+        await Task.WhenAny(stopping, Task.Delay(TimeSpan.FromSeconds(2), PacedClock.Shared, Cancel));
 
         while (clients.TryPop(out var client))
         {
@@ -61,7 +61,7 @@ public sealed class SlowAndGoneClientsTests
             Assert.InRange(received.Length, lengths[clients.Count], lengths[clients.Count] + 200);
         }
 
-        await stopping.WaitAsync(Patience, Cancel);
+        await stopping.WaitAsync(Patience, PacedClock.Shared, Cancel);
     }
 
     [Theory]
@@ -81,7 +81,7 @@ public sealed class SlowAndGoneClientsTests
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var agent = await AgentAsync(server, async stream =>
         {
-            using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(50), TimeProvider.System);
+            using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(50), PacedClock.Shared);
             stream.OnBroken(static state => ((TaskCompletionSource)state!).TrySetResult(), ended);
             await stream.WriteAsync("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n"u8.ToArray(), Cancel);
             while (await pace.WaitForNextTickAsync(Cancel))
@@ -98,7 +98,7 @@ public sealed class SlowAndGoneClientsTests
             Assert.NotEqual(0, await stream.ReadAsync(new byte[4096], Cancel));
         }
 
-        await ended.Task.WaitAsync(Patience, Cancel);
+        await ended.Task.WaitAsync(Patience, PacedClock.Shared, Cancel);
     }
 
     private static int HeldBySockets()

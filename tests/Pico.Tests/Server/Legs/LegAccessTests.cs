@@ -51,8 +51,8 @@ public sealed class LegAccessTests
 
         change.Make(scene);
 
-        await Assert.ThrowsAsync<IOException>(() => before.ExpectAsync("x").WaitAsync(TimeSpan.FromSeconds(30), TimeProvider.System, Stop));
-        await Assert.ThrowsAsync<IOException>(() => after.ExpectAsync("x").WaitAsync(TimeSpan.FromSeconds(30), TimeProvider.System, Stop));
+        await Assert.ThrowsAsync<IOException>(() => before.ExpectAsync("x").WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared, Stop));
+        await Assert.ThrowsAsync<IOException>(() => after.ExpectAsync("x").WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared, Stop));
         await Eventually.TrueAsync(() => scene.Served - scene.Ended <= 1 && (change.Refusal != StreamError.TunnelLost || !tunnel.IsOpen));
         var refusal = await between.AskAsync(tunnel);
         Assert.Equal(change.Refusal, refusal == StreamError.Draining && !tunnel.IsOpen ? StreamError.TunnelLost : refusal);
@@ -93,7 +93,7 @@ public sealed class LegAccessTests
         scene.ForAgents.Cut();
 
         await scene.Log.WaitForAsync("it cannot be resumed", TimeSpan.FromMinutes(1));
-        await Eventually.TrueAsync(() => scene.Ended == scene.Served).WaitAsync(TimeSpan.FromSeconds(30), TimeProvider.System, Stop);
+        await Eventually.TrueAsync(() => scene.Ended == 1).WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared, Stop);
     }
 
     [Theory(Timeout = 180_000)]
@@ -119,7 +119,7 @@ public sealed class LegAccessTests
             await Eventually.TrueAsync(() => session.Leg.Error == StreamError.AccessWithdrawn);
         else
             Assert.Equal(StreamError.AccessWithdrawn, await session.AskAsync(tunnel));
-        await Eventually.TrueAsync(() => scene.Ended == scene.Served);
+        await Eventually.TrueAsync(() => scene.Ended == 1);
         Assert.Equal(($"{session.Ticket.Number:x16}", cause), await scene.FirstLineAsync(LegScene.Spare));
     }
 
@@ -130,7 +130,6 @@ public sealed class LegAccessTests
     {
         await using var scene = await LegScene.StartAsync(clientsNode: 1);
         await using var session = await HandMadeSession.BeginAsync(scene, node: 1, scene.Account("sync"));
-        var served = scene.Served;
         await session.LoseLegAsync();
 
         Assert.Equal(StreamError.UnknownSession, await session.AskAsync(node, scene.Account("other")));
@@ -145,7 +144,7 @@ public sealed class LegAccessTests
         session.Ticket = session.Ticket with { FirstToken = note };
         Assert.Equal(StreamError.None, await session.AskAsync(node, scene.Account("sync")));
         await session.Leg.AsStream().EchoAsync();
-        Assert.Equal(served, scene.Served);
+        Assert.Equal(1, scene.Served);
     }
 
     [Fact(Timeout = 180_000)]

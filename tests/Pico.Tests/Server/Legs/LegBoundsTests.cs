@@ -17,7 +17,7 @@ public sealed class LegBoundsTests
     [Fact(Timeout = 120_000)]
     public async Task Leg_WhoseServiceHasReset_WhileItsClientDoesNotRead_Ends()
     {
-        var clock = new TestClock(TimeProvider.System.GetUtcNow());
+        var clock = new TestClock(PacedClock.Shared.GetUtcNow());
         await using var node = new LinkedNode("node");
         await using TunnelPair forwarder = await TunnelPair.CreateAsync(), agent = await TunnelPair.CreateAsync();
         forwarder.ServerHandler.AutoAccept = agent.ClientHandler.AutoAccept = false;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Text.Json;
 using Microsoft.IdentityModel.JsonWebTokens;
@@ -38,7 +39,7 @@ internal sealed class LegScene : IAsyncDisposable
     /// <summary>In place of the time-outs of a few seconds that would fail a connection on a busy machine.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly TcpListener _service = new(IPAddress.Loopback, 0);
     private readonly Accounts _accounts = new("key-1");
     private readonly CancellationTokenSource _stop = new();
@@ -65,7 +66,7 @@ internal sealed class LegScene : IAsyncDisposable
     /// <summary>The customer's secret.</summary>
     public string Secret { get; } = CustomerSecret.Create();
 
-    /// <summary>How many connections the service has accepted. On a busy machine, it also sees the agent's probe, or a first open twice.</summary>
+    /// <summary>How many connections the service has accepted.</summary>
     public int Served => _accepted.Count;
 
     /// <summary>How many of them have ended.</summary>
@@ -76,13 +77,14 @@ internal sealed class LegScene : IAsyncDisposable
     {
         var scene = new LegScene { _entry = entry, _settings = settings, _configure = configure };
         scene._service.Start();
-        _ = scene.AcceptAsync();
         scene.Nodes = await TestCluster.StartAsync(3, scene.Configure, scene.Log, scene.Date);
         scene.ForAgents = new(scene.Nodes[0].Server.UpstreamAddress);
         scene.ForClients = new(scene.Nodes[clientsNode].Server.ProxyAddress);
         scene.WriteSecret(scene.Secret);
         scene.StartAgent(scene.ForAgents.Url);
         await scene.Nodes.KnowAsync(Endpoint, upstreams: 1);
+        await scene.SkipProbeAsync();
+        _ = scene.AcceptAsync();
         return scene;
     }
 
@@ -154,7 +156,7 @@ internal sealed class LegScene : IAsyncDisposable
         (options.TokenFile, options.ServerConnectTimeout) = (_folder.Write($"token-{_forwarders.Count}", token), Patience);
         if (isSidecar)
             options.ProbeAddress = "127.0.0.1:0";
-        var forwarder = new PortForwarder(options, Log, TimeProvider.System);
+        var forwarder = new PortForwarder(options, Log, PacedClock.Shared);
         _forwarders.Add((forwarder, forwarder.RunAsync(_stop.Token)));
         return forwarder.LocalAddress.Port;
     }
@@ -254,6 +256,17 @@ internal sealed class LegScene : IAsyncDisposable
         {
             Interlocked.Increment(ref _ended);
         }
+    }
+
+    /// <summary>A timer of the kernel hides the agent's first probe for only 200 ms. The service must not count a probe that took longer.</summary>
+    private async Task SkipProbeAsync()
+    {
+        await Eventually.TrueAsync(() => !IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpConnections().Any(IsProbe));
+        while (_service.Pending())
+            (await _service.AcceptSocketAsync(Stop)).Dispose();
+
+        bool IsProbe(TcpConnectionInformation connection) =>
+            connection.State is TcpState.SynSent or TcpState.Established && connection.RemoteEndPoint.Equals(_service.LocalEndpoint);
     }
 
     // It ends with an exception when the listener stops.

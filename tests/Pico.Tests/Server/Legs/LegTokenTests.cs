@@ -23,7 +23,7 @@ public sealed class LegTokenTests
 
         _date.Advance(TimeSpan.FromHours(2));
 
-        Assert.True((await told.Task.WaitAsync(TimeSpan.FromSeconds(45), TimeProvider.System, TestContext.Current.CancellationToken)).AsksToMove);
+        Assert.True((await told.Task.WaitAsync(TimeSpan.FromSeconds(45), PacedClock.Shared, TestContext.Current.CancellationToken)).AsksToMove);
     }
 
     [Fact(Timeout = 120_000)]

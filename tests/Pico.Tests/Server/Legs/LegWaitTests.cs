@@ -1,7 +1,6 @@
 using System.Net;
 using Pico.Options.Customers;
 using Pico.Tests.Agent;
-using Pico.Tunnel.Sessions;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
 namespace Pico.Tests.Server.Legs;
@@ -21,8 +20,8 @@ public sealed class LegWaitTests
         scene.ForAgents.Target = null;
         scene.ForAgents.Cut();
         await scene.Log.WaitForAsync("wait for another way to their agent", Patience);
-        await scene.Log.WaitForAsync("no new leg", Patience);
-        await Task.Delay(SessionWait.ForEnd * 1.2, TimeProvider.System, Stop); // longer than the agent would wait for a forwarder
+        // The tries are at least a quarter of a second apart, so these take longer than the agent would wait for a forwarder.
+        await Eventually.TrueAsync(() => scene.Log.Messages.Count(static line => line.Message.Contains("no new leg", StringComparison.Ordinal)) > 22);
         scene.ForAgents.Target = scene.Nodes[0].Server.UpstreamAddress;
 
         await client.EchoAsync();
@@ -74,7 +73,7 @@ public sealed class LegWaitTests
         await scene.Nodes[0].StatusAsync(status => status.Tunnels.Count == 1);
         await client.EchoAsync();
         scene.Change(record => record with { Credentials = [new(new string('a', 64))] });
-        await Assert.ThrowsAsync<IOException>(() => client.ExpectAsync("x").WaitAsync(Patience, TimeProvider.System, Stop));
+        await Assert.ThrowsAsync<IOException>(() => client.ExpectAsync("x").WaitAsync(Patience, PacedClock.Shared, Stop));
     }
 
     [Fact(Timeout = 180_000)]
@@ -104,14 +103,11 @@ public sealed class LegWaitTests
         await using var scene = await LegScene.StartAsync(clientsNode: 1);
         await using var client = await LegScene.OpenAsync(scene.Forward(scene.Account()));
         var balancer = isAgents ? scene.ForAgents : scene.ForClients;
-        var good = isAgents ? balancer.Target : scene.Nodes[LegScene.Spare].Server.ProxyAddress;
+        var good = balancer.Target;
         await using var mistaken = new TestNode { Refuses = _ => (balancer.Target = good) is not null };
 
         balancer.Target = new IPEndPoint(IPAddress.Loopback, mistaken.Port);
-        if (isAgents)
-            balancer.Cut();
-        else
-            await scene.Nodes[1].KillAsync(); // after a cut, the agent would wait only seconds for the forwarder
+        balancer.Cut();
 
         await client.EchoAsync();
         Assert.InRange(mistaken.Requests.Reader.Count, 1, int.MaxValue);

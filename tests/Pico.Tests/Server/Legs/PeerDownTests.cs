@@ -19,7 +19,7 @@ public sealed class PeerDownTests
         await using LinkedNode near = new("near"), far = new("far");
         await using TunnelPair forwarder = await TunnelPair.CreateAsync(), agent = await TunnelPair.CreateAsync(knowsSessions: true);
         forwarder.ServerHandler.AutoAccept = agent.ClientHandler.AutoAccept = false;
-        far.Routes.Add(new LocalUpstream(agent.Server, new Registration { Id = 1, EndpointId = "db", Protocol = EndpointProtocol.Tcp }, TimeProvider.System));
+        far.Routes.Add(new LocalUpstream(agent.Server, new Registration { Id = 1, EndpointId = "db", Protocol = EndpointProtocol.Tcp }, PacedClock.Shared));
         near.MeetEachOther(far);
         near.Hear(far, "db");
         Assert.True(near.Routes.TryGet("db", out var endpoint));

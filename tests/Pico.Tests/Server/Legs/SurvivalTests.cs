@@ -69,11 +69,11 @@ public sealed class SurvivalTests
             clients.AddRange(await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => LegScene.OpenAsync(port))));
 
         var served = scene.Served;
-        var began = TimeProvider.System.GetTimestamp();
+        var began = PacedClock.Shared.GetTimestamp();
         await scene.LoseAsync(1);
 
         await Task.WhenAll(clients.Select(client => client.EchoAsync()));
-        TestContext.Current.TestOutputHelper?.WriteLine($"{many} sessions answered after {TimeProvider.System.GetElapsedTime(began).TotalSeconds:0.0} s.");
+        TestContext.Current.TestOutputHelper?.WriteLine($"{many} sessions answered after {PacedClock.Shared.GetElapsedTime(began).TotalSeconds:0.0} s.");
         await AssertTurnedAwayAsync(port);
         Assert.Equal(served, scene.Served);
         clients.ForEach(client => client.Dispose());
@@ -160,7 +160,7 @@ public sealed class SurvivalTests
         scene.ForClients.Target = null;
         scene.ForClients.Cut();
 
-        await Eventually.TrueAsync(() => scene.Ended == scene.Served); // that gives up long before the minute of a lost node
+        await Eventually.TrueAsync(() => scene.Ended == 1); // that gives up long before the minute of a lost node
         Assert.Equal("client_gone", (await scene.FirstLineAsync(1)).Error);
     }
 

@@ -30,7 +30,7 @@ public sealed class BodySizeTests
 
         await client.SendAsync($"POST / HTTP/1.1\r\nHost: orders.test\r\n{rest}");
 
-        var head = await client.ReadHeadAsync().WaitAsync(Patience);
+        var head = await client.ReadHeadAsync().WaitAsync(Patience, PacedClock.Shared);
         Assert.StartsWith("HTTP/1.1 413 ", head, StringComparison.Ordinal);
         Assert.Contains("\r\nx-pico-error: body_too_large\r\n", head, StringComparison.Ordinal);
         Assert.Equal(0, harness.Streams);
@@ -50,12 +50,12 @@ public sealed class BodySizeTests
             Options);
         var client = harness.Connect();
         await client.SendAsync("POST / HTTP/1.1\r\nHost: orders.test\r\nTransfer-Encoding: chunked\r\n\r\n5\r\n01234\r\n");
-        await begun.Task.WaitAsync(Patience);
+        await begun.Task.WaitAsync(Patience, PacedClock.Shared);
 
         await client.SendAsync("6\r\n012345\r\n0\r\n\r\n");
 
-        Assert.StartsWith("HTTP/1.1 413 ", await client.ReadHeadAsync().WaitAsync(Patience), StringComparison.Ordinal);
-        Assert.IsAssignableFrom<IOException>(await harness.ServiceFault.Task.WaitAsync(Patience));
+        Assert.StartsWith("HTTP/1.1 413 ", await client.ReadHeadAsync().WaitAsync(Patience, PacedClock.Shared), StringComparison.Ordinal);
+        Assert.IsAssignableFrom<IOException>(await harness.ServiceFault.Task.WaitAsync(Patience, PacedClock.Shared));
     }
 
     [Theory]
@@ -75,7 +75,7 @@ public sealed class BodySizeTests
 
         await client.SendAsync($"POST / HTTP/1.1\r\nHost: orders.test\r\n{rest}");
 
-        Assert.StartsWith("HTTP/1.1 200 ", await client.ReadHeadAsync().WaitAsync(Patience), StringComparison.Ordinal);
+        Assert.StartsWith("HTTP/1.1 200 ", await client.ReadHeadAsync().WaitAsync(Patience, PacedClock.Shared), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -78,7 +78,7 @@ public sealed class LoadTableTests
     public async Task RentingWhileOthersAreForgotten_NeverLosesACount()
     {
         // Real threads against the sweep: whoever enters a load that is being forgotten must find another one.
-        await using var table = new LoadTable<int>(TimeProvider.System, capacity: 4);
+        await using var table = new LoadTable<int>(PacedClock.Shared, capacity: 4);
         var most = 0;
         await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => Task.Run(() =>
         {

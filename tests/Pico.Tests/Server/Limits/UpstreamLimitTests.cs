@@ -23,7 +23,7 @@ public sealed class UpstreamLimitTests
             o.Upstream.Auth.Secret = TokenMint.Secret;
             o.Upstream.Limits.TunnelsPerToken = 1;
         });
-        var now = TimeProvider.System.GetUtcNow();
+        var now = PacedClock.Shared.GetUtcNow();
         var (one, renewed, other) = (
             TokenMint.Create("HS256", now, issuer: "one"), TokenMint.Create("HS512", now, issuer: "one"), TokenMint.Create("HS256", now, issuer: "other"));
         var first = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: one);
@@ -267,7 +267,7 @@ public sealed class UpstreamLimitTests
         {
             await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(request), Cancel);
             var buffer = new byte[4096];
-            var count = await client.GetStream().ReadAsync(buffer, Cancel).AsTask().WaitAsync(Patience, TimeProvider.System, Cancel);
+            var count = await client.GetStream().ReadAsync(buffer, Cancel).AsTask().WaitAsync(Patience, PacedClock.Shared, Cancel);
             return Encoding.ASCII.GetString(buffer, 0, count);
         }
         catch (IOException)
@@ -279,7 +279,7 @@ public sealed class UpstreamLimitTests
     private static async Task<bool> IsClosedAsync(IPEndPoint address)
     {
         using var client = await ConnectAsync(address);
-        using var deadline = new CancellationTokenSource(TimeSpan.FromMilliseconds(200), TimeProvider.System);
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMilliseconds(200), PacedClock.Shared);
         try
         {
             return await client.GetStream().ReadAsync(new byte[1], deadline.Token) == 0;
@@ -299,7 +299,7 @@ public sealed class UpstreamLimitTests
         try
         {
             var buffer = new byte[4096];
-            while (await client.GetStream().ReadAsync(buffer, Cancel).AsTask().WaitAsync(Patience, TimeProvider.System, Cancel) > 0)
+            while (await client.GetStream().ReadAsync(buffer, Cancel).AsTask().WaitAsync(Patience, PacedClock.Shared, Cancel) > 0)
             {
             }
         }
@@ -318,7 +318,7 @@ public sealed class UpstreamLimitTests
             await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"{before}GET / HTTP/1.1\r\nHost: nobody.test\r\nConnection: close\r\n\r\n"), Cancel);
             var buffer = new byte[4096];
             int count;
-            while ((count = await client.GetStream().ReadAsync(buffer, Cancel).AsTask().WaitAsync(Patience, TimeProvider.System, Cancel)) > 0)
+            while ((count = await client.GetStream().ReadAsync(buffer, Cancel).AsTask().WaitAsync(Patience, PacedClock.Shared, Cancel)) > 0)
                 answer.Append(Encoding.ASCII.GetString(buffer, 0, count));
         }
         catch (IOException)

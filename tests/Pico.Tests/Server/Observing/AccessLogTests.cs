@@ -88,7 +88,7 @@ public sealed class AccessLogTests(ITestOutputHelper output)
         Submit(observed, "/missing", e => e.Status = 404);
         Submit(observed, "/failed", e => e.Status = 500);
         Submit(observed, "/refused", e => (e.Status, e.Error) = (429, ProxyError.RateLimited));
-        Submit(observed, "/slow", e => e.StartedAt -= TimeProvider.System.TimestampFrequency * 60);
+        Submit(observed, "/slow", e => e.StartedAt -= PacedClock.Shared.TimestampFrequency * 60);
         Assert.Equal(["/failed", "/refused", "/slow"], observed.Entries().Select(e => e.GetProperty("path").GetString()));
     }
 
@@ -104,7 +104,7 @@ public sealed class AccessLogTests(ITestOutputHelper output)
     [Fact]
     public async Task Output_ThatTakesNothing_LosesEntriesAndHoldsUpNobody()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var pipe = folder.File("pipe");
         using (var made = System.Diagnostics.Process.Start("mkfifo", [pipe]))
             await made.WaitForExitAsync(TestContext.Current.CancellationToken);
@@ -144,7 +144,7 @@ public sealed class AccessLogTests(ITestOutputHelper output)
     public void File_ThatWasMovedAway_IsMadeAnew()
     {
         var time = new TestClock();
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var path = folder.File("access.log");
         using var log = new LogOutput(path, time);
         log.Write("one\n"u8);
@@ -205,8 +205,8 @@ public sealed class AccessLogTests(ITestOutputHelper output)
     private static void Submit(Observed observed, string target, Action<AccessEntry>? change = null)
     {
         var entry = observed.Log.Rent();
-        entry.Time = TimeProvider.System.GetUtcNow();
-        entry.StartedAt = entry.EndedAt = TimeProvider.System.GetTimestamp();
+        entry.Time = PacedClock.Shared.GetUtcNow();
+        entry.StartedAt = entry.EndedAt = PacedClock.Shared.GetTimestamp();
         entry.Method = entry.Keep("GET"u8);
         entry.Target = entry.Keep(Encoding.ASCII.GetBytes(target));
         entry.Protocol = "HTTP/1.1";

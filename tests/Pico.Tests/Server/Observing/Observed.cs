@@ -12,7 +12,7 @@ namespace Pico.Tests.Server.Observing;
 /// <summary>An observer whose access log is a file, and whose spans are kept.</summary>
 internal sealed class Observed : IDisposable
 {
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly Tracer _tracer;
     private readonly ActivityListener? _listener;
     private readonly ConcurrentQueue<Activity> _spans = new();
@@ -44,7 +44,7 @@ internal sealed class Observed : IDisposable
     public string LogPath { get; }
 
     public static Observed Create(Action<AccessLogOptions>? configure = null, ActivitySamplingResult? traces = null, TimeProvider? time = null) =>
-        new(configure, traces, time ?? TimeProvider.System);
+        new(configure, traces, time ?? PacedClock.Shared);
 
     /// <summary>An observer that nothing is reported to.</summary>
     public static RequestObserver Nobody(TimeProvider time)

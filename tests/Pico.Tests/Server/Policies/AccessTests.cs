@@ -12,7 +12,7 @@ public sealed class AccessTests
 {
     private static readonly string[] Preflight = ["Origin: https://other.test", "Access-Control-Request-Method: POST"];
 
-    private readonly string _token = TokenMint.Create("ES256", TimeProvider.System.GetUtcNow(), new { endpoints = new[] { "web", "open-own" } });
+    private readonly string _token = TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { "web", "open-own" } });
 
     private string Bearer => $"Authorization: Bearer {_token}";
 

@@ -64,7 +64,7 @@ public sealed class AdmissionPathTests
             var modulus = Base64Url.EncodeToString((isFirst ? oldKey : TokenMint.Rsa).ExportParameters(false).Modulus);
             await context.Response.WriteAsync($$"""{"keys":[{"kty":"RSA","kid":"{{(isFirst ? "old" : "new")}}","n":"{{modulus}}","e":"AQAB"}]}""");
         });
-        var (claims, clock) = (new TestClaims(), new TestClock(TimeProvider.System.GetUtcNow()));
+        var (claims, clock) = (new TestClaims(), new TestClock(PacedClock.Shared.GetUtcNow()));
         await using var server = await TestServer.StartAsync(
             o => (o.Proxy.Auth.JwksUrl, o.Upstream.Claims) = ($"http://127.0.0.1:{issuer.Port}/", claims), time: clock);
         clock.Advance(TimeSpan.FromSeconds(11)); // from now on an unknown key makes the server fetch again
@@ -143,7 +143,7 @@ public sealed class AdmissionPathTests
         await using var site = await Site.StartAsync(
             nodes: 2, configure: o => (o.Proxy.Auth.PublicKey, o.Proxy.OpenEndpoints, o.Proxy.RestartWait) = (TokenMint.PublicKeys, ["db"], TimeSpan.Zero));
         await site.AddAgentAsync("db", port, scheme: "tcp");
-        var token = hasToken ? TokenMint.Create("ES256", TimeProvider.System.GetUtcNow()) : null;
+        var token = hasToken ? TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow()) : null;
         await using var client = await TestAgent.ConnectAsync(site.Cluster[node].Server.ProxyAddress, path: "/pico/v1/forward", token: token);
 
         var refusal = await Assert.ThrowsAsync<StreamException>(async () => await client.Tunnel.OpenAsync(Database, Stop));

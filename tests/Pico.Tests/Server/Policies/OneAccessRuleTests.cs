@@ -54,8 +54,8 @@ public sealed class OneAccessRuleTests
     public async Task Client_UnderEachRule_IsJudgedAlikeWhenItIsNew_Open_OrWaiting()
     {
         var routes = new RouteTable();
-        await using var gates = new AuthGates(new ServerOptions().Auth, TimeProvider.System, NullLogger<AuthGates>.Instance);
-        var streams = new OpenStreams(routes, gates, TimeProvider.System, NullLogger<OpenStreams>.Instance);
+        await using var gates = new AuthGates(new ServerOptions().Auth, PacedClock.Shared, NullLogger<AuthGates>.Instance);
+        var streams = new OpenStreams(routes, gates, PacedClock.Shared, NullLogger<OpenStreams>.Instance);
         var upstream = new TestUpstream("web");
         var rules = Deciding.Values.SelectMany(one => Deciding.Values.Select(other => RuleOf($"{one}+{other}"))).Append(AccessRule.OfPort).Append(AccessRule.Nobody);
         var policies = rules.SelectMany(rule => new[] { false, true }.Select(isPrivate => new EndpointPolicy { Access = rule, IsPrivate = isPrivate }));

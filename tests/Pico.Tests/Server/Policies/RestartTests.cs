@@ -70,7 +70,7 @@ public sealed class RestartTests
         _goOn.SetResult();
 
         Assert.Equal("first last", await download.Content.ReadAsStringAsync());
-        await stopping.WaitAsync(Site.Patience, TimeProvider.System);
+        await stopping.WaitAsync(Site.Patience, PacedClock.Shared);
         await Assert.ThrowsAsync<HttpRequestException>(() => events.Content.ReadAsStringAsync());
     }
 
@@ -88,7 +88,7 @@ public sealed class RestartTests
         Assert.Equal("successor", (await site.AskAsync(0, "GET web")).Body);
         _goOn.SetResult();
         Assert.Equal("first last", await events.Content.ReadAsStringAsync());
-        await stopping.WaitAsync(Site.Patience, TimeProvider.System);
+        await stopping.WaitAsync(Site.Patience, PacedClock.Shared);
     }
 
     [Theory]

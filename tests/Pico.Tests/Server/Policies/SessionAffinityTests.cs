@@ -38,7 +38,7 @@ public sealed class SessionAffinityTests
         async Task<TestAgent> AddAgentAsync(string name)
         {
             string[] endpoints = ["web"];
-            var token = TokenMint.Create("ES256", TimeProvider.System.GetUtcNow(), new { endpoints, maxStreams = 1 });
+            var token = TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow(), new { endpoints, maxStreams = 1 });
             var service = ProxyTestServer.To(await site.AddServiceAsync(name, HoldAsync));
             var agent = await TestAgent.ConnectAsync(site.Cluster[0].Server.UpstreamAddress, new() { Id = name, Name = name }, serve: service, token: token);
             Assert.Null(await agent.RegisterAsync("web", way.EndsWith('2') ? EndpointProtocol.H2C : EndpointProtocol.Http));

@@ -195,8 +195,7 @@ public sealed class BothPathsTests : IAsyncLifetime
     /// <summary>Reads one response with its Content-Length.</summary>
     private static async Task<(string Head, string Body)> ReadAsync(TcpClient client)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-        patience.CancelAfter(TimeSpan.FromSeconds(20));
+        using var patience = Deadline.After(TimeSpan.FromSeconds(20), PacedClock.Shared);
         var text = new StringBuilder();
         var next = new byte[1];
         while (!text.ToString().EndsWith("\r\n\r\n", StringComparison.Ordinal))

@@ -16,7 +16,7 @@ public sealed class EveryWayInTests
     private const string Bad = "400 bad_request";
     private const string Unsayable = "";
 
-    private static readonly DateTimeOffset Now = TimeProvider.System.GetUtcNow();
+    private static readonly DateTimeOffset Now = PacedClock.Shared.GetUtcNow();
     private static readonly string Jwt = TokenMint.Create("ES256", Now);
 
     private static readonly Row[] Table =

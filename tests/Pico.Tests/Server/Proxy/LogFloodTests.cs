@@ -40,7 +40,7 @@ public sealed class LogFloodTests : IDisposable
         await using var service = await General.TestService.StartAsync(protocols, async context =>
         {
             await context.Response.WriteAsync("watching");
-            await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         });
         await using var server = await StartAsync();
         await using var agent = await AddAgentAsync(server, protocol, ProxyTestServer.To(service.Port));
@@ -112,7 +112,7 @@ public sealed class LogFloodTests : IDisposable
         {
             await using var client = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
             await client.Socket.SendAsync(Enumerable.Repeat(byte.MaxValue, 64).ToArray(), WebSocketMessageType.Binary, endOfMessage: true, Stop);
-            await client.Tunnel.Completion.WaitAsync(TimeSpan.FromSeconds(20), Stop);
+            await client.Tunnel.Completion.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, Stop);
         }
 
         Assert.Contains("is broken", Assert.Single(Lines), StringComparison.Ordinal);
@@ -128,7 +128,7 @@ public sealed class LogFloodTests : IDisposable
             "GET /pico/v1/forward HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
                 + "Sec-WebSocket-Protocol: pico.v1\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n",
         ];
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("localhost");
         foreach (var hasTls in new[] { false, true })
         {
@@ -166,7 +166,7 @@ public sealed class LogFloodTests : IDisposable
                 configure?.Invoke(options);
             },
             _log,
-            new TestClock(TimeProvider.System.GetUtcNow()));
+            new TestClock(PacedClock.Shared.GetUtcNow()));
         _linesBefore = _log.Messages.Length;
         return server;
     }

@@ -32,7 +32,7 @@ internal sealed class WaysIn : IAsyncDisposable
     public static string[] All { get; } = [Fresh, HandedOver, Http2, OwnPort];
 
     /// <summary>A header with a token that permits every endpoint.</summary>
-    public static string AnyToken { get; } = $"x-pico-authorization: Bearer {TokenMint.Create("ES256", TimeProvider.System.GetUtcNow())}\r\n";
+    public static string AnyToken { get; } = $"x-pico-authorization: Bearer {TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow())}\r\n";
 
     /// <summary>The heads that the services have got.</summary>
     public ConcurrentQueue<string> Seen { get; } = new();

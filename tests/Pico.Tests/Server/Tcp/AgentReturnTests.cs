@@ -14,7 +14,7 @@ public sealed class AgentReturnTests
     [InlineData(0, false, 0, false)]
     public async Task Connection_WaitsForItsAgent_OnlyAfterAStartOrAnOutage(int age, bool followsOutage, int patience, bool waits)
     {
-        var clock = new TestClock(TimeProvider.System.GetUtcNow());
+        var clock = new TestClock(PacedClock.Shared.GetUtcNow());
         await using var server = await TestServer.StartAsync(time: clock);
         clock.Advance(TimeSpan.FromSeconds(age));
         await using var forward = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");

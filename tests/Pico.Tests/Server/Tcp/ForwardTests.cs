@@ -43,7 +43,7 @@ public sealed class ForwardTests
         await stream.WriteAsync(new byte[100_000], TestContext.Current.CancellationToken);
         stream.CompleteOutput();
 
-        Assert.Equal(100_000, (await received.Task.WaitAsync(TimeSpan.FromSeconds(20), TestContext.Current.CancellationToken)).Length);
+        Assert.Equal(100_000, (await received.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken)).Length);
     }
 
     [Fact]
@@ -104,7 +104,7 @@ public sealed class ForwardTests
 
         (await Open(client, "db")).Abort(StreamError.Cancelled);
 
-        Assert.Equal(StreamError.Cancelled, await seen.Task.WaitAsync(TimeSpan.FromSeconds(20), TestContext.Current.CancellationToken));
+        Assert.Equal(StreamError.Cancelled, await seen.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken));
     }
 
     [Fact]
@@ -188,16 +188,16 @@ public sealed class ForwardTests
 
         var stopping = server.Server.StopAsync(TestContext.Current.CancellationToken);
         await clock.ElapseAsync(DrainTimes.LongStreamGrace);
-        await clock.FireTimersUntilAsync(client.Handler.GoneAway.Task, left => left <= TimeSpan.FromMilliseconds(200)); // the port closes
-        Assert.Equal(TunnelError.Draining, (await client.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken)).Reason);
-        Assert.Equal(TunnelError.Draining, (await agent.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken)).Reason);
+        await clock.RunUntilAsync(client.Handler.GoneAway.Task); // the port closes
+        Assert.Equal(TunnelError.Draining, (await client.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(60), PacedClock.Shared, TestContext.Current.CancellationToken)).Reason);
+        Assert.Equal(TunnelError.Draining, (await agent.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(60), PacedClock.Shared, TestContext.Current.CancellationToken)).Reason);
         Assert.False(stopping.IsCompleted);
         await Assert.ThrowsAsync<StreamException>(() => Open(client, "db"));
 
         await stream.WriteAsync(Encoding.ASCII.GetBytes("to the end"), TestContext.Current.CancellationToken);
         stream.CompleteOutput();
         Assert.Equal("to the end", Encoding.ASCII.GetString(await ReadToEnd(stream)));
-        await stopping.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
+        await stopping.WaitAsync(TimeSpan.FromSeconds(60), PacedClock.Shared, TestContext.Current.CancellationToken);
         Assert.Equal(TunnelError.Draining, (await agent.Tunnel.Completion).Error);
     }
 

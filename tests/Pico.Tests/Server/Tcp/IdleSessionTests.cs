@@ -65,7 +65,7 @@ public sealed class IdleSessionTests
     public async Task RelayedHttp_ThatIsSilent_IsClosedIfItIsLong(bool isLong)
     {
         var (client, service) = (new End(), new End());
-        _ = _raw.SpliceAsync(new(client, service, TimeProvider.System), isLong ? RawKind.LongHttp : RawKind.SharedHttp, CancellationToken.None);
+        _ = _raw.SpliceAsync(new(client, service, PacedClock.Shared), isLong ? RawKind.LongHttp : RawKind.SharedHttp, CancellationToken.None);
         await client.SendAsync();
 
         LookAt(0, 179);
@@ -78,7 +78,7 @@ public sealed class IdleSessionTests
     private (End Client, End Service) OpenTcp()
     {
         var (client, service) = (new End(), new End());
-        _ = _raw.SpliceAsync(new(client, service, TimeProvider.System), RawKind.Tcp, CancellationToken.None);
+        _ = _raw.SpliceAsync(new(client, service, PacedClock.Shared), RawKind.Tcp, CancellationToken.None);
         return (client, service);
     }
 

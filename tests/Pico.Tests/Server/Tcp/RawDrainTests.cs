@@ -59,7 +59,7 @@ public sealed class RawDrainTests
 
         var late = raw.SpliceAsync(new(one, other, time), RawKind.Tcp, cancellation);
 
-        await time.FireTimersUntilAsync(late, left => left <= TimeSpan.FromSeconds(1));
+        await time.RunUntilAsync(late, speed: 20);
         Assert.NotEqual(StreamError.None, await late);
         finished.SetResult();
         await closing;

@@ -26,7 +26,7 @@ public sealed class SessionEndTests
         Assert.Null(await agent.RegisterAsync("db"));
         var options = new PortForwarderOptions { EndpointId = "db", Server = new($"ws://{server.Server.ProxyAddress}") };
         options.ServerConnectTimeout = TimeSpan.FromHours(1);
-        await using var forward = new PortForwarder(options, NullLoggerFactory.Instance, TimeProvider.System);
+        await using var forward = new PortForwarder(options, NullLoggerFactory.Instance, PacedClock.Shared);
         using var stop = new CancellationTokenSource();
         var running = forward.RunAsync(stop.Token);
         await using var client = await ConnectAsync(entrance switch
@@ -53,9 +53,9 @@ public sealed class SessionEndTests
     [InlineData(true)]
     public async Task Client_ThatStaysWhileItWaits_IsServed(bool hasTls)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("localhost");
-        var clock = new TestClock(TimeProvider.System.GetUtcNow());
+        var clock = new TestClock(PacedClock.Shared.GetUtcNow());
         await using var server = await TestServer.StartAsync(
             o =>
             {
@@ -84,7 +84,7 @@ public sealed class SessionEndTests
     [Fact(Timeout = 120_000)]
     public async Task Service_ThatResetsAfterItsClientsFarewell_IsNoErrorInTheAccessLog()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         await using var server = await TestServer.StartAsync(o =>
             (o.Proxy.Ports, o.Proxy.AccessLog.IsEnabled, o.Proxy.AccessLog.Output) = ([Port("db")], true, folder.Write("access.log", "")));
         await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
@@ -138,7 +138,7 @@ public sealed class SessionEndTests
     [Fact(Timeout = 120_000)]
     public async Task LoneNode_ThatStops_DeliversAFinishedTransferToASlowReaderWithTls()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("localhost");
         await using var server = await TestServer.StartAsync(o =>
         {

@@ -20,7 +20,7 @@ public sealed class TcpClientTests
     [InlineData("forward", false, "upstream_reset")]
     public async Task Reset_IsLoggedForTheEndThatSentIt(string entrance, bool isOfClient, string error)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         await using var server = await TestServer.StartAsync(o =>
         {
             (o.Proxy.Ports, o.Proxy.TlsPassthroughBindAddress) = ([Port("db")], "127.0.0.1:0");
@@ -60,7 +60,7 @@ public sealed class TcpClientTests
     [InlineData("postgresql", "")]
     public async Task Port_WithAlpn_SelectsWhatTheClientOffers(string setting, string offered)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("localhost");
         await using var server = await TestServer.StartAsync(o =>
         {

@@ -67,7 +67,7 @@ public sealed class TlsPassthroughTests
         await socket.SendAsync(new byte[50_000], TestContext.Current.CancellationToken);
         socket.Shutdown(SocketShutdown.Send);
 
-        Assert.Equal(hello.Length + 50_000, await received.Task.WaitAsync(TimeSpan.FromSeconds(20), TestContext.Current.CancellationToken));
+        Assert.Equal(hello.Length + 50_000, await received.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken));
     }
 
     [Fact]
@@ -193,8 +193,7 @@ public sealed class TlsPassthroughTests
 
     private static async Task<byte[]> ReadToEndAsync(Socket socket)
     {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        deadline.CancelAfter(TimeSpan.FromSeconds(20));
+        using var deadline = Deadline.After(TimeSpan.FromSeconds(20), PacedClock.Shared);
         var all = new MemoryStream();
         var buffer = new byte[4096];
         while (await socket.ReceiveAsync(buffer, deadline.Token) is > 0 and var count)

@@ -20,7 +20,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    private readonly TestClock _clock = new(TimeProvider.System.GetUtcNow());
+    private readonly TestClock _clock = new(PacedClock.Shared.GetUtcNow());
     private readonly RecordingLogger _log = new();
     private readonly HttpClient _http = new() { DefaultRequestHeaders = { { "x-pico-endpoint", "web" } } };
     private readonly TaskCompletionSource _arrived = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -82,7 +82,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
         await using var before = await StartServerAsync();
         using var balancer = new TestBalancer(before.Server.UpstreamAddress, TestBalancer.Secluded);
         await using var agent = await StartAgentAsync(balancer, before, tunnels: 2);
-        var nodeClock = new TestClock(TimeProvider.System.GetUtcNow());
+        var nodeClock = new TestClock(PacedClock.Shared.GetUtcNow());
         // With a key, a node first listens for a former cluster.
         await using var after = await StartServerAsync(options => JoinNobody(options, []), nodeClock);
 
@@ -98,10 +98,10 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     [Fact(Timeout = 180_000)]
     public async Task Node_ThatIsAboutToBeReady_AnswersATunnelWithARequestAtOnce_AndDoesNotCallItGone()
     {
-        await using var own = await StartServerAsync(time: new TestClock(TimeProvider.System.GetUtcNow())); // it waits for ever
+        await using var own = await StartServerAsync(time: new TestClock(PacedClock.Shared.GetUtcNow())); // it waits for ever
         using var balancer = new TestBalancer(own.Server.UpstreamAddress);
         await using var agent = await StartAgentAsync(balancer, own);
-        await using var fresh = await StartServerAsync(options => JoinNobody(options, []), new TestClock(TimeProvider.System.GetUtcNow()));
+        await using var fresh = await StartServerAsync(options => JoinNobody(options, []), new TestClock(PacedClock.Shared.GetUtcNow()));
         var posting = PostAsync(own, "/held");
         await _arrived.Task.WaitAsync(Cancel);
 
@@ -116,7 +116,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     [Fact(Timeout = 180_000)]
     public async Task Node_ThatCannotJoin_OpensANewTunnel_AndTheOldOneKeepsItsRequest()
     {
-        await using var own = await StartServerAsync(time: new TestClock(TimeProvider.System.GetUtcNow())); // it waits for ever
+        await using var own = await StartServerAsync(time: new TestClock(PacedClock.Shared.GetUtcNow())); // it waits for ever
         await using var stranger = await StartServerAsync(options => JoinNobody(options, [$"{own.Server.ProxyAddress}"]));
         using var balancer = new TestBalancer(own.Server.UpstreamAddress, TestBalancer.Secluded);
         await using var agent = await StartAgentAsync(balancer, own);

@@ -81,14 +81,14 @@ public sealed class QuietAgentsTests : IDisposable
         await using var well = await StartAgentAsync(UrlOf(cluster[1]), $"web/{scheme}://127.0.0.1:{far.Port}");
         await cluster.KnowAsync("web", upstreams: 3);
         Assert.Equal("frozen", await GetAsync(cluster[0]));
-        await Task.Delay(Pause, TimeProvider.System, Cancel);
+        await Task.Delay(Pause, PacedClock.Shared, Cancel);
 
         balancer.Target = null;
         balancer.Silence();
-        var began = TimeProvider.System.GetTimestamp();
+        var began = PacedClock.Shared.GetTimestamp();
 
         Assert.Equal("well", await GetAsync(cluster[0]));
-        TestContext.Current.TestOutputHelper!.WriteLine($"Answered after {TimeProvider.System.GetElapsedTime(began).TotalSeconds:0.0} s.");
+        TestContext.Current.TestOutputHelper!.WriteLine($"Answered after {PacedClock.Shared.GetElapsedTime(began).TotalSeconds:0.0} s.");
     }
 
     [Theory(Timeout = 180_000)]
@@ -104,7 +104,7 @@ public sealed class QuietAgentsTests : IDisposable
         await cluster.KnowAsync("web", upstreams: 2);
         var connection = await GetAsync(cluster[0]);
 
-        await Task.Delay(Pause, TimeProvider.System, Cancel);
+        await Task.Delay(Pause, PacedClock.Shared, Cancel);
 
         Assert.Equal(connection, await GetAsync(cluster[0]));
     }

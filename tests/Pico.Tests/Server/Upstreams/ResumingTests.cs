@@ -16,7 +16,7 @@ namespace Pico.Tests.Server.Upstreams;
 /// <summary>Real agents and nodes with a balancer between them. A lone node's clock stands still, so whatever happens has not waited for a time-out.</summary>
 public sealed class ResumingTests : IAsyncLifetime
 {
-    private readonly TestClock _clock = new(TimeProvider.System.GetUtcNow());
+    private readonly TestClock _clock = new(PacedClock.Shared.GetUtcNow());
     private readonly RecordingLogger _log = new();
     private readonly HttpClient _http = new() { DefaultRequestHeaders = { { "x-pico-endpoint", "web" } } };
     private readonly Channel<TaskCompletionSource> _held = Channel.CreateUnbounded<TaskCompletionSource>();

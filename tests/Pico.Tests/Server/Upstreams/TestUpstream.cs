@@ -7,7 +7,7 @@ namespace Pico.Tests.Server.Upstreams;
 
 /// <summary>An upstream whose opens do what the test says, for the choice among upstreams.</summary>
 internal sealed class TestUpstream(string endpointId, TimeProvider? time = null, EndpointProtocol protocol = EndpointProtocol.Http)
-    : Upstream(endpointId, protocol, time ?? TimeProvider.System)
+    : Upstream(endpointId, protocol, time ?? PacedClock.Shared)
 {
     public bool Open { get; set; } = true;
 

@@ -124,7 +124,7 @@ public sealed class TunnelAcceptorTests
         using var client = new TcpClient { LingerState = new(true, 0) };
         await client.ConnectAsync(server.Server.ProxyAddress, TestContext.Current.CancellationToken);
         await client.GetStream().WriteAsync("GET / HTTP/1.1\r\nHost: web.example.com\r\n\r\n"u8.ToArray(), TestContext.Current.CancellationToken);
-        await opened.Task.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
+        await opened.Task.WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared, TestContext.Current.CancellationToken);
         first.Socket.Abort();
         await log.WaitForAsync("lost its connection", TimeSpan.FromSeconds(30));
 

@@ -25,13 +25,13 @@ public sealed class TunnelEndTests
         var (got, buffer) = ("", new byte[1024]);
         while (!got.EndsWith("half", StringComparison.Ordinal))
             got += Encoding.ASCII.GetString(buffer, 0, await ReadAsync());
-        await Task.Delay(TimeSpan.FromSeconds(1.5), TimeProvider.System, Cancel); // the kernel has its own clock
+        await Task.Delay(TimeSpan.FromSeconds(1.5), PacedClock.Shared, Cancel); // the kernel has its own clock
 
         agent.Socket.Abort();
 
         await Assert.ThrowsAsync<IOException>(ReadAsync);
 
-        Task<int> ReadAsync() => client.GetStream().ReadAtLeastAsync(buffer, 1, throwOnEndOfStream: true, Cancel).AsTask().WaitAsync(Patience, Cancel);
+        Task<int> ReadAsync() => client.GetStream().ReadAtLeastAsync(buffer, 1, throwOnEndOfStream: true, Cancel).AsTask().WaitAsync(Patience, PacedClock.Shared, Cancel);
     }
 
     [Theory]

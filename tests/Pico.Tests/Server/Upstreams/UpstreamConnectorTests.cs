@@ -364,7 +364,7 @@ public sealed class UpstreamConnectorTests
 
     private static async ValueTask<TunnelStream> Never(CancellationToken cancellationToken)
     {
-        await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, cancellationToken);
+        await Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared, cancellationToken);
         throw new InvalidOperationException();
     }
 

@@ -36,7 +36,7 @@ public sealed class SlowReaderTests
         var writing = service.WriteAsync(new byte[Window + (Window / 4)], Stop);
         await TakeAsync(fromService, 0, whenItHas: Window);
 
-        _ = StreamSplice.RunAsync(new(forClient, fromService, TimeProvider.System), Stop);
+        _ = StreamSplice.RunAsync(new(forClient, fromService, PacedClock.Shared), Stop);
 
         await writing;
     }

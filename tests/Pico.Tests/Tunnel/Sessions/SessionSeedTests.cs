@@ -30,7 +30,7 @@ public sealed class SessionSeedTests(ITestOutputHelper output)
         try
         {
             while (outcomes.Count < Seeds)
-                outcomes.Add(await RunAsync(first + outcomes.Count, budget).WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken));
+                outcomes.Add(await RunAsync(first + outcomes.Count, budget).WaitAsync(TimeSpan.FromSeconds(60), PacedClock.Shared, TestContext.Current.CancellationToken));
         }
         finally
         {

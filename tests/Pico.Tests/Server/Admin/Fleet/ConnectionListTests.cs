@@ -25,7 +25,7 @@ public sealed class ConnectionListTests
     {
         var many = Environment.GetEnvironmentVariable("PICO_TEST_FULL_SIZE") is { Length: > 0 } ? 10_000 : 1_200;
         string[] wanted = ["ticket #4711", $"{LongStart}-one"], alike = ["ticket", $"{LongStart}-two"];
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var revoked = folder.Write("revoked", "");
         await using var cluster = await TestCluster.StartAsync(3, o => (o.Proxy.Auth.Secret, o.Proxy.Auth.RevokedFile) = (TokenMint.Secret, revoked));
         await using var agent = await TestAgent.ConnectAsync(cluster[0].Server.UpstreamAddress, serve: TestAgent.EchoAsync);
@@ -42,9 +42,9 @@ public sealed class ConnectionListTests
         var printed = new List<string>();
         foreach (var subject in wanted)
         {
-            var began = TimeProvider.System.GetTimestamp();
+            var began = PacedClock.Shared.GetTimestamp();
             var lines = (await StatusAsync(cluster[2], "--subject", subject)).TrimEnd().Split('\n');
-            TestContext.Current.TestOutputHelper!.WriteLine($"{TimeProvider.System.GetElapsedTime(began)} among {many}:\n{string.Join('\n', lines)}");
+            TestContext.Current.TestOutputHelper!.WriteLine($"{PacedClock.Shared.GetElapsedTime(began)} among {many}:\n{string.Join('\n', lines)}");
             Assert.Equal(["node-0", "node-1", "node-2"], lines[1..].Select(line => line[lines[0].IndexOf("NODE", StringComparison.Ordinal)..][..6]).Order());
             printed.Add(lines[1][lines[0].IndexOf("SUBJECT", StringComparison.Ordinal)..]);
         }
@@ -142,7 +142,7 @@ public sealed class ConnectionListTests
 
     private static async Task<TestAgent> OpenAsync(TestServer node, string subject, int count)
     {
-        var payload = JsonSerializer.Serialize(new { sub = subject, exp = TimeProvider.System.GetUtcNow().AddHours(1).ToUnixTimeSeconds() });
+        var payload = JsonSerializer.Serialize(new { sub = subject, exp = PacedClock.Shared.GetUtcNow().AddHours(1).ToUnixTimeSeconds() });
         var token = new JsonWebTokenHandler().CreateToken(payload, new SigningCredentials(TokenMint.SigningKey("HS256"), "HS256"));
         var client = await TestAgent.ConnectAsync(node.Server.ProxyAddress, path: "/pico/v1/forward", token: token);
         foreach (var batch in Enumerable.Repeat(new StreamOpen { EndpointId = "db", Protocol = EndpointProtocol.Tcp }, count).Chunk(50))

@@ -13,7 +13,7 @@ public sealed class IssuerSetTests : IDisposable
     private static readonly TimeSpan Seldom = TimeSpan.FromSeconds(11);
 
     private readonly TestClock _time = new(DateTimeOffset.FromUnixTimeSeconds(1_800_000_000));
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly RecordingLogger _log = new();
     private readonly Accounts _home = new("key-1");
     private readonly Accounts _abroad = new("key-1"); // the same iss, and even the same name of its key

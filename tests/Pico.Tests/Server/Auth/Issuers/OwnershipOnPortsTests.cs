@@ -11,11 +11,11 @@ public sealed class OwnershipOnPortsTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly TestClaims _claims = new();
     private readonly Accounts _home = new("key-1");
 
-    private static DateTimeOffset Now => TimeProvider.System.GetUtcNow();
+    private static DateTimeOffset Now => PacedClock.Shared.GetUtcNow();
 
     public void Dispose() => _folder.Dispose();
 
@@ -31,7 +31,7 @@ public sealed class OwnershipOnPortsTests : IDisposable
 
         _claims.Claim("orders", "shop");
 
-        var (id, reason) = await other.Handler.RegistrationEnded.Task.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        var (id, reason) = await other.Handler.RegistrationEnded.Task.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
         Assert.Equal((1u, "endpoint_not_permitted: endpoint orders belongs to namespace shop"), (id, reason));
         var status = await server.StatusAsync(s => s.Endpoints.Single(e => e.Id == "orders").Upstreams.Count == 1);
         Assert.Contains(status.Endpoints, e => e.Id == "free");
@@ -39,7 +39,7 @@ public sealed class OwnershipOnPortsTests : IDisposable
         Assert.False(shop.Handler.RegistrationEnded.Task.IsCompleted);
 
         _claims.Claim("orders", "other"); // it moves
-        await shop.Handler.RegistrationEnded.Task.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        await shop.Handler.RegistrationEnded.Task.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
         Assert.Null(await other.RegisterAsync("orders"));
     }
 
@@ -79,7 +79,7 @@ public sealed class OwnershipOnPortsTests : IDisposable
         _claims.IsBroken = false;
         _claims.Claim("orders", "shop");
 
-        await other.Handler.RegistrationEnded.Task.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        await other.Handler.RegistrationEnded.Task.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
     }
 
     private Task<TestServer> StartAsync(ILoggerFactory? loggers = null)

@@ -89,7 +89,7 @@ public sealed class NodeEvictorTests : IAsyncDisposable
         await Eventually.TrueAsync(() => _time.Timers.Count(left => left == MachineProbe.TimeToAnswer) == 1); // the refusal has ended the other probe
         _time.Advance(MachineProbe.TimeToAnswer);
 
-        Assert.False(await settling.WaitAsync(RealPatience, TimeProvider.System, Cancel));
+        Assert.False(await settling.WaitAsync(RealPatience, PacedClock.Shared, Cancel));
         Assert.False(_discovery.Evictions.TryRead(out _));
     }
 
@@ -137,7 +137,7 @@ public sealed class NodeEvictorTests : IAsyncDisposable
         Assert.True(last.Get<PeerDirectory>().TryGet(_b.Life, out var peer));
         last.Observer.OnMemberDown(_b.Member, MemberDownReason.Failed);
 
-        Assert.False(await last.Get<NodeEvictor>().IsSettledAsync(_discovery, peer, "uid-b", Cancel).WaitAsync(RealPatience, TimeProvider.System, Cancel));
+        Assert.False(await last.Get<NodeEvictor>().IsSettledAsync(_discovery, peer, "uid-b", Cancel).WaitAsync(RealPatience, PacedClock.Shared, Cancel));
     }
 
     [Fact]
@@ -175,7 +175,7 @@ public sealed class NodeEvictorTests : IAsyncDisposable
         _a.Observer.OnMemberUp(_b!.Member);
         await _time.ElapseAsync(MachineProbe.TimeToAnswer);
 
-        Assert.True(await settling.WaitAsync(RealPatience, TimeProvider.System, Cancel));
+        Assert.True(await settling.WaitAsync(RealPatience, PacedClock.Shared, Cancel));
         Assert.False(_discovery.Evictions.TryRead(out _));
     }
 
@@ -209,7 +209,7 @@ public sealed class NodeEvictorTests : IAsyncDisposable
     private async Task<string> EvictionAsync()
     {
         await _time.ElapseAsync(MachineProbe.TimeToAnswer);
-        return await _discovery.Evictions.ReadAsync(Cancel).AsTask().WaitAsync(RealPatience, TimeProvider.System, Cancel);
+        return await _discovery.Evictions.ReadAsync(Cancel).AsTask().WaitAsync(RealPatience, PacedClock.Shared, Cancel);
     }
 
     private async Task<bool> SettleAsync(PeerNode peer, int silentProbes = 1)
@@ -217,13 +217,13 @@ public sealed class NodeEvictorTests : IAsyncDisposable
         var settling = Evictor.IsSettledAsync(_discovery, peer, "uid-b", Cancel);
         for (var i = 0; i < silentProbes; i++)
             await _time.ElapseAsync(MachineProbe.TimeToAnswer);
-        return await settling.WaitAsync(RealPatience, TimeProvider.System, Cancel);
+        return await settling.WaitAsync(RealPatience, PacedClock.Shared, Cancel);
     }
 
     /// <summary>Time stands still meanwhile: who answers does so in time.</summary>
     private async Task AssertIsLeftAsync(PeerNode peer, bool isSettled)
     {
-        Assert.Equal(isSettled, await Evictor.IsSettledAsync(_discovery, peer, "uid-b", Cancel).WaitAsync(RealPatience, TimeProvider.System, Cancel));
+        Assert.Equal(isSettled, await Evictor.IsSettledAsync(_discovery, peer, "uid-b", Cancel).WaitAsync(RealPatience, PacedClock.Shared, Cancel));
         Assert.False(_discovery.Evictions.TryRead(out _));
     }
 }

@@ -36,7 +36,7 @@ public sealed class NodeSeekerTests
 
         foreach (var node in new[] { cluster[0], cluster[1] })
             await node.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == 2);
-        await cluster[2].Server.DrainRequested.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
+        await cluster[2].Server.DrainRequested.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
         Assert.False(cluster[1].Server.DrainRequested.IsCompleted);
     }
 

@@ -30,7 +30,7 @@ internal sealed class TestDiscovery(string instance) : INodeDiscovery
     public async Task RunAsync(INodeObserver observer, CancellationToken stop)
     {
         _observer.SetResult(observer);
-        await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public async Task SeeAsync(string node, string uid, IPAddress? address = null, string zone = "") => (await _observer.Task).OnNode(Node(node, uid, address, zone));

@@ -81,7 +81,7 @@ public sealed class HttpPortTests : IDisposable
     }
 
     private static (string, string) Bearer(string endpoint) =>
-        ("Authorization", "Bearer " + TokenMint.Create("HS256", TimeProvider.System.GetUtcNow(), new { endpoints = new[] { endpoint } }));
+        ("Authorization", "Bearer " + TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { endpoint } }));
 
     // Gives the body, or Pico's error.
     private async Task<string> GetAsync(int port, string version, (string Name, string Value)? header = null, string path = "/")

@@ -10,7 +10,7 @@ public sealed class PortOptionsTests
     [Fact]
     public void Ports_AsFlagsVariableOrYaml_AreTheSame()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         var file = folder.Write("pico.yaml", "proxy:\n  ports:\n    Acme-DB: ':15432'\n    web: {listen: '[::1]:15080', proxy-protocol: true, tls: false, protocol: http}\n");
         PortOptions[] ports = [new("acme-db", ":15432"), new("web", "[::1]:15080") { ProxyProtocol = true, Protocol = PortProtocol.Http }];
 

@@ -6,7 +6,7 @@ namespace Pico.Tests.Server.Hosting.Ports;
 
 public sealed class PortsFileTests : IDisposable
 {
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 

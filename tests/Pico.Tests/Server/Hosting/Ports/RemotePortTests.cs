@@ -17,14 +17,14 @@ public sealed class RemotePortTests : IAsyncDisposable
     private const string Range = "1024-65535";
 
     private readonly FakeApiServer _api = new();
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly Accounts _accounts = new("key-1");
     private readonly RecordingLogger _log = new();
     private FakeApiPort? _port;
     private IDisposable? _access;
     private volatile HttpStatusCode _answer = HttpStatusCode.OK;
 
-    private static DateTimeOffset Now => TimeProvider.System.GetUtcNow();
+    private static DateTimeOffset Now => PacedClock.Shared.GetUtcNow();
 
     public async ValueTask DisposeAsync()
     {
@@ -202,7 +202,7 @@ public sealed class RemotePortTests : IAsyncDisposable
                 Server = { Proxy = o.Proxy, Upstream = o.Upstream, Admin = o.Admin },
                 Kubernetes = { ConfigFile = _folder.Write("config", _port.KubeConfig), Namespace = "pico", ClaimNamespaces = claimNamespaces.Split(' ', StringSplitOptions.RemoveEmptyEntries) },
             };
-            _access = KubernetesJoint.Join(settings, _log, time ?? TimeProvider.System);
+            _access = KubernetesJoint.Join(settings, _log, time ?? PacedClock.Shared);
         });
     }
 }

@@ -18,7 +18,7 @@ public sealed class TcpPortTests
     [InlineData(true, true)]
     public async Task Port_ServiceSpeaksFirstAndClientHalfCloses_CarriesEveryByte(bool hasTls, bool hasHeader)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("localhost");
         await using var server = await TestServer.StartAsync(o =>
         {
@@ -54,7 +54,7 @@ public sealed class TcpPortTests
     [Fact(Timeout = 120_000)]
     public async Task PortWithTls_AnswerOfFullRecords_ArrivesWithoutMore()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("localhost");
         await using var server = await TestServer.StartAsync(o =>
         {

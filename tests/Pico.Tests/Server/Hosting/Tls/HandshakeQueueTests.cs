@@ -22,11 +22,11 @@ public sealed class HandshakeQueueTests
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => late);
 
         _pool.RunOne();
-        await newest.WaitAsync(Patience, TimeProvider.System);
+        await newest.WaitAsync(Patience, PacedClock.Shared);
         Assert.False(old.IsCompleted);
         _pool.RunOne();
 
-        await old.WaitAsync(Patience, TimeProvider.System);
+        await old.WaitAsync(Patience, PacedClock.Shared);
     }
 
     [Fact]
@@ -43,7 +43,7 @@ public sealed class HandshakeQueueTests
                 _pool.RunOne();
             }
 
-            await storm.WaitAsync(Patience, TimeProvider.System);
+            await storm.WaitAsync(Patience, PacedClock.Shared);
             _pool.RunOne();
             _pool.RunOne();
             Assert.Empty(_pool.Work);

@@ -44,7 +44,7 @@ public sealed class MutualTlsTests : IDisposable
         using var direct = _authority.Issue("client");
         using var indirect = intermediate.Issue("client");
         using var wrong = _stranger.Issue("client");
-        using var expired = _authority.Issue("client", TimeProvider.System.GetUtcNow().AddDays(-1));
+        using var expired = _authority.Issue("client", PacedClock.Shared.GetUtcNow().AddDays(-1));
         using var forServers = _authority.Issue("client", forClients: false);
 
         Assert.StartsWith(expected, await AskAsync(address, request, direct), StringComparison.Ordinal);
@@ -66,7 +66,7 @@ public sealed class MutualTlsTests : IDisposable
         await using var server = await StartAsync(_ => { });
         using var own = issuing.Issue("client");
         using var ofSibling = sibling.Issue("client");
-        using var expired = issuing.Issue("client", TimeProvider.System.GetUtcNow().AddDays(-1));
+        using var expired = issuing.Issue("client", PacedClock.Shared.GetUtcNow().AddDays(-1));
         using var forServers = issuing.Issue("client", forClients: false);
 
         Assert.StartsWith("HTTP/1.1 200 ", await AskAsync(server.Server.AdminAddress, request, own), StringComparison.Ordinal);
@@ -79,7 +79,7 @@ public sealed class MutualTlsTests : IDisposable
     public async Task Client_ThatIsRefused_GetsOneAnswerWithTheReason_AndNoRequestIsServed()
     {
         await using var server = await StartAsync(_ => { });
-        using var expired = _authority.Issue("acme", TimeProvider.System.GetUtcNow().AddDays(-1));
+        using var expired = _authority.Issue("acme", PacedClock.Shared.GetUtcNow().AddDays(-1));
         using var client = new TcpClient();
         await client.ConnectAsync(server.Server.AdminAddress, Cancel);
         await using var tls = new SslStream(client.GetStream());

@@ -10,7 +10,7 @@ namespace Pico.Tests.Server.Hosting.Tls;
 /// <summary>What a port does with its certificate's files, over time.</summary>
 public sealed class PortTlsTests : IDisposable
 {
-    private readonly TestClock _time = new(TimeProvider.System.GetUtcNow());
+    private readonly TestClock _time = new(PacedClock.Shared.GetUtcNow());
     private readonly RecordingLogger _log = new();
     private readonly TlsFolder _folder = new();
     private readonly TestAuthority _authority = new("authority");

@@ -14,7 +14,7 @@ namespace Pico.Tests.Server.Hosting.Tls;
 /// <summary>A certificate from a new root, which an old root has signed too, in files as people put them together.</summary>
 public sealed class SentChainTests : IDisposable
 {
-    private static readonly DateTimeOffset Now = TimeProvider.System.GetUtcNow();
+    private static readonly DateTimeOffset Now = PacedClock.Shared.GetUtcNow();
 
     private readonly RecordingLogger _log = new();
     private readonly TlsFolder _folder = new();
@@ -137,7 +137,7 @@ public sealed class SentChainTests : IDisposable
     {
         var options = new TlsOptions();
         _folder.Set(options);
-        return new PortTls("port.tls", options, entersWithout: false, TimeProvider.System, _log);
+        return new PortTls("port.tls", options, entersWithout: false, PacedClock.Shared, _log);
     }
 
     private string[] Warnings() => [.. _log.Messages.Where(line => line.Level == LogLevel.Warning).Select(line => line.Message)];

@@ -7,7 +7,7 @@ namespace Pico.Tests.Server.Hosting.Tls;
 /// <summary>A folder with the files of <see cref="TlsOptions"/>.</summary>
 internal sealed class TlsFolder : IDisposable
 {
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     public string Path => _folder.Path;
 

@@ -59,7 +59,7 @@ public sealed class ClientTailTests : IAsyncLifetime
         await served;
 
         Assert.False(_connection.IsAborted);
-        await _time.FireTimersUntilAsync(aborted.Task, left => left == Step);
+        await _time.RunUntilAsync(aborted.Task, speed: 50);
     }
 
     [Fact]
@@ -67,7 +67,7 @@ public sealed class ClientTailTests : IAsyncLifetime
     {
         _server.Dispose();
 
-        await _time.FireTimersUntilAsync(new ClientTail(_connection, TimeSpan.Zero, _time).WatchCloseAsync(), left => left == Step);
+        await _time.RunUntilAsync(new ClientTail(_connection, TimeSpan.Zero, _time).WatchCloseAsync(), speed: 50);
 
         Assert.False(_connection.IsAborted);
     }
@@ -82,7 +82,7 @@ public sealed class ClientTailTests : IAsyncLifetime
         Assert.False(taken.IsCompleted);
         await _client.GetStream().ReadExactlyAsync(new byte[sent], Cancel);
 
-        await _time.FireTimersUntilAsync(taken, left => left == Step);
+        await _time.RunUntilAsync(taken, speed: 50);
     }
 
     [Fact(Timeout = 120_000)]
@@ -111,7 +111,7 @@ public sealed class ClientTailTests : IAsyncLifetime
         await _time.WhenTimerAsync(Step, count: 2);
         Assert.False(client.IsAborted);
         await _client.GetStream().ReadExactlyAsync(new byte[sent], Cancel);
-        await _time.FireTimersUntilAsync(client.Served, left => left == Step);
+        await _time.RunUntilAsync(client.Served, speed: 50);
         Assert.True(client.IsAborted);
     }
 

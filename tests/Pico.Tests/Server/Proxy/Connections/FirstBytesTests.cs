@@ -44,7 +44,7 @@ public sealed class FirstBytesTests
                 return FirstBytes.Decide(start) == FirstBytesKind.Undecided ? -1 : 0;
             },
             TimeSpan.FromSeconds(30),
-            TimeProvider.System).AsTask();
+            PacedClock.Shared).AsTask();
         foreach (var b in preface)
             await pipe.Writer.WriteAsync(new[] { b }, TestContext.Current.CancellationToken);
 
@@ -74,6 +74,6 @@ public sealed class FirstBytesTests
         await pipe.Writer.WriteAsync("PRI"u8.ToArray(), TestContext.Current.CancellationToken);
         await pipe.Writer.CompleteAsync();
 
-        Assert.Equal(PeekEnd.Closed, await ConnectionPeeker.PeekAsync(pipe.Reader, _ => -1, TimeSpan.Zero, TimeProvider.System));
+        Assert.Equal(PeekEnd.Closed, await ConnectionPeeker.PeekAsync(pipe.Reader, _ => -1, TimeSpan.Zero, PacedClock.Shared));
     }
 }

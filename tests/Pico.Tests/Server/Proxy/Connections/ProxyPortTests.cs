@@ -145,14 +145,14 @@ public sealed class ProxyPortTests
         await using var server = await StartAsync(new ProxyOptions());
         using var client = new HttpClient();
         var waiting = GetAsync(client, server.Url + "wait", HttpVersion.Version20);
-        await server.Arrived.Task.WaitAsync(TimeSpan.FromSeconds(10), Cancel);
+        await server.Arrived.Task.WaitAsync(TimeSpan.FromSeconds(10), PacedClock.Shared, Cancel);
 
         var stopping = server.App.StopAsync(Cancel);
         Assert.False(stopping.IsCompleted);
         server.Release.SetResult();
 
         Assert.Equal("HTTP/2 http 127.0.0.1", await waiting);
-        await stopping.WaitAsync(TimeSpan.FromSeconds(10), Cancel);
+        await stopping.WaitAsync(TimeSpan.FromSeconds(10), PacedClock.Shared, Cancel);
     }
 
     [Fact]
@@ -161,7 +161,7 @@ public sealed class ProxyPortTests
         await using var server = await StartAsync(new ProxyOptions());
         using var client = new HttpClient();
         var waiting = GetAsync(client, server.Url + "wait", HttpVersion.Version20);
-        await server.Arrived.Task.WaitAsync(TimeSpan.FromSeconds(10), Cancel);
+        await server.Arrived.Task.WaitAsync(TimeSpan.FromSeconds(10), PacedClock.Shared, Cancel);
         var closed = new TaskCompletionSource();
         server.Connection!.ConnectionClosed.Register(closed.SetResult);
 
@@ -169,7 +169,7 @@ public sealed class ProxyPortTests
         server.Release.SetResult();
 
         Assert.Equal("HTTP/2 http 127.0.0.1", await waiting);
-        await closed.Task.WaitAsync(TimeSpan.FromSeconds(10), Cancel);
+        await closed.Task.WaitAsync(TimeSpan.FromSeconds(10), PacedClock.Shared, Cancel);
     }
 
     private static async Task<string> GetAsync(HttpClient client, string url, Version version)
@@ -186,7 +186,7 @@ public sealed class ProxyPortTests
         await socket.GetStream().WriteAsync(bytes, Cancel);
         try
         {
-            return await new StreamReader(socket.GetStream()).ReadToEndAsync(Cancel).WaitAsync(TimeSpan.FromSeconds(10), Cancel);
+            return await new StreamReader(socket.GetStream()).ReadToEndAsync(Cancel).WaitAsync(TimeSpan.FromSeconds(10), PacedClock.Shared, Cancel);
         }
         catch (IOException)
         {
@@ -199,7 +199,7 @@ public sealed class ProxyPortTests
         var server = new TestServer();
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
-        builder.Services.AddProxy().AddSingleton(options).AddSingleton(TimeProvider.System).AddSingleton<IHttp1Path, NotForMe>();
+        builder.Services.AddProxy().AddSingleton(options).AddSingleton(PacedClock.Shared).AddSingleton<IHttp1Path, NotForMe>();
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.ListenForHandover();
@@ -239,7 +239,7 @@ public sealed class ProxyPortTests
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=localhost", key, HashAlgorithmName.SHA256);
-        var now = TimeProvider.System.GetUtcNow();
+        var now = PacedClock.Shared.GetUtcNow();
         using var certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddDays(1));
         return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null);
     }

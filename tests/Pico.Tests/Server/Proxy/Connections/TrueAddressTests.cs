@@ -52,7 +52,7 @@ public sealed class TrueAddressTests
     [InlineData("192.0.2.0/24", "127.0.0.1:")]
     public async Task Caller_OfAWebSocket_IsRecordedAsATrustedBalancerNamesIt(string trusted, string expected)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var service = new Pico.Tests.Agent.TestService();
         await using var server = await TestServer.StartAsync(o => o.Proxy.TrustedProxies = [trusted]);
         var options = Options(server.Server.UpstreamAddress, $"web/127.0.0.1:{service.Port}");

@@ -25,6 +25,6 @@ public sealed class H2cConnectionAgeTests
         port = moved.Port;
 
         while (await client.GetStringAsync("/", cancellationToken) != "moved")
-            await Task.Delay(IdleStreams.MaxTimeInUse / 20, TimeProvider.System, cancellationToken);
+            await Task.Delay(IdleStreams.MaxTimeInUse / 20, PacedClock.Shared, cancellationToken);
     }
 }

@@ -99,7 +99,7 @@ public sealed class H2cFaultTests
         {
             await body.WriteAsync("first, "u8.ToArray());
             await body.FlushAsync();
-            await refused.Task.WaitAsync(Patience);
+            await refused.Task.WaitAsync(Patience, PacedClock.Shared);
             await body.WriteAsync("second"u8.ToArray());
         });
 

@@ -93,10 +93,10 @@ public sealed class H2cForwarderTests
         {
             // The answer's head comes before anything was said.
             await body.FlushAsync();
-            await answered.Task.WaitAsync(Patience);
+            await answered.Task.WaitAsync(Patience, PacedClock.Shared);
             await body.WriteAsync("ping"u8.ToArray());
             await body.FlushAsync();
-            await first.Task.WaitAsync(Patience);
+            await first.Task.WaitAsync(Patience, PacedClock.Shared);
             // Longer than any HTTP time-out: a call that is silent is not dead.
             time.Advance(TimeSpan.FromMilliseconds(600));
             await body.WriteAsync("pong"u8.ToArray());
@@ -167,12 +167,12 @@ public sealed class H2cForwarderTests
         using var client = server.CreateClient("rpc", HttpVersion.Version20);
         using var leaving = new CancellationTokenSource();
         var call = client.GetAsync("/", leaving.Token);
-        await arrived.Task.WaitAsync(Patience, Cancel);
+        await arrived.Task.WaitAsync(Patience, PacedClock.Shared, Cancel);
 
         await leaving.CancelAsync();
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
-        await cancelled.Task.WaitAsync(Patience, Cancel);
+        await cancelled.Task.WaitAsync(Patience, PacedClock.Shared, Cancel);
     }
 
     [Fact]
@@ -195,7 +195,7 @@ public sealed class H2cForwarderTests
             using (var response = await client.GetAsync("/", HttpCompletionOption.ResponseHeadersRead, Cancel))
                 Assert.Equal(5, await (await response.Content.ReadAsStreamAsync(Cancel)).ReadAsync(new byte[5], Cancel));
 
-            await cancelled.Task.WaitAsync(Patience, Cancel);
+            await cancelled.Task.WaitAsync(Patience, PacedClock.Shared, Cancel);
             await observed.WhenLoggedAsync();
         }
 
@@ -229,7 +229,7 @@ public sealed class H2cForwarderTests
         var stream = await response.Content.ReadAsStreamAsync(Cancel);
         for (var i = 0; i < 3; i++)
         {
-            await stream.ReadExactlyAsync(new byte[4], Cancel).AsTask().WaitAsync(Patience, Cancel);
+            await stream.ReadExactlyAsync(new byte[4], Cancel).AsTask().WaitAsync(Patience, PacedClock.Shared, Cancel);
             answers.Release();
         }
     }
@@ -300,7 +300,7 @@ public sealed class H2cForwarderTests
         await server.AddAsync("rpc", EndpointProtocol.H2C, H2cScript.Serve(), responseTimeout: endpointAllows is { } allowed ? TimeSpan.FromMilliseconds(allowed) : null);
         using var client = server.CreateClient("rpc", HttpVersion.Version20);
 
-        using var response = await client.PostAsync("/", new StringContent("body", Encoding.ASCII, type), Cancel).WaitAsync(Patience, Cancel);
+        using var response = await client.PostAsync("/", new StringContent("body", Encoding.ASCII, type), Cancel).WaitAsync(Patience, PacedClock.Shared, Cancel);
 
         Assert.Equal("upstream_timeout", Assert.Single(response.Headers.GetValues("x-pico-error")));
     }

@@ -61,8 +61,7 @@ public sealed class HandedOverRequestTests
         using var client = new TcpClient();
         await client.ConnectAsync(IPAddress.Loopback, server.Url.Port, Cancel);
         await client.GetStream().WriteAsync(Encoding.Latin1.GetBytes(request), Cancel);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-        patience.CancelAfter(TimeSpan.FromSeconds(10));
+        using var patience = Deadline.After(TimeSpan.FromSeconds(10), PacedClock.Shared);
         var answer = new StringBuilder();
         var buffer = new byte[4096];
         int count;

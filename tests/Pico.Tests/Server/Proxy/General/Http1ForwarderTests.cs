@@ -190,7 +190,7 @@ public sealed class Http1ForwarderTests
 
         Assert.Equal("ok", await response.Content.ReadAsStringAsync(Cancel));
         Assert.Equal(["42"], response.TrailingHeaders.NonValidated.SelectMany(t => t.Value));
-        var sent = await seen.Task.WaitAsync(Patience, Cancel);
+        var sent = await seen.Task.WaitAsync(Patience, PacedClock.Shared, Cancel);
         Assert.Contains("Transfer-Encoding: chunked\r\n", sent, StringComparison.Ordinal);
         Assert.Contains("5\r\nhello\r\n0\r\n", sent, StringComparison.Ordinal);
     }
@@ -328,12 +328,12 @@ public sealed class Http1ForwarderTests
         using var client = server.CreateClient("a", HttpVersion.Version20);
         using var leaving = new CancellationTokenSource();
         var request = client.GetAsync("/", leaving.Token);
-        await arrived.Task.WaitAsync(Patience, Cancel);
+        await arrived.Task.WaitAsync(Patience, PacedClock.Shared, Cancel);
 
         await leaving.CancelAsync();
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => request);
-        Assert.Equal(StreamError.Cancelled, await reset.Task.WaitAsync(Patience, Cancel));
+        Assert.Equal(StreamError.Cancelled, await reset.Task.WaitAsync(Patience, PacedClock.Shared, Cancel));
     }
 
     [Fact]
@@ -368,9 +368,9 @@ public sealed class Http1ForwarderTests
         {
             await ProxyTestServer.ReadHeadAsync(stream);
             await stream.WriteAsync("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"u8.ToArray());
-            await headSeen.Task.WaitAsync(Patience);
+            await headSeen.Task.WaitAsync(Patience, PacedClock.Shared);
             await stream.WriteAsync("9\r\ndata: 1\n\n\r\n"u8.ToArray());
-            await eventSeen.Task.WaitAsync(Patience);
+            await eventSeen.Task.WaitAsync(Patience, PacedClock.Shared);
             await stream.WriteAsync("0\r\n\r\n"u8.ToArray());
         });
         using var client = server.CreateClient("sse", new Version(version));

@@ -26,7 +26,7 @@ public sealed class Http2FaultLogTests
         // HEADERS of stream 1: GET, http, /, and a name in capitals.
         await stream.WriteAsync(new byte[] { 0, 0, 8, 1, 5, 0, 0, 0, 1, 0x82, 0x86, 0x84, 0, 1, (byte)'X', 1, (byte)'y' }, Cancel);
 
-        var line = await log.First.Task.WaitAsync(Patience, Cancel);
+        var line = await log.First.Task.WaitAsync(Patience, PacedClock.Shared, Cancel);
         Assert.Contains($"{client.Client.LocalEndPoint}", line, StringComparison.Ordinal);
         Assert.Contains("invalid_request_headers", line, StringComparison.Ordinal);
     }

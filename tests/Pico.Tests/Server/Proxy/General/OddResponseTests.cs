@@ -69,7 +69,7 @@ public sealed class OddResponseTests
         {
             await ProxyTestServer.ReadHeadAsync(stream);
             await stream.WriteAsync("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5"u8.ToArray());
-            await seen.Task.WaitAsync(Patience);
+            await seen.Task.WaitAsync(Patience, PacedClock.Shared);
             await stream.WriteAsync("\r\nhello\r\n0\r\n\r\n"u8.ToArray());
         });
         using var client = server.CreateClient("a", new Version(version));

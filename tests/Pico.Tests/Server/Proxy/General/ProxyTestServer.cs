@@ -51,12 +51,12 @@ internal sealed class ProxyTestServer : IAsyncDisposable
         if (log is not null)
             builder.Logging.AddProvider(log);
         options ??= new ProxyOptions();
-        time ??= TimeProvider.System;
+        time ??= PacedClock.Shared;
         var metrics = TestMetrics.Create();
         builder.Services.AddProxy().AddSingleton(options).AddSingleton(time).AddSingleton<IHttp1Path, NotForMe>()
             .AddSingleton(server.Routes).AddSingleton<NodeLifecycle>().AddSingleton(metrics).AddSingleton(new UpstreamConnector(options.ConnectTimeout, metrics, time)).AddSingleton(observer ?? Observed.Nobody(time))
             .AddSingleton<OpenStreams>().AddLimits(options.Limits, new UpstreamLimits());
-        builder.Services.AddSingleton(new AuthGates(new ServerOptions { Proxy = options }.Auth, TimeProvider.System, NullLogger<AuthGates>.Instance));
+        builder.Services.AddSingleton(new AuthGates(new ServerOptions { Proxy = options }.Auth, PacedClock.Shared, NullLogger<AuthGates>.Instance));
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.Limits.MaxRequestBodySize = null;
@@ -84,7 +84,7 @@ internal sealed class ProxyTestServer : IAsyncDisposable
         tunnel.ClientHandler.Serve = serve;
         _tunnels.Add(tunnel);
         var registration = new Registration { Id = 1, EndpointId = endpointId, Protocol = protocol };
-        Assert.Null(Routes.Add(new LocalUpstream(tunnel.Server, registration, TimeProvider.System) { Policy = new() { ResponseTimeout = responseTimeout } }));
+        Assert.Null(Routes.Add(new LocalUpstream(tunnel.Server, registration, PacedClock.Shared) { Policy = new() { ResponseTimeout = responseTimeout } }));
         return tunnel;
     }
 
@@ -109,7 +109,7 @@ internal sealed class ProxyTestServer : IAsyncDisposable
         await client.ConnectAsync(IPAddress.Loopback, Url.Port, TestContext.Current.CancellationToken);
         await client.GetStream().WriteAsync(Encoding.Latin1.GetBytes(requests), TestContext.Current.CancellationToken);
         using var reader = new StreamReader(client.GetStream(), Encoding.Latin1);
-        return await reader.ReadToEndAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(20));
+        return await reader.ReadToEndAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared);
     }
 
     /// <summary>Joins a stream to a connection to a service on loopback, as the agent does.</summary>

@@ -62,7 +62,7 @@ public sealed class UpgradeTests
 
         await socket.ConnectAsync(new Uri($"ws://127.0.0.1:{server.Url.Port}/"), invoker, Cancel);
 
-        await Assert.ThrowsAsync<WebSocketException>(() => socket.ReceiveAsync(new byte[1], Cancel).WaitAsync(TimeSpan.FromSeconds(30), Cancel));
+        await Assert.ThrowsAsync<WebSocketException>(() => socket.ReceiveAsync(new byte[1], Cancel).WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared, Cancel));
     }
 
     [Theory]
@@ -158,11 +158,11 @@ public sealed class UpgradeTests
         var got = "";
         var buffer = new byte[1024];
         while (!got.EndsWith("half", StringComparison.Ordinal))
-            got += Encoding.ASCII.GetString(buffer, 0, await client.GetStream().ReadAsync(buffer, Cancel).AsTask().WaitAsync(Patience, Cancel));
+            got += Encoding.ASCII.GetString(buffer, 0, await client.GetStream().ReadAsync(buffer, Cancel).AsTask().WaitAsync(Patience, PacedClock.Shared, Cancel));
 
         taken.SetResult();
 
-        await Assert.ThrowsAsync<IOException>(() => client.GetStream().ReadAsync(buffer, Cancel).AsTask().WaitAsync(Patience, Cancel));
+        await Assert.ThrowsAsync<IOException>(() => client.GetStream().ReadAsync(buffer, Cancel).AsTask().WaitAsync(Patience, PacedClock.Shared, Cancel));
     }
 
     private static ClientWebSocket Create(string endpointId, string version)

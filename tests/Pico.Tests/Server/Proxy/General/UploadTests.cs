@@ -32,7 +32,7 @@ public sealed class UploadTests
         {
             await body.WriteAsync("first, "u8.ToArray());
             await body.FlushAsync();
-            await answered.Task.WaitAsync(Patience);
+            await answered.Task.WaitAsync(Patience, PacedClock.Shared);
             await body.WriteAsync("second"u8.ToArray());
         });
         using var request = new HttpRequestMessage(HttpMethod.Post, "/") { Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact, Content = content };
@@ -42,7 +42,7 @@ public sealed class UploadTests
         answered.SetResult();
 
         Assert.Equal("accepted", answer);
-        Assert.Equal("first, second", await received.Task.WaitAsync(Patience, Cancel));
+        Assert.Equal("first, second", await received.Task.WaitAsync(Patience, PacedClock.Shared, Cancel));
     }
 
     [Theory]
@@ -58,10 +58,10 @@ public sealed class UploadTests
         var answer = "";
         var buffer = new byte[1024];
         while (!answer.EndsWith("accepted", StringComparison.Ordinal))
-            answer += Encoding.ASCII.GetString(buffer, 0, await client.GetStream().ReadAsync(buffer, Cancel).AsTask().WaitAsync(Patience, Cancel));
+            answer += Encoding.ASCII.GetString(buffer, 0, await client.GetStream().ReadAsync(buffer, Cancel).AsTask().WaitAsync(Patience, PacedClock.Shared, Cancel));
         await client.GetStream().WriteAsync("second"u8.ToArray(), Cancel);
 
-        Assert.Equal("first, second", await received.Task.WaitAsync(Patience, Cancel));
+        Assert.Equal("first, second", await received.Task.WaitAsync(Patience, PacedClock.Shared, Cancel));
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed class UploadTests
             var asking = server.AskAsync($"POST / HTTP/1.1\r\nHost: early.example.com\r\nConnection: close\r\nContent-Length: {Length}\r\n\r\n{new string('x', Length)}");
             // While the node still waits for the client's bytes, its looks find no standstill, and would use up the time.
             await Eventually.TrueAsync(() => tunnel.Server.WindowWaits > 0);
-            await time.FireTimersUntilAsync(asking, left => left == TimeSpan.FromSeconds(5) && time.GetUtcNow() - time.Start < TimeSpan.FromSeconds(25));
+            await time.RunUntilAsync(Task.WhenAny(asking, Task.Delay(TimeSpan.FromSeconds(25), time, Cancel)), speed: 10);
 
             Assert.StartsWith("HTTP/1.1 413 ", await asking, StringComparison.Ordinal);
         }
@@ -107,11 +107,11 @@ public sealed class UploadTests
             await server.AddAsync("orders", protocol, ProxyTestServer.To(service.Port));
             using (var client = await BeginAsync(server, "orders"))
             {
-                await begun.Task.WaitAsync(Patience, Cancel);
+                await begun.Task.WaitAsync(Patience, PacedClock.Shared, Cancel);
                 client.LingerState = new LingerOption(resets, 0);
             }
 
-            await ended.Task.WaitAsync(Patience, Cancel);
+            await ended.Task.WaitAsync(Patience, PacedClock.Shared, Cancel);
             await observed.WhenLoggedAsync();
         }
 
@@ -139,9 +139,9 @@ public sealed class UploadTests
             await server.AddAsync("orders", protocol, ProxyTestServer.To(service.Port));
             using var client = await BeginAsync(server, "orders");
             await client.GetStream().WriteAsync("second"u8.ToArray(), Cancel);
-            await asked.Task.WaitAsync(Patience, Cancel);
+            await asked.Task.WaitAsync(Patience, PacedClock.Shared, Cancel);
 
-            await ended.Task.WaitAsync(TimeSpan.FromMinutes(2), Cancel);
+            await ended.Task.WaitAsync(TimeSpan.FromMinutes(2), PacedClock.Shared, Cancel);
             await observed.WhenLoggedAsync();
         }
 

@@ -36,7 +36,7 @@ public sealed class Http1AllocationTests(ITestOutputHelper output)
     {
         var options = new ProxyOptions();
         options.Auth.PublicKey = TokenMint.PublicKeys;
-        var authorization = $"Authorization: Bearer {TokenMint.Create("RS256", TimeProvider.System.GetUtcNow(), new { endpoints = new[] { "a", "orders", "team-*" } })}\r\n";
+        var authorization = $"Authorization: Bearer {TokenMint.Create("RS256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { "a", "orders", "team-*" } })}\r\n";
         var request = Wire.Bytes.Of($"GET /a/b?c=d HTTP/1.1\r\nHost: orders.test\r\n{authorization}Accept: */*\r\n\r\n");
         return AssertNothingAllocated(request, Ok, options, hidden: authorization.Length);
     }

@@ -56,7 +56,7 @@ public sealed class Http1AuthenticationTests
         alice.EndSending();
         await alice.Served;
 
-        await closed.Task.WaitAsync(TimeSpan.FromSeconds(20));
+        await closed.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared);
         Assert.StartsWith("HTTP/1.1 401", await AskAsync(harness.Connect()), StringComparison.Ordinal);
     }
 
@@ -201,7 +201,7 @@ public sealed class Http1AuthenticationTests
         await AskAsync(alice, WindowsLogin.Begin);
 
         await alice.SendAsync(Request(WindowsLogin.Finish("alice")));
-        await asked.Task.WaitAsync(TimeSpan.FromSeconds(20));
+        await asked.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared);
         time.Advance(options.ResponseHeadTimeout + (2 * Heartbeat.Tick));
 
         Assert.StartsWith("HTTP/1.1 504 ", await alice.ReadHeadAsync(), StringComparison.Ordinal);

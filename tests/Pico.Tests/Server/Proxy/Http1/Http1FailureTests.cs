@@ -104,7 +104,7 @@ public sealed class Http1FailureTests
         await client.SendAsync(Get);
 
         await AssertProblem(client, "502 Bad Gateway", "upstream_protocol_error");
-        Assert.IsType<StreamException>(await harness.ServiceFault.Task.WaitAsync(Patience));
+        Assert.IsType<StreamException>(await harness.ServiceFault.Task.WaitAsync(Patience, PacedClock.Shared));
     }
 
     [Theory]
@@ -272,7 +272,7 @@ public sealed class Http1FailureTests
         }, time: time);
         var client = harness.Connect();
         await client.SendAsync(Get);
-        await asked.Task.WaitAsync(Patience);
+        await asked.Task.WaitAsync(Patience, PacedClock.Shared);
 
         client.EndSending();
         await harness.WhenWaitingAsync(TimeSpan.FromSeconds(5)); // the node has seen the half-close
@@ -283,7 +283,7 @@ public sealed class Http1FailureTests
         for (var i = 0; i < 8; i++)
             time.Advance(TimeSpan.FromSeconds(1));
 
-        Assert.Equal(StreamError.Cancelled, Assert.IsType<StreamException>(await harness.ServiceFault.Task.WaitAsync(Patience)).Error);
+        Assert.Equal(StreamError.Cancelled, Assert.IsType<StreamException>(await harness.ServiceFault.Task.WaitAsync(Patience, PacedClock.Shared)).Error);
         Assert.True(await client.Served);
         Assert.Equal(0, harness.Upstream.Outstanding);
         Assert.Equal(0, harness.Metrics.InFlight);
@@ -305,13 +305,13 @@ public sealed class Http1FailureTests
         });
         var client = harness.Connect();
         await client.SendAsync(Get);
-        await asked.Task.WaitAsync(Patience);
+        await asked.Task.WaitAsync(Patience, PacedClock.Shared);
 
         client.EndSending();
         closed.SetResult();
 
-        Assert.EndsWith("\r\n\r\nthe whole", await client.ReadToEndAsync().WaitAsync(Patience), StringComparison.Ordinal);
-        Assert.True(await client.Served.WaitAsync(Patience));
+        Assert.EndsWith("\r\n\r\nthe whole", await client.ReadToEndAsync().WaitAsync(Patience, PacedClock.Shared), StringComparison.Ordinal);
+        Assert.True(await client.Served.WaitAsync(Patience, PacedClock.Shared));
     }
 
     [Fact]
@@ -323,7 +323,7 @@ public sealed class Http1FailureTests
         await client.SendAsync(Get);
         client.EndSending();
 
-        Assert.Equal(Ok, await client.ReadToEndAsync().WaitAsync(Patience));
+        Assert.Equal(Ok, await client.ReadToEndAsync().WaitAsync(Patience, PacedClock.Shared));
     }
 
     [Fact]
@@ -338,11 +338,11 @@ public sealed class Http1FailureTests
         });
         var client = harness.Connect();
         await client.SendAsync("POST / HTTP/1.1\r\nHost: orders.test\r\nContent-Length: 10\r\n\r\nhello");
-        await asked.Task.WaitAsync(Patience);
+        await asked.Task.WaitAsync(Patience, PacedClock.Shared);
 
         client.EndSending();
 
-        Assert.IsAssignableFrom<IOException>(await harness.ServiceFault.Task.WaitAsync(Patience));
+        Assert.IsAssignableFrom<IOException>(await harness.ServiceFault.Task.WaitAsync(Patience, PacedClock.Shared));
         Assert.True(await client.Served);
         Assert.Equal(0, harness.Upstream.Outstanding);
     }

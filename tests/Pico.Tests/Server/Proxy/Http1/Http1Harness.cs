@@ -48,7 +48,7 @@ internal sealed class Http1Harness : IAsyncDisposable
         Limits = TestLimits.Create(options.Limits, _clients, time);
         Lifecycle = new NodeLifecycle(time);
         _path = new Http1Path(
-            new ClientAccess(_gates, Limits, new(routes, _gates, TimeProvider.System, NullLogger<OpenStreams>.Instance), options, time),
+            new ClientAccess(_gates, Limits, new(routes, _gates, PacedClock.Shared, NullLogger<OpenStreams>.Instance), options, time),
             new EndpointFinder(new EndpointResolver(""), routes),
             new UpstreamConnector(options.ConnectTimeout, Metrics, time), options, observer, _heartbeat, Lifecycle, _faults);
     }
@@ -82,7 +82,7 @@ internal sealed class Http1Harness : IAsyncDisposable
         Func<TunnelStream, Task> service, ProxyOptions? options = null, TimeProvider? time = null, EndpointProtocol protocol = EndpointProtocol.Http,
         RequestObserver? observer = null)
     {
-        time ??= TimeProvider.System;
+        time ??= PacedClock.Shared;
         var tunnel = await TunnelPair.CreateAsync();
         var harness = new Http1Harness(tunnel, options ?? new ProxyOptions(), time, protocol, observer);
         await harness._gates.StartAsync(TestContext.Current.CancellationToken);
@@ -158,7 +158,7 @@ internal sealed class Http1Harness : IAsyncDisposable
             connection.Abort(new("over"));
         foreach (var connection in _connections)
         {
-            await connection.Served.WaitAsync(TimeSpan.FromSeconds(20));
+            await connection.Served.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared);
             await connection.DisposeAsync();
         }
 

@@ -30,7 +30,7 @@ public sealed class Http1LifetimeTests
         await using var harness = await Http1Harness.StartAsync(Silent(asked), options, time);
         var client = harness.Connect();
         await client.SendAsync(Get);
-        await asked.Task.WaitAsync(Patience);
+        await asked.Task.WaitAsync(Patience, PacedClock.Shared);
 
         time.Advance(options.ResponseHeadTimeout);
         Assert.False(await harness.HasResetServiceAsync());
@@ -38,7 +38,7 @@ public sealed class Http1LifetimeTests
 
         Assert.True(await harness.HasResetServiceAsync());
         Assert.Contains("x-pico-error: upstream_timeout", await client.ReadHeadAsync(), StringComparison.Ordinal);
-        Assert.IsType<StreamException>(await harness.ServiceFault.Task.WaitAsync(Patience));
+        Assert.IsType<StreamException>(await harness.ServiceFault.Task.WaitAsync(Patience, PacedClock.Shared));
     }
 
     [Fact]
@@ -67,13 +67,13 @@ public sealed class Http1LifetimeTests
         {
             var client = harness.Connect();
             await client.SendAsync(Get);
-            await asked.Task.WaitAsync(Patience);
+            await asked.Task.WaitAsync(Patience, PacedClock.Shared);
 
             await client.WhenFullAsync();
             await harness.ElapseAsync(options.IdleTimeout);
             time.Advance(Linger + Slack);
 
-            await client.Served.WaitAsync(Patience);
+            await client.Served.WaitAsync(Patience, PacedClock.Shared);
         }
 
         Assert.Equal("client_gone", Assert.Single(observed.Entries()).GetProperty("error").GetString());
@@ -102,12 +102,12 @@ public sealed class Http1LifetimeTests
             time);
         var client = harness.Connect();
         await client.SendAsync("POST / HTTP/1.1\r\nHost: orders.test\r\nContent-Length: 10\r\n\r\nhello");
-        await asked.Task.WaitAsync(Patience);
+        await asked.Task.WaitAsync(Patience, PacedClock.Shared);
 
         time.Advance(options.IdleTimeout + Slack);
 
         Assert.StartsWith("HTTP/1.1 408 ", await client.ReadHeadAsync(), StringComparison.Ordinal);
-        Assert.IsType<StreamException>(await harness.ServiceFault.Task.WaitAsync(Patience));
+        Assert.IsType<StreamException>(await harness.ServiceFault.Task.WaitAsync(Patience, PacedClock.Shared));
     }
 
     [Fact]
@@ -131,11 +131,11 @@ public sealed class Http1LifetimeTests
 
         // In one piece, so the node's write of it waits for the service for good.
         var sending = client.SendAsync(new string('x', 20_000_000));
-        await bodyFlows.Task.WaitAsync(Patience);
+        await bodyFlows.Task.WaitAsync(Patience, PacedClock.Shared);
         await harness.ElapseAsync(Linger);
-        await sending.WaitAsync(Patience);
+        await sending.WaitAsync(Patience, PacedClock.Shared);
         for (var i = 0; i < 200; i++)
-            await client.SendAsync(new string('x', 100_000)).WaitAsync(Patience);
+            await client.SendAsync(new string('x', 100_000)).WaitAsync(Patience, PacedClock.Shared);
 
         Assert.Equal(Response, await client.ReadHeadAsync());
         await client.SendAsync(Get);
@@ -241,7 +241,7 @@ public sealed class Http1LifetimeTests
         });
         var client = harness.Connect();
         await client.SendAsync(Get);
-        await asked.Task.WaitAsync(Patience);
+        await asked.Task.WaitAsync(Patience, PacedClock.Shared);
 
         client.RequestClose();
         go.SetResult();
@@ -284,7 +284,7 @@ public sealed class Http1LifetimeTests
         await using var harness = await Http1Harness.StartAsync(_ => Ok, options, time);
         var client = harness.Connect();
         await client.SendAsync("GET / HTTP/1.1\r\nHost: orders.test\r\nConnection: close\r\n\r\n");
-        Assert.True(await client.Served.WaitAsync(Patience));
+        Assert.True(await client.Served.WaitAsync(Patience, PacedClock.Shared));
 
         time.Advance(options.IdleTimeout);
         Assert.False(client.IsAborted);
@@ -316,11 +316,11 @@ public sealed class Http1LifetimeTests
         foreach (var part in request.Chunk(7))
             await client.SendAsync(new string(part));
 
-        Assert.False(await client.Served.WaitAsync(Patience));
+        Assert.False(await client.Served.WaitAsync(Patience, PacedClock.Shared));
         var seen = "";
         while (seen.Length < request.Length)
         {
-            var read = await client.Transport.Input.ReadAsync(TestContext.Current.CancellationToken).AsTask().WaitAsync(Patience);
+            var read = await client.Transport.Input.ReadAsync(TestContext.Current.CancellationToken).AsTask().WaitAsync(Patience, PacedClock.Shared);
             seen = Wire.Bytes.Text(read.Buffer);
             client.Transport.Input.AdvanceTo(read.Buffer.Start, read.Buffer.End);
         }
@@ -337,7 +337,7 @@ public sealed class Http1LifetimeTests
         await client.SendAsync(Get + "GET /pico/v1/forward HTTP/1.1\r\nHost: orders.test\r\n\r\n");
 
         Assert.Equal(Ok, await client.ReadAsync(Ok.Length));
-        Assert.False(await client.Served.WaitAsync(Patience));
+        Assert.False(await client.Served.WaitAsync(Patience, PacedClock.Shared));
     }
 
     [Fact]
@@ -365,8 +365,8 @@ public sealed class Http1LifetimeTests
         Assert.Equal("third", await client.ReadToEndAsync());
         Assert.Equal(
             "GET /chat HTTP/1.1\r\nHost: orders.test\r\nUpgrade: websocket\r\nSec-WebSocket-Key: x\r\n" + Http1RelayTests.Trail("orders.test") + "Connection: Upgrade\r\n\r\n",
-            await seen.Task.WaitAsync(Patience));
-        Assert.True(await client.Served.WaitAsync(Patience));
+            await seen.Task.WaitAsync(Patience, PacedClock.Shared));
+        Assert.True(await client.Served.WaitAsync(Patience, PacedClock.Shared));
         Assert.Equal(0, harness.Upstream.Outstanding);
     }
 
@@ -388,7 +388,7 @@ public sealed class Http1LifetimeTests
         Assert.Equal("welcome", await client.ReadAsync(7));
         await client.SendAsync("thanks");
         client.EndSending();
-        Assert.True(await client.Served.WaitAsync(Patience));
+        Assert.True(await client.Served.WaitAsync(Patience, PacedClock.Shared));
     }
 
     [Theory]
@@ -448,7 +448,7 @@ public sealed class Http1LifetimeTests
         await client.SendAsync(Upgrade);
         await client.ReadHeadAsync();
         await client.SendAsync("p");
-        await relays.Task.WaitAsync(Patience); // the time-out of HTTP ends only after the 101 is sent
+        await relays.Task.WaitAsync(Patience, PacedClock.Shared); // the time-out of HTTP ends only after the 101 is sent
 
         time.Advance(TimeSpan.FromHours(1));
         await client.SendAsync("ing");
@@ -493,11 +493,11 @@ public sealed class Http1LifetimeTests
 
         client.TimeOut();
 
-        Assert.True(await client.Served.WaitAsync(Patience));
+        Assert.True(await client.Served.WaitAsync(Patience, PacedClock.Shared));
         Assert.Equal(0, harness.Upstream.Outstanding);
         Assert.Equal(0, harness.Metrics.InFlight);
         if (upgraded)
-            await ended.Task.WaitAsync(Patience);
+            await ended.Task.WaitAsync(Patience, PacedClock.Shared);
     }
 
     private static Func<ServiceStream, Task> Silent(TaskCompletionSource asked) => async stream =>

@@ -109,7 +109,7 @@ public sealed class Http1LimitTests
             await client.SendAsync(Get);
             Assert.True(await asked.WaitAsync(Patience));
             client.Abort(new("gone"));
-            await client.Served.WaitAsync(Patience);
+            await client.Served.WaitAsync(Patience, PacedClock.Shared);
         }
     }
 

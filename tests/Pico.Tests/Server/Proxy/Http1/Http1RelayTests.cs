@@ -23,7 +23,7 @@ public sealed class Http1RelayTests
         Assert.Equal(
             "GET /a%2Fb/../c/%7Ex?q=%41&|{} HTTP/1.1\r\naccept: */*\r\nHost: orders.test:8000\r\nX-A: 1\r\nx-a:2\r\nX-EMPTY:\r\nX-Spaced:   b  c\t \r\nx-a: 1\r\nx-pico-endpoint: orders\r\n"
             + Trail("orders.test:8000") + "\r\n",
-            await seen.Task.WaitAsync(TimeSpan.FromSeconds(20)));
+            await seen.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared));
     }
 
     [Fact]
@@ -127,7 +127,7 @@ public sealed class Http1RelayTests
         await client.SendAsync("\r\n");
 
         Assert.Equal("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + Body, await client.ReadToAsync("Digest: x\r\n\r\n"));
-        Assert.Equal(Body, await seen.Task.WaitAsync(TimeSpan.FromSeconds(20)));
+        Assert.Equal(Body, await seen.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared));
     }
 
     [Fact]
@@ -278,7 +278,7 @@ public sealed class Http1RelayTests
         await client.SendAsync("GET http://orders.test:81?a=%2F HTTP/1.1\r\nHost: other.test\r\n\r\n");
 
         await client.ReadHeadAsync();
-        Assert.Equal("GET /?a=%2F HTTP/1.1\r\nHost: orders.test:81\r\n" + Trail("orders.test:81") + "\r\n", await seen.Task.WaitAsync(TimeSpan.FromSeconds(20)));
+        Assert.Equal("GET /?a=%2F HTTP/1.1\r\nHost: orders.test:81\r\n" + Trail("orders.test:81") + "\r\n", await seen.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared));
     }
 
     [Fact]

@@ -16,7 +16,7 @@ public sealed class Http1TokenTests
 
     private readonly ConcurrentQueue<string> _seen = new();
 
-    private static string Good => TokenMint.Create("HS256", TimeProvider.System.GetUtcNow(), new { endpoints = new[] { "orders" } });
+    private static string Good => TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { "orders" } });
 
     [Fact]
     public async Task Authorization_WithTheToken_IsNotPassedOn()
@@ -76,7 +76,7 @@ public sealed class Http1TokenTests
     {
         await using var harness = await StartAsync();
         var client = harness.Connect();
-        var expired = TokenMint.Create("HS256", TimeProvider.System.GetUtcNow(), lifetime: TimeSpan.FromHours(-1), validAfter: TimeSpan.FromHours(-2));
+        var expired = TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow(), lifetime: TimeSpan.FromHours(-1), validAfter: TimeSpan.FromHours(-2));
 
         var missing = await AskAsync(client, "Host: orders.test\r\n");
         Assert.Contains("401 Unauthorized", missing, StringComparison.Ordinal);
@@ -121,7 +121,7 @@ public sealed class Http1TokenTests
         var client = harness.Connect();
         // Each token is another one, so each is verified.
         var requests = string.Concat(Enumerable.Range(0, 5).Select(i =>
-            $"GET /{i} HTTP/1.1\r\nHost: orders.test\r\nAuthorization: Bearer {TokenMint.Create("HS256", TimeProvider.System.GetUtcNow(), new { endpoints = new[] { "orders", $"e{i}" } })}\r\n\r\n"));
+            $"GET /{i} HTTP/1.1\r\nHost: orders.test\r\nAuthorization: Bearer {TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { "orders", $"e{i}" } })}\r\n\r\n"));
 
         foreach (var piece in requests.Chunk(97))
             await client.SendAsync(new string(piece));
@@ -142,13 +142,13 @@ public sealed class Http1TokenTests
         Assert.Contains("401", await AskAsync(stranger, "Host: orders.test\r\n"), StringComparison.Ordinal);
         var client = harness.Connect();
         await client.SendAsync($"GET / HTTP/1.1\r\nHost: orders.test\r\nAuthorization: Bearer {Good}\r\n\r\n");
-        Assert.False(await client.Served.WaitAsync(TimeSpan.FromSeconds(20), TestContext.Current.CancellationToken));
+        Assert.False(await client.Served.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken));
     }
 
     [Fact]
     public async Task HalfClosedClient_WhoseTokenNeedsANewKey_IsAnswered()
     {
-        var time = new TestClock(TimeProvider.System.GetUtcNow());
+        var time = new TestClock(PacedClock.Shared.GetUtcNow());
         var (reads, asked, answers) = (0, new TaskCompletionSource(), new TaskCompletionSource());
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
@@ -175,7 +175,7 @@ public sealed class Http1TokenTests
 
         var token = TokenMint.Create("RS256", time.GetUtcNow(), new { endpoints = new[] { "orders" } }, keyId: "key-2");
         await client.SendAsync($"GET / HTTP/1.1\r\nHost: orders.test\r\nAuthorization: Bearer {token}\r\n\r\n");
-        await asked.Task.WaitAsync(TimeSpan.FromSeconds(20), TestContext.Current.CancellationToken);
+        await asked.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken);
         client.EndSending();
         answers.SetResult();
 

@@ -26,7 +26,7 @@ internal sealed class MemoryConnection : ConnectionContext, IConnectionLifetimeN
     public MemoryConnection()
     {
         _features.Set<IConnectionLifetimeNotificationFeature>(this);
-        _received = new(_down.Reader, "connection", () => _down.Reader.ReadAsync(TestContext.Current.CancellationToken).AsTask().WaitAsync(TimeSpan.FromSeconds(20)));
+        _received = new(_down.Reader, "connection", () => _down.Reader.ReadAsync(TestContext.Current.CancellationToken).AsTask().WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared));
         Transport = this;
         ConnectionClosed = _closed.Token;
         ConnectionClosedRequested = _closeRequested.Token;

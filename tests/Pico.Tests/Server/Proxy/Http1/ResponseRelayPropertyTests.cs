@@ -24,7 +24,7 @@ public sealed class ResponseRelayPropertyTests(ITestOutputHelper output)
 
     private static readonly string[] Bodies = ["hello", "5\r\nhello\r\n0\r\n\r\n", "5  \nhello\n0\t\n\n", "3;a=b\r\nhel\r\n2 ;c\r\nlo\r\n00\r\nX-Sum : 1\r\n\r\n", "5\r\nhello\r\n0\r\nHost: a\nB: c\r\n d\r\n\r\n"];
 
-    private readonly RequestObserver _observer = Observed.Nobody(TimeProvider.System);
+    private readonly RequestObserver _observer = Observed.Nobody(PacedClock.Shared);
 
     [Fact]
     public void AnyResponse_InPieces_EndsAsInOnePieceAndIsPlainForTheClient()

@@ -50,12 +50,12 @@ public sealed class SmugglingTests
 
         await client.SendAsync("POST / HTTP/1.1\r\nHost: orders.test\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n1;");
         await client.SendAsync("x\r\ny\r\n");
-        await begun.Task.WaitAsync(Patience);
+        await begun.Task.WaitAsync(Patience, PacedClock.Shared);
         await client.SendAsync(body + Smuggled);
 
         Assert.StartsWith("HTTP/1.1 400 ", await client.ReadHeadAsync(), StringComparison.Ordinal);
-        Assert.DoesNotContain("/smuggled", await got.Task.WaitAsync(Patience), StringComparison.Ordinal);
-        Assert.IsAssignableFrom<IOException>(await harness.ServiceFault.Task.WaitAsync(Patience));
+        Assert.DoesNotContain("/smuggled", await got.Task.WaitAsync(Patience, PacedClock.Shared), StringComparison.Ordinal);
+        Assert.IsAssignableFrom<IOException>(await harness.ServiceFault.Task.WaitAsync(Patience, PacedClock.Shared));
     }
 
     [Theory]
@@ -103,7 +103,7 @@ public sealed class SmugglingTests
 
         await client.SendAsync(request);
 
-        Assert.Equal(expected, await got.Task.WaitAsync(Patience));
+        Assert.Equal(expected, await got.Task.WaitAsync(Patience, PacedClock.Shared));
         Assert.StartsWith("HTTP/1.1 200 OK\r\n", await client.ReadHeadAsync(), StringComparison.Ordinal);
     }
 

@@ -165,11 +165,11 @@ public sealed class Http2FloodTests(Http2Target target) : IClassFixture<Http2Tar
             var running = Task.Run(() => abuse(client));
             do
             {
-                var start = TimeProvider.System.GetTimestamp();
+                var start = PacedClock.Shared.GetTimestamp();
                 using var other = await Http2Client.ConnectAsync(target.Address);
                 await other.SendHeadAsync(1, Head("orders"), endStream: true);
                 Assert.Equal("200", await other.OutcomeAsync(1));
-                var took = TimeProvider.System.GetElapsedTime(start);
+                var took = PacedClock.Shared.GetElapsedTime(start);
                 (served, longest) = (served + 1, took > longest ? took : longest);
             }
             while (!running.IsCompleted);

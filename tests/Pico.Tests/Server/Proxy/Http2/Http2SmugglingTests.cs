@@ -186,7 +186,7 @@ public sealed class Http2SmugglingTests : IAsyncLifetime
         await client.SendAsync(Http2Type.Data, 0, 1, System.Text.Encoding.Latin1.GetBytes(first));
         // The service has the first piece before the rest shows that it is wrong.
         while (!_target.Seen().Any(s => s.EndsWith("\r\n\r\n" + first, StringComparison.Ordinal)))
-            await Task.Delay(TimeSpan.FromMilliseconds(5), TimeProvider.System, TestContext.Current.CancellationToken);
+            await Task.Delay(TimeSpan.FromMilliseconds(5), PacedClock.Shared, TestContext.Current.CancellationToken);
 
         await client.SendAsync(Http2Type.Data, Http2Frames.EndStream, 1, System.Text.Encoding.Latin1.GetBytes(second));
 

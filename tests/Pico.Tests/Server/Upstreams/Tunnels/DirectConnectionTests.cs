@@ -69,7 +69,7 @@ public sealed class DirectConnectionTests
     public async Task Upgrade_OverTlsThatEndsBeforeItsHello_IsNoFaultOfTheServer()
     {
         using var log = new RecordingLogger();
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("pico");
         var files = TestCertificate.Write(certificate, folder.Path);
         await using var server = await TestServer.StartAsync(o => (o.Upstream.Tls.CertificateFile, o.Upstream.Tls.KeyFile) = files, log);

@@ -17,7 +17,7 @@ public sealed class ResetMemoryTests
         const int Times = 100;
         var cancel = TestContext.Current.CancellationToken;
         using var log = new RecordingLogger();
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("pico");
         var files = TestCertificate.Write(certificate, folder.Path);
         await using var server = await TestServer.StartAsync(o => (o.Upstream.Tls.CertificateFile, o.Upstream.Tls.KeyFile) = files, log);
@@ -50,7 +50,7 @@ public sealed class ResetMemoryTests
     [Fact]
     public async Task Connections_ToAPortWithTls_ThatEndInAPlainRequest_LoseNoBlock()
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("pico");
         var files = TestCertificate.Write(certificate, folder.Path);
         await using var server = await TestServer.StartAsync(o => (o.Upstream.Tls.CertificateFile, o.Upstream.Tls.KeyFile) = files);

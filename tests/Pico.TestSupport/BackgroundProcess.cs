@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 
-namespace Pico.IntegrationTests.Fixtures;
+namespace Pico.TestSupport;
 
 /// <summary>A program that runs beside the tests until it is stopped. What it says is kept, the last lines of it.</summary>
-internal sealed class BackgroundProcess : IAsyncDisposable
+public sealed class BackgroundProcess : IAsyncDisposable
 {
     private const int MaxLines = 5_000;
     private const int Sigstop = 19;
@@ -84,7 +84,7 @@ internal sealed class BackgroundProcess : IAsyncDisposable
     {
         try
         {
-            await Deadline.UntilAsync(what, patience ?? TimeSpan.FromSeconds(30), async token =>
+            await Eventually.TrueAsync(what, patience ?? TimeSpan.FromSeconds(30), async token =>
             {
                 if (HasExited)
                     throw new InvalidOperationException($"`{CommandLine}` has ended with {ExitCode}.");

@@ -1,8 +1,8 @@
-namespace Pico.IntegrationTests.Fixtures;
+namespace Pico.TestSupport;
 
 /// <summary>A folder that is gone with the test.</summary>
 /// <param name="parent">Where it lies, if not among the temporary files.</param>
-internal sealed class TempFolder(string? parent = null) : IDisposable
+public sealed class TempFolder(string? parent = null) : IDisposable
 {
     public string Path { get; } =
         (parent is null ? Directory.CreateTempSubdirectory("pico-") : Directory.CreateDirectory($"{parent}/pico-{Guid.NewGuid():N}")).FullName;

@@ -1,7 +1,7 @@
-namespace Pico.Tests;
+namespace Pico.TestSupport;
 
 /// <summary>Finds the checkout that the tests were built from.</summary>
-internal static class Repository
+public static class Repository
 {
     public static string Root { get; } = Find();
 

@@ -1,14 +1,14 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Pico.IntegrationTests.Fixtures;
+namespace Pico.TestSupport;
 
 /// <summary>
 /// Gives ports to programs that cannot be asked which one they took. The range lies below the kernel's range for outgoing connections, and
 /// no port is given twice, so a port that is free now stays free until its program binds it. Test processes that run side by side take different
 /// blocks of the range: a process owns a block while it listens on the block's first port.
 /// </summary>
-internal static class Ports
+public static class Ports
 {
     private const int First = 10_000;
     private const int BlockSize = 200;

@@ -1,13 +1,13 @@
 using Xunit.v3;
 
-namespace Pico.Tests;
+namespace Pico.TestSupport;
 
 /// <summary>
 /// Marks a test or a class that needs a quiet machine or real time: load, a browser, a real wait, or what the whole process allocates.
 /// <c>make test</c> and <c>make test-full</c> leave it out, and <c>make test-slow</c> runs such tests one after the other.
 /// </summary>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
-internal sealed class SlowAttribute : Attribute, ITraitAttribute
+public sealed class SlowAttribute : Attribute, ITraitAttribute
 {
     /// <summary>The test waits for a long time under a light load or none, and measures nothing. Such tests run side by side.</summary>
     public bool OnlyWaits { get; set; }
