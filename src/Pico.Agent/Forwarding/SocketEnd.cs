@@ -53,6 +53,9 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
     public Exception? Failure { get; private set; }
 
     /// <inheritdoc/>
+    public SocketWatch? Watch => connection.Watch;
+
+    /// <inheritdoc/>
     public int MaxWrite => Inbound?.Piece ?? MaxSend;
 
     /// <inheritdoc/>

@@ -80,7 +80,7 @@ internal sealed class SocketClient : ISpliceEnd
     }
 
     /// <inheritdoc/>
-    public SocketWatch.ReaderWait BeginWait() => Relayed.Watch?.BeginWait() ?? default;
+    public SocketWatch? Watch => Relayed.Watch;
 
     /// <inheritdoc/>
     public Task WhenTakenAsync(Task writing) => TcpState.WhenTakenAsync(_socket, writing, _time);

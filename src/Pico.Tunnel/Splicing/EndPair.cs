@@ -14,6 +14,7 @@ namespace Pico.Tunnel.Splicing;
 ///   3 the service breaks                what it sent before is passed on first, as long as the client takes something now and then
 ///   4 an end stops taking bytes         its own direction decides, since it may have answered early and closed in order
 ///   5 a reset follows a farewell        that is no failure
+///   6 a client that has ended is gone   both are reset, once a slow service has had time to read the client's bytes
 /// </code>
 /// </summary>
 /// <param name="client">The end on the client's side.</param>
@@ -21,9 +22,19 @@ namespace Pico.Tunnel.Splicing;
 /// <param name="time">The clock.</param>
 public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
 {
+    /// <summary>In bytes per second. Nothing shows how far a service has read after its client's end, so it gets the time for this rate.</summary>
+    private const int SlowestService = 2048;
+
+    /// <summary>The last bytes of a client that is gone get at least this time. It covers a session's wait for another leg.</summary>
+    private static readonly TimeSpan LeastDelivery = TimeSpan.FromMinutes(2);
+
+    /// <summary>How long a service may take no byte of a client that is gone. The credit of a slow service comes minutes apart.</summary>
+    private static readonly TimeSpan LongestStandstill = TimeSpan.FromMinutes(30);
+
     private Task _back = Task.CompletedTask; // the pump from the service to the client
     private volatile bool _readsService = true;
     private long _lastBytes; // a timestamp, only under an idle time-out
+    private long _answered; // the client's bytes before the service's last ones
     private int _error;
 
     /// <summary>The end on the client's side.</summary>
@@ -72,8 +83,16 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     internal void WatchBreaks(Task back)
     {
         _back = back;
+        client.Watch?.LimitStandstill(LongestStandstill); // 6
         client.OnBroken(static pair => ((EndPair)pair!).OnClientBroken(), this);
         service.OnBroken(static pair => ((EndPair)pair!).OnServiceBroken(), this);
+    }
+
+    /// <summary>Watches a client that has sent its last byte. Only keep-alive shows whether it has closed, or waits for its answer.</summary>
+    internal SocketWatch.ReaderWait WatchWaitingClient() // 6
+    {
+        var underWay = Math.Min(Bytes.There - Volatile.Read(ref _answered), TunnelOptions.Default.MaxWindow);
+        return client.Watch?.BeginWaitForAnswer(LeastDelivery + TimeSpan.FromSeconds(underWay / SlowestService)) ?? default;
     }
 
     internal void RecordRead(bool isClients, in ReadOnlySequence<byte> piece, bool isLast)
@@ -92,6 +111,8 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     {
         RecordActivity();
         Bytes.Add(isClients, bytes);
+        if (!isClients)
+            Volatile.Write(ref _answered, Bytes.There);
     }
 
     internal void PassEnd(ISpliceEnd to) // 1

@@ -19,6 +19,9 @@ public interface ISpliceEnd
     /// <summary>True if a write has failed, and only its reader can tell whether the peer has ended in order or has broken.</summary>
     bool HasStoppedTaking => false;
 
+    /// <summary>The watch of this end's socket; null if it has none.</summary>
+    SocketWatch? Watch => null;
+
     /// <summary>Gives the peer's next bytes, or its half-close. <see cref="Advance"/> has to follow. Throws when the connection broke.</summary>
     ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default);
 
@@ -35,7 +38,7 @@ public interface ISpliceEnd
     void Abort(StreamError error);
 
     /// <summary>Says that nobody reads it until the result is disposed of, because the other end does not take its bytes.</summary>
-    SocketWatch.ReaderWait BeginWait() => default;
+    SocketWatch.ReaderWait BeginWait() => Watch?.BeginWait() ?? default;
 
     /// <summary>Completes when <paramref name="writing"/> has ended, or earlier when the peer has taken nothing for too long, if this end can tell.</summary>
     Task WhenTakenAsync(Task writing) => writing;

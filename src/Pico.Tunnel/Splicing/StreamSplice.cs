@@ -25,8 +25,9 @@ public static class StreamSplice
         var there = PumpAsync(pair, pair.Client, pair.Service);
         var back = PumpAsync(pair, pair.Service, pair.Client);
         pair.WatchBreaks(back);
-        await back;
         await there;
+        using (back.IsCompleted ? default : pair.WatchWaitingClient())
+            await back;
         return pair.Error;
     }
 

@@ -3,9 +3,10 @@ using System.Net.Sockets;
 namespace Pico.Tunnel.Transports;
 
 /// <summary>
-/// Notices the two ends of a TCP connection that neither a read, a write nor <see cref="TcpKeepAlive"/> reports in time:
+/// Notices the three ends of a TCP connection that neither a read, a write nor <see cref="TcpKeepAlive"/> reports in time:
 /// (1) The peer's host dies with data in flight. Keep-alive rests then, and the kernel retransmits for a quarter of an hour.
 /// (2) The connection breaks while nobody reads it, because its reader waits for the other side to take earlier bytes.
+/// (3) A client has closed in order, and its service neither reads nor answers. Keep-alive ends the connection, but nobody reads it any more.
 /// The owner reports its writes and these waits. The kernel is asked only for a while after them, so an idle connection costs nothing.
 /// Where the kernel does not tell, the watch never fires.
 /// </summary>
@@ -28,9 +29,12 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
     private int _waitsEnded;
     private volatile bool _mayEndInOrder;
     private volatile bool _isEnded;
+    private volatile bool _isReadToEnd;
+    private long _patience = long.MaxValue; // in ticks: how long the reader may stand still once the connection is over
 
     // Only the watcher uses these.
     private int _waitsAtLastPoll;
+    private TimeSpan _movedAt;
     private PeerSilence _silence;
 
     /// <summary>Why the watch has ended the connection; null if it has not.</summary>
@@ -72,22 +76,38 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
         watcher.Remove(this);
     }
 
+    /// <summary>Makes the watch fire if the connection is over, even in order, and one wait has lasted for <paramref name="patience"/>.</summary>
+    internal void LimitStandstill(TimeSpan patience) => Volatile.Write(ref _patience, patience.Ticks);
+
+    /// <summary>Says that the peer's last byte is read, and that its answer is awaited until the result is disposed of.</summary>
+    /// <param name="patience">The time that the peer's bytes get to arrive, also if the peer is gone.</param>
+    internal ReaderWait BeginWaitForAnswer(TimeSpan patience)
+    {
+        _isReadToEnd = true;
+        var wait = BeginWait();
+        LimitStandstill(patience);
+        return wait;
+    }
+
     /// <summary>Asks the kernel. False if there is nothing to watch until the next use.</summary>
     internal bool Poll(TimeSpan now)
     {
+        var patience = TimeSpan.FromTicks(Volatile.Read(ref _patience)); // first, so that it never applies to an earlier wait
         var wasUsed = Interlocked.Exchange(ref _state, Quiet) == Used;
         var begun = Volatile.Read(ref _waitsBegun);
         var isWaiting = begun != Volatile.Read(ref _waitsEnded);
         // What the peer sent before it broke is passed on for as long as the other side takes it.
         var standsStill = isWaiting && begun == _waitsAtLastPoll;
-        _waitsAtLastPoll = begun;
+        (_waitsAtLastPoll, _movedAt) = (begun, standsStill ? _movedAt : now);
 
         var delivery = TcpState.ReadDelivery(socket);
         if (_silence.Record(delivery ?? default, now)) // 1
             Fire(new TimeoutException($"the peer's host has acknowledged nothing for {PeerSilence.Limit.TotalSeconds:0} s"));
-        else if (standsStill && FindBreak() is { } error) // 2
+        else if (standsStill && !_isReadToEnd && FindBreak() is { } error) // 2
             Fire(new SocketException((int)error));
-        else if (standsStill)
+        else if (now - _movedAt > patience && TcpState.IsKnownToBeOver(socket)) // 3
+            Fire(new SocketException((int)SocketError.ConnectionReset));
+        else if (standsStill && !_isReadToEnd)
             OnStandstill?.Invoke();
         return wasUsed || isWaiting || delivery is { IsPending: true };
     }

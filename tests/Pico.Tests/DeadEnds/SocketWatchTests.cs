@@ -125,6 +125,21 @@ public sealed class SocketWatchTests : IDisposable
     }
 
     [Fact]
+    public async Task ClosedClient_BehindABacklogThatNeverMoves_IsReportedAtItsLimit()
+    {
+        _watch.LimitStandstill(10 * SocketWatcher.Interval);
+        using var wait = _watch.BeginWait();
+        _peer.Shutdown(SocketShutdown.Send);
+        await ResetAsync();
+
+        await PollAsync(11);
+        Assert.False(_watch.IsEnded);
+        await PollAsync(1);
+
+        Assert.True(_watch.IsEnded);
+    }
+
+    [Fact]
     public void UpgradedStream_OfTheGeneralPath_ThatBroke_WaitsForItsClientOnlyWhileThatTakesBytes()
     {
         using var clock = new ExchangeClock(new ProxyOptions(), _time, CancellationToken.None);
