@@ -16,4 +16,15 @@ public static class ByteStreamExtensions
         stream.OnBroken(static source => ((CancellationTokenSource)source!).Cancel(), broken);
         return broken.Token;
     }
+
+    /// <summary>Reads <paramref name="stream"/> to its end, and drops the bytes.</summary>
+    internal static async Task DiscardAsync(this TunnelStream stream)
+    {
+        for (var isOver = false; !isOver;)
+        {
+            var result = await stream.Input.ReadAsync();
+            stream.Input.AdvanceTo(result.Buffer.End);
+            isOver = result.IsCompleted;
+        }
+    }
 }

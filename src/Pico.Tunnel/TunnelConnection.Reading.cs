@@ -23,6 +23,9 @@ public sealed partial class TunnelConnection
     /// </summary>
     public void RunWhenCaughtUp(Action work) => _held.Add(work);
 
+    /// <summary>Turns <see cref="TunnelOptions.KeepsReceiveBuffer"/> off. An idle tunnel returns its buffer with the next ping.</summary>
+    public void StopKeepingReceiveBuffer() => _receiver.StopKeepingBlock();
+
     private async Task ReadAsync()
     {
         // Yield so that Start returns at once.

@@ -12,13 +12,13 @@ internal sealed class EndpointShares
     /// <summary>Counts a connection until the result is disposed of. Throws <see cref="IOException"/> if its endpoint has had its share.</summary>
     /// <param name="endpointId">Where it leads.</param>
     /// <param name="free">How many further connections the process has room for.</param>
-    public Share Take(string endpointId, long free)
+    public Share Take(string endpointId, Capacity free)
     {
         lock (_lock)
         {
             var held = _held.GetValueOrDefault(endpointId);
-            if (held > 3 * free)
-                throw new IOException($"{endpointId} has {held} connections, and the last places are kept for others; close some, or add memory");
+            if (held > 3 * free.Connections)
+                throw new IOException($"{endpointId} has {held} connections, and the last places are kept for others; close some, or {free.Remedy}");
             _held[endpointId] = held + 1;
             return new Share(this, endpointId);
         }
@@ -31,6 +31,18 @@ internal sealed class EndpointShares
             if (--_held[endpointId] == 0)
                 _held.Remove(endpointId);
         }
+    }
+
+    /// <summary>What is left of the scarcest resource.</summary>
+    /// <param name="Connections">How many further connections it allows.</param>
+    /// <param name="Remedy">How an operator gets more of it.</param>
+    public readonly record struct Capacity(long Connections, string Remedy)
+    {
+        /// <summary>Chooses the scarcest of the three resources. Each is given as a number of connections.</summary>
+        public static Capacity Least(long memory, long permits, long descriptors) =>
+            descriptors < Math.Min(memory, permits) ? new(Math.Max(descriptors, 0), "raise the limit of file descriptors (ulimit -n)")
+            : memory < permits ? new(memory, "add memory")
+            : new(permits, "use more forwarders");
     }
 
     /// <summary>The count of one connection.</summary>

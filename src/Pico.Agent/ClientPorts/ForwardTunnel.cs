@@ -45,6 +45,9 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     /// <summary>Raised when there may be a <see cref="Current"/> tunnel again.</summary>
     public event Action? Connected;
 
+    /// <summary>Raised with a tunnel that a newer one has replaced, and that stays for its open streams.</summary>
+    public event Action<TunnelConnection>? Replaced;
+
     /// <summary>What holds for its tunnels.</summary>
     public TunnelOptions Options { get; } = DialedTunnels.CreateOptions() with { Timers = TimerThread.For(time) };
 
@@ -340,6 +343,8 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
             _held = dialed;
         if ((isNeedless ? dialed : former) is { } left)
             _ = CloseWhenIdleAsync(left.Tunnel);
+        if (!isNeedless && former is not null)
+            Replaced?.Invoke(former.Tunnel);
         Connected?.Invoke();
     }
 

@@ -14,17 +14,17 @@ namespace Pico.Agent.ClientPorts;
 /// <param name="sockets">The same, with the kernel's memory; null without a memory limit.</param>
 internal sealed class ListenerRoom(MemoryPlan plan, StreamRoom streams, SocketBudget? sockets)
 {
-    private const string Remedy = "DELETE the targets that you no longer need, or";
-
     private int _count;
 
     /// <summary>Takes room for <paramref name="listener"/>, and sizes its connections' buffers. Throws <see cref="PortRefusalException"/>.</summary>
     public StreamRoom.Place Take(Socket listener)
     {
-        if (_count >= FileDescriptors.ForClients / 2 || !FileDescriptors.MayKeep(listener, SocketPriority.Low))
-            throw Refuse($"{FileDescriptors.Limit} file descriptors. {Remedy} raise it (ulimit -n)");
-        if (_count >= plan.Listeners || streams.TryTake(MemoryPlan.ListenerBytes) is not { } place)
-            throw Refuse($"{(plan.IsLimited ? plan.Limit : plan.Heap) >> 20} MiB of memory. {Remedy} raise it (in a pod, with pico.dev/memory-limit)");
+        var hasHalf = _count >= FileDescriptors.ForClients / 2;
+        if (hasHalf || !FileDescriptors.MayKeep(listener, SocketPriority.Low))
+            throw Refuse(hasHalf, $"{FileDescriptors.Limit} file descriptors", "ulimit -n");
+        var hasShare = _count >= plan.Listeners;
+        if (hasShare || streams.TryTake(MemoryPlan.ListenerBytes) is not { } place)
+            throw Refuse(hasShare, $"{(plan.IsLimited ? plan.Limit : plan.Heap) >> 20} MiB of memory", "in a pod, with pico.dev/memory-limit");
         if (sockets is not null)
             SocketBudget.Prepare(listener);
         sockets?.Reserve(MemoryPlan.ListenerBytes + MemoryPlan.KernelListenerBytes);
@@ -40,5 +40,9 @@ internal sealed class ListenerRoom(MemoryPlan plan, StreamRoom streams, SocketBu
         _count--;
     }
 
-    private PortRefusalException Refuse(string limit) => new($"with {_count} addresses, this process is near its limit of {limit}", isLimit: true);
+    private PortRefusalException Refuse(bool isByAddresses, string limit, string setting)
+    {
+        var (cause, remedy) = isByAddresses ? ($"{_count} addresses", "DELETE the targets") : ("its open connections", "Close those");
+        return new($"with {cause}, this process is near its limit of {limit}. {remedy} that you no longer need, or raise it ({setting})", isLimit: true);
+    }
 }

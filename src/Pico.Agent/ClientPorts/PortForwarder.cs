@@ -43,6 +43,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
     private readonly RunningStreams _running = new();
     private readonly StreamRoom _memory = new(MemoryPlan.OfProcess);
     private readonly SocketBudget? _sockets;
+    private readonly FormerTunnelMemory _formerTunnels;
     private readonly List<ListeningPort> _ports = [];
     private readonly TargetPorts? _targets;
     private readonly LocalServer? _probes;
@@ -69,6 +70,8 @@ public sealed partial class PortForwarder : IAsyncDisposable
         _cuts = new CutReport(time, _logger);
         _splicer = new SocketSplicer(new ReceiveBuffers(MemoryPlan.OfProcess.Reads), time, _traffic, servesClients: true);
         _sockets = SocketMemory.CreateBudget(MemoryPlan.OfProcess, time, _logger);
+        _formerTunnels = new FormerTunnelMemory(MemoryPlan.OfProcess, _memory, _sockets);
+        _tunnel.Replaced += new FormerTunnels(_formerTunnels, _sessions.Keeper, time, _logger).Add;
         Socket[] probeSockets = [];
         try
         {
@@ -209,7 +212,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
         {
             if (!FileDescriptors.MayKeep(socket, SocketPriority.Low))
                 throw new IOException($"this process is near its limit of {FileDescriptors.Limit} file descriptors; raise it (ulimit -n)");
-            using var share = _targets?.Shares.Take(port.Open.EndpointId, free: Math.Min(_memory.FreePlaces, room.CurrentCount));
+            using var share = _targets?.Shares.Take(port.Open.EndpointId, FindScarcest(room));
             using var place = _memory.TryTake(hasTls: false) ?? throw new IOException($"this process is near its limit of {_memory.Limit}");
             if (await OpenAsync(port, socket, stop) is not { } stream)
             {
@@ -245,6 +248,9 @@ public sealed partial class PortForwarder : IAsyncDisposable
             _running.End();
         }
     }
+
+    private EndpointShares.Capacity FindScarcest(SemaphoreSlim room) => EndpointShares.Capacity.Least(
+        _memory.FreePlaces, room.CurrentCount, descriptors: FileDescriptors.ForClients - _running.Count - _targets!.Count - _formerTunnels.Count);
 
     /// <summary>Null if the client leaves while it waits.</summary>
     private async Task<IByteStream?> OpenAsync(ListeningPort port, Socket socket, CancellationToken stop)

@@ -27,6 +27,9 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
     /// <summary>What the kernel holds for such a listener.</summary>
     public const int KernelListenerBytes = 4 * 1024;
 
+    /// <summary>A replaced tunnel: the state of TLS, and one large block while it receives. It comes out of <see cref="Streams"/>.</summary>
+    public const int FormerTunnelBytes = 192 * 1024;
+
     private const long MiB = 1024 * 1024;
 
     /// <summary>The program at rest, the tunnels' batches, and the garbage between two collections.</summary>
@@ -61,6 +64,9 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
 
     /// <summary>How many listeners fit. With the kernel's part, they leave two fifths of <see cref="Streams"/> to connections.</summary>
     public long Listeners => Streams * 3 / 5 / (ListenerBytes + KernelListenerBytes);
+
+    /// <summary>How many replaced tunnels fit. They leave two fifths of <see cref="Streams"/> to connections.</summary>
+    public int FormerTunnels => (int)(Streams * 3 / 5 / FormerTunnelBytes);
 
     /// <summary>The limit of the whole process, of which the runtime gives the heap three quarters.</summary>
     public long Limit => Heap / 3 * 4;

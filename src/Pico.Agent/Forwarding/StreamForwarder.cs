@@ -23,6 +23,9 @@ internal sealed partial class StreamForwarder(
     private readonly SocketBudget? _sockets = SocketMemory.CreateBudget(options.Memory, time, logger);
     private readonly ConnectSlots _connects = new(options.MaxConcurrentConnects);
 
+    /// <summary>Counts replaced tunnels in the memory that streams share.</summary>
+    public FormerTunnelMemory FormerTunnels => field ??= new(options.Memory, _room, _sockets);
+
     /// <summary>The connections that outlive their streams.</summary>
     public required SessionTable Sessions { get; init; }
 

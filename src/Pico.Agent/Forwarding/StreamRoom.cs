@@ -34,6 +34,13 @@ internal sealed class StreamRoom(MemoryPlan plan)
         return null;
     }
 
+    /// <summary>Counts memory that is in use already, even beyond the plan.</summary>
+    public Place Take(int bytes)
+    {
+        Interlocked.Add(ref _free, -bytes);
+        return new Place(this, bytes);
+    }
+
     /// <summary>The room of one stream.</summary>
     public readonly struct Place(StreamRoom room, int bytes) : IDisposable
     {

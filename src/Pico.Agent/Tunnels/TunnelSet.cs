@@ -184,6 +184,7 @@ internal sealed partial class TunnelSet(
 
     private async Task FinishAsync(TunnelSession session, string reason)
     {
+        _ = forwarder.FormerTunnels.CountAsync(session.Tunnel);
         using var patience = new CancellationTokenSource(Patience(session), time);
         await using var stopping = _over.UnsafeRegister(_ => patience.Cancel(), null);
         if (await session.FinishAsync(reason, patience.Token) is > 0 and var cut)

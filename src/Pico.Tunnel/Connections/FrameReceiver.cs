@@ -20,6 +20,7 @@ internal sealed class FrameReceiver(TunnelTransport transport, bool keepsBlock)
     private int _raw;
     private int _rawEnd;
     private bool _onlyWaits; // the last read had no buffer
+    private volatile bool _keepsBlock = keepsBlock;
 
     /// <summary>What was received and not yet consumed.</summary>
     public ReadOnlySpan<byte> Unread => _block is null ? [] : _block.Bytes.AsSpan(_start, _end - _start);
@@ -29,6 +30,9 @@ internal sealed class FrameReceiver(TunnelTransport transport, bool keepsBlock)
 
     /// <summary>Where <see cref="Unread"/> lies. If a consumer shares it, the next read takes another.</summary>
     public Block? Block => _block;
+
+    /// <summary>From its next read on, the receiver waits without a block. Any thread may call this.</summary>
+    public void StopKeepingBlock() => _keepsBlock = false;
 
     /// <summary>Marks <paramref name="count"/> bytes of <see cref="Unread"/> as done with.</summary>
     public void Consume(int count) => _start += count;
@@ -48,7 +52,7 @@ internal sealed class FrameReceiver(TunnelTransport transport, bool keepsBlock)
     /// <summary>Starts one read of the transport, when <see cref="TryUnwrap"/> has found nothing. Its result goes to <see cref="EndRead"/>.</summary>
     public ValueTask<int> BeginRead(int most = int.MaxValue)
     {
-        _onlyWaits = !keepsBlock && !_onlyWaits && _start == _end && _raw == _rawEnd;
+        _onlyWaits = !_keepsBlock && !_onlyWaits && _start == _end && _raw == _rawEnd;
         if (_onlyWaits)
         {
             Release();

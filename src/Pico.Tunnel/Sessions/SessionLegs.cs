@@ -27,6 +27,7 @@ public sealed class SessionLegs
     private bool _isConfirmed;
     private bool _isAskedToMove;
     private bool _isClosed;
+    private volatile bool _isOfferedMove;
     private volatile StreamError _error;
 
     internal SessionLegs(TunnelStream leg, Lock sessionLock, SessionState state, SessionSender sender, TimeProvider time) =>
@@ -47,8 +48,8 @@ public sealed class SessionLegs
     /// <summary>True if no leg will follow any more.</summary>
     public bool IsOver => !IsWaiting && (_error != StreamError.None || Volatile.Read(ref _isClosed));
 
-    /// <summary>True if the forwarder should open a leg: it has none, or that passes a node which drains or is silent.</summary>
-    public bool NeedsLeg => IsWaiting || (!IsOver && (Volatile.Read(ref _isAskedToMove) || Current.Tunnel.IsSilent));
+    /// <summary>True if the forwarder should open a leg: it has none, a move is offered, or its leg passes a node which drains or is silent.</summary>
+    public bool NeedsLeg => IsWaiting || (!IsOver && (_isOfferedMove || Volatile.Read(ref _isAskedToMove) || Current.Tunnel.IsSilent));
 
     /// <summary>Completes when the session next loses or gets a leg, is asked to move, has room again, or ends. Take it before reading the state.</summary>
     public Task Changed
@@ -67,6 +68,13 @@ public sealed class SessionLegs
 
     internal bool IsAgent { get; init; }
 
+    /// <summary>Has the forwarder try once to move the session to its newest tunnel. If that fails, the session keeps its leg.</summary>
+    public void OfferMove()
+    {
+        _isOfferedMove = true;
+        Troubled?.Invoke();
+    }
+
     /// <summary>The forwarder begins a try. Gives the ticket for its OPEN.</summary>
     /// <param name="session">Names the session.</param>
     public SessionTicket Ask(SessionTicket session)
@@ -84,6 +92,7 @@ public sealed class SessionLegs
         lock (_lock)
         {
             _sender.RecordAsking(isAsking: false);
+            _isOfferedMove = false;
             RaiseChanged();
         }
     }
@@ -258,7 +267,7 @@ public sealed class SessionLegs
         }
 
         // The peer may still repeat bytes, and waits for their window.
-        var draining = DiscardAsync(leg);
+        var draining = leg.DiscardAsync();
         await _replay;
         leg.CompleteOutput();
         await draining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -302,16 +311,6 @@ public sealed class SessionLegs
         former.Abort(StreamError.Moved);
         if (Volatile.Read(ref _inUse) != former)
             former.Close();
-    }
-
-    private static async Task DiscardAsync(TunnelStream leg)
-    {
-        for (var isOver = false; !isOver;)
-        {
-            var result = await leg.Input.ReadAsync();
-            leg.Input.AdvanceTo(result.Buffer.End);
-            isOver = result.IsCompleted;
-        }
     }
 
     private void OnProgress(TunnelStream leg, SessionProgress progress)

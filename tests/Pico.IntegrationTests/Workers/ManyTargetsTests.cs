@@ -72,6 +72,23 @@ public sealed class ManyTargetsTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 600_000)]
+    public async Task Customer_ThatTakesAllDescriptorsItCan_LeavesSomeForTheOthers()
+    {
+        var (server, echo) = (Own(await ServerProcess.StartAsync()), Own(RawService.Echoing()));
+        Own(await AgentProcess.StartAsync(server.Upstream, $"greedy/tcp://127.0.0.1:{echo.Port},well/tcp://127.0.0.1:{echo.Port}"));
+        var sidecar = await StartSidecarAsync(server.Proxy, openFiles: 1024);
+        var greedy = await PostAsync("greedy");
+
+        Exception? refusal = null;
+        while (refusal is null)
+            refusal = await Record.ExceptionAsync(async () => await EchoAsync(await ConnectAsync(greedy)));
+
+        for (var i = 0; i < 50; i++)
+            await EchoAsync(await ConnectAsync(await PostAsync("well")));
+        await sidecar.WaitForLogAsync("kept for others; close some, or raise the limit of file descriptors");
+    }
+
+    [Fact(Timeout = 600_000)]
     public async Task Customer_BesideOneThatStallsOneThatIsOfflineAndOneThatIsSilent_IsServed()
     {
         var server = Own(await ServerProcess.StartAsync());

@@ -106,12 +106,12 @@ public sealed class AddressTableTests
     public void Shares_OfAnEndpointThatTakesAllItCan_LeaveAQuarterToTheOthers_AndComeBack()
     {
         var shares = new EndpointShares();
-        var held = Enumerable.Range(0, 76).Select(taken => shares.Take("frozen", free: 100 - taken)).ToArray();
+        var held = Enumerable.Range(0, 76).Select(taken => shares.Take("frozen", new(100 - taken, "add memory"))).ToArray();
 
-        Assert.StartsWith("frozen has 76 connections", Assert.Throws<IOException>(() => shares.Take("frozen", free: 24)).Message, StringComparison.Ordinal);
-        shares.Take("other", free: 24).Dispose();
+        Assert.StartsWith("frozen has 76 connections", Assert.Throws<IOException>(() => shares.Take("frozen", new(24, "add memory"))).Message, StringComparison.Ordinal);
+        shares.Take("other", new(24, "add memory")).Dispose();
         held[0].Dispose();
-        shares.Take("frozen", free: 25).Dispose();
+        shares.Take("frozen", new(25, "add memory")).Dispose();
     }
 
     [Fact]

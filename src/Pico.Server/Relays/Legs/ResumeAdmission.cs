@@ -1,3 +1,4 @@
+using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Observing;
@@ -44,7 +45,8 @@ internal sealed class ResumeAdmission(
 
         // A token that does not permit the endpoint withdraws nothing: the forwarder may get a better one, and may still have a leg.
         var withdrawal = FindWithdrawalToTell(id, client, note); // 1
-        if (withdrawal is null && access.AsksClientsOf(id) && caller.Token?.Endpoints.Permit(id) != true)
+        var lacksPermission = withdrawal is null && access.AsksClientsOf(id) && caller.Token?.Endpoints.Permit(id) != true;
+        if (lacksPermission || (ticket.IsMove && FailsOnlyByNewToken(id, client, note)))
         {
             Refuse(stream, ticket, StreamError.UnknownEndpoint);
             return null;
@@ -83,6 +85,21 @@ internal sealed class ResumeAdmission(
         var hasToken = !access.AsksClientsOf(id) || caller.Token?.Endpoints.Permit(id) == true;
         if (hasToken && !connector.IsStranger(client, id) && (!routes.TryRoute(id, out var endpoint) || client.MayReach(id, endpoint.Policy)))
             outcomes.RecordNotice(lost);
+    }
+
+    /// <summary>The agent must not hear of such a move. It would give up the session's present leg, which an earlier token still permits.</summary>
+    private bool FailsOnlyByNewToken(string endpointId, AdmittedClient client, SessionNote note)
+    {
+        if (client.Token is not { } token || note.Token is not { } first)
+            return false;
+        if (token.Fingerprint == first.Fingerprint || access.Streams.FindWithdrawal(first) is not null)
+            return false;
+        var terms = access.Streams.TermsOf(endpointId);
+        return access.Streams.FindWithdrawal(token) is not null
+            || IsRefused(terms.Rule, isPrivate: terms.Entry is { IsPublic: false })
+            || (routes.TryRoute(endpointId, out var endpoint) && IsRefused(endpoint.Policy.Access, endpoint.Policy.IsPrivate));
+
+        bool IsRefused(AccessRule rule, bool isPrivate) => client.FindRefusal(endpointId, rule, isPrivate) is AccessRefusal.Private or AccessRefusal.Token;
     }
 
     // Nothing here tells whether an endpoint exists, unless the client's token names it in full.

@@ -19,6 +19,7 @@ using Pico.Tests.Server.Auth.Issuers;
 using Pico.Tests.Server.Cluster;
 using Pico.Tests.Server.Customers;
 using Pico.Tests.Server.Upstreams;
+using Pico.Tunnel.Sessions;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
 namespace Pico.Tests.Server.Legs;
@@ -104,8 +105,15 @@ internal sealed class LegScene : IAsyncDisposable
     public void WriteSecret(string secret) => File.Move(_folder.Write("secret.new", secret), _folder.File("secret"), overwrite: true);
 
     /// <summary>Replaces the token in the file of the forwarder at <paramref name="port"/>.</summary>
-    public void WriteToken(int port, string token) =>
-        _folder.Write($"token-{_forwarders.FindIndex(known => known.Forwarder.LocalAddress.Port == port)}", token);
+    public void WriteToken(int port, string token)
+    {
+        var written = _folder.Write("token.new", token);
+        File.SetLastWriteTimeUtc(written, File.GetLastWriteTimeUtc(written).AddMinutes(-1)); // Pico would wait for a fresh file to come to rest
+        File.Move(written, _folder.File($"token-{IndexOf(port)}"), overwrite: true);
+    }
+
+    /// <summary>The sessions of the forwarder at <paramref name="port"/>.</summary>
+    public SessionKeeper SessionsOf(int port) => _forwarders[IndexOf(port)].Forwarder.Sessions;
 
     /// <summary>Gives a node the records, keys and logs of this scene.</summary>
     public void Configure(ServerOptions options)
@@ -243,6 +251,8 @@ internal sealed class LegScene : IAsyncDisposable
         foreach (var owned in (IDisposable[])[ForAgents, ForClients, _service, _stop, Log, _folder])
             owned.Dispose();
     }
+
+    private int IndexOf(int port) => _forwarders.FindIndex(known => known.Forwarder.LocalAddress.Port == port);
 
     private async Task EchoAsync(Socket socket)
     {

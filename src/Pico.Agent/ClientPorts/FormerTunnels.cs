@@ -1,0 +1,92 @@
+using Microsoft.Extensions.Logging;
+using Pico.Agent.Forwarding;
+using Pico.Options;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Sessions;
+
+namespace Pico.Agent.ClientPorts;
+
+/// <summary>
+/// Bounds the tunnels that a forwarder has replaced, and that stay for their open connections. Each new token can leave one.
+/// <code>
+///   1 each counts in the memory plan
+///   2 when there are many, the sessions of the oldest move to the newest tunnel, and an empty tunnel closes
+///   3 when the plan has no memory for more, the one that has been idle for the longest time is closed
+/// </code>
+/// A renewal alone moves nothing, because a move restarts a connection's idle time-out, and puts it under the new token too. Thread-safe.
+/// </summary>
+/// <param name="memory">Where the tunnels are counted.</param>
+/// <param name="sessions">The forwarder's sessions.</param>
+/// <param name="time">The clock.</param>
+/// <param name="logger">Gets the warning of step 3.</param>
+internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKeeper sessions, TimeProvider time, ILogger logger)
+{
+    /// <summary>With the kubelet's tokens, a connection thus keeps its tunnel for at least two days.</summary>
+    private const int MaxUnmoved = 64;
+
+    private readonly Lock _lock = new();
+    private readonly List<Former> _tunnels = []; // guarded by _lock; the oldest is first
+    private readonly RepeatedMessage _warning = new(time);
+
+    /// <summary>Keeps <paramref name="tunnel"/> until it ends. The forwarder has a newer one by now.</summary>
+    public void Add(TunnelConnection tunnel)
+    {
+        if (tunnel.StreamCount == 0)
+            return; // it is closing
+        var former = new Former(tunnel, time.GetTimestamp());
+        HashSet<TunnelConnection> oldest;
+        Former? idlest = null;
+        lock (_lock)
+        {
+            _tunnels.ForEach(known => known.RecordTraffic(former.UsedAt));
+            _tunnels.Add(former);
+            if (_tunnels.Count > memory.Capacity)
+                _tunnels.Remove(idlest = _tunnels.MinBy(static known => known.UsedAt)!);
+            // Under a small limit too, the moves begin long before a tunnel has to be closed.
+            oldest = [.. _tunnels.SkipLast(Math.Min(MaxUnmoved, memory.Capacity / 3)).Select(static known => known.Tunnel)];
+        }
+
+        _ = KeepAsync(former); // 1
+        foreach (var session in sessions.All.Where(session => oldest.Contains(session.Tunnel)))
+            session.Legs.OfferMove(); // 2
+        if (idlest is not null)
+            Close(idlest.Tunnel); // 3
+    }
+
+    private async Task KeepAsync(Former former)
+    {
+        await memory.CountAsync(former.Tunnel);
+        lock (_lock)
+            _tunnels.Remove(former);
+    }
+
+    private void Close(TunnelConnection tunnel)
+    {
+        if (_warning.ShouldSay(""))
+            LogClosed(memory.Capacity, tunnel.StreamCount);
+        // This code is not final for sessions, so those that have not moved yet can still resume.
+        _ = tunnel.CloseAsync(TunnelError.TooManyTunnels, "the forwarder has no memory for more tunnels of former tokens").AsTask();
+    }
+
+    [LoggerMessage(3670, LogLevel.Warning,
+        "The memory holds only {Capacity} tunnels of former tokens. Closing the longest idle one, whose connections ({Count}) could not move. "
+        + "Give pooled connections a lifetime, update agents before 0.5.0, or raise the memory limit. Logged at most once a minute.")]
+    private partial void LogClosed(int capacity, int count);
+
+    /// <summary>A tunnel, and when it was last seen in use. Each renewal compares its byte counters, so its traffic costs no timestamp.</summary>
+    private sealed class Former(TunnelConnection tunnel, long replacedAt)
+    {
+        private (long, long) _bytes = tunnel.Bytes;
+
+        public TunnelConnection Tunnel { get; } = tunnel;
+
+        public long UsedAt { get; private set; } = replacedAt;
+
+        public void RecordTraffic(long now)
+        {
+            if (Tunnel.Bytes != _bytes)
+                (_bytes, UsedAt) = (Tunnel.Bytes, now);
+        }
+    }
+}
