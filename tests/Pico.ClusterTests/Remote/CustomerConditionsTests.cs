@@ -58,7 +58,7 @@ public sealed class CustomerConditionsTests(PicoRelease pico)
         await scene.ShellAsync($"sed -i s/localhost:{scene.Customer.DatabasePort}/127.0.0.1:{port}/ acme.yaml");
         scene.StartAgent("acme");
         await UntilNotReadyAsync("acme", "ServiceUnreachable", $"127.0.0.1:{port}: Connection refused");
-        await Poll.UntilAsync("the check names the port", Patience, async _ =>
+        await Eventually.TrueAsync("the check names the port", Patience, async _ =>
             await CheckAsync() is { ExitCode: 1 } check && check.Text.Contains($"127.0.0.1:{port}", StringComparison.Ordinal));
 
         // The deleted customer is invited again, and starts its agent first with the old file.

@@ -20,13 +20,13 @@ public sealed class SilentCustomerTests
         scene.Put("brief");
         await scene.StartAsync(Surroundings.Here, Surroundings.Here);
         var (idle, brief) = (scene.Launch("idle", Surroundings.Here).Process, scene.Launch("brief", Surroundings.Here).Process);
-        await Deadline.UntilAsync("both are ready", Patience, () => Conditions("idle") == Well && Conditions("brief") == Well);
+        await Eventually.TrueAsync("both are ready", Patience, () => Conditions("idle") == Well && Conditions("brief") == Well);
         var before = WholeConditions("brief");
 
         // A node notices silence latest on an idle tunnel, and soonest on one with a client.
         await Task.WhenAll(idle.FreezeAsync(), brief.FreezeAsync());
         var start = TimeProvider.System.GetTimestamp();
-        var noticed = Deadline.UntilAsync("idle is not ready", TimeSpan.FromSeconds(75), () => Conditions("idle") == Silent);
+        var noticed = Eventually.TrueAsync("idle is not ready", TimeSpan.FromSeconds(75), () => Conditions("idle") == Silent);
         var request = scene.RequestAsync("brief");
         await Task.Delay(TimeSpan.FromSeconds(20), TimeProvider.System, TestContext.Current.CancellationToken);
         brief.Signal(Sigcont);
@@ -37,7 +37,7 @@ public sealed class SilentCustomerTests
         Assert.Equal("unresponsive", (string?)(await scene.GetAsync("/status/customers?customer=idle"))["items"]![0]!["cause"]);
         Assert.Equal(before, WholeConditions("brief"));
         idle.Signal(Sigcont);
-        await Deadline.UntilAsync("idle is ready again", Patience, () => Conditions("idle") == Well);
+        await Eventually.TrueAsync("idle is ready again", Patience, () => Conditions("idle") == Well);
 
         string WholeConditions(string name) => $"{scene.Api.Get(VerdictScene.Records + name)!["status"]!["conditions"]}";
 

@@ -18,7 +18,7 @@ public sealed class LoginPageTests
     public async Task Advice_IsToLogIn_AndNotToTrustThePage(string name, bool isTrusted, string otherwise)
     {
         var stop = TestContext.Current.CancellationToken;
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         using TestAuthority known = new("known"), hotel = new("hotel");
         using var certificate = (isTrusted ? known : hotel).Issue(name);
         using var page = new TestService();

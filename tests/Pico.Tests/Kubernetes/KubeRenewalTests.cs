@@ -11,7 +11,7 @@ namespace Pico.Tests.Kubernetes;
 /// <summary>A cluster replaces its authority and its clients' certificates while Pico runs.</summary>
 public sealed class KubeRenewalTests : IDisposable
 {
-    private readonly TestFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly TestClock _clock = new();
     private readonly TestAuthority _first = new("first");
     private readonly TestAuthority _second = new("second");

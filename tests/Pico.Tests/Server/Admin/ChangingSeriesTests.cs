@@ -44,7 +44,7 @@ public sealed class ChangingSeriesTests
         const int AtOnce = 50;
         await using var server = await TestServer.StartAsync(options => options.Upstream.Auth.Secret = TokenMint.Secret);
         // Without a subject, the agent's name is the label.
-        var token = TokenMint.Create("HS256", TimeProvider.System.GetUtcNow(), withSubject: false);
+        var token = TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow(), withSubject: false);
         for (var round = 0; round * AtOnce <= 2 * TokenExpiryMetrics.MaxSubjects; round++)
         {
             var agents = new List<TestAgent>();

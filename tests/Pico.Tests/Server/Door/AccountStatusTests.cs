@@ -163,7 +163,7 @@ public sealed class AccountStatusTests
 
     private async Task<string> CheckAsync(DoorScene scene, string id, string? account = null)
     {
-        using var folder = new TestFolder();
+        using var folder = new TempFolder();
         string[] token = account is null ? [] : ["--client-token-file", folder.Write("token", Token(scene, account))];
         return await StatusAsync(scene, ["check", id, "--proxy", $"http://{scene.Server.Server.ProxyAddress}", "--timeout", "1m", .. token]);
     }

@@ -18,7 +18,7 @@ public sealed class CertificateWitnessesTests
     public async Task Agent_ThatRenewsItsToken_HasOneVote()
     {
         await using var server = await TestServer.StartAsync(options => options.Upstream.Auth.Secret = TokenMint.Secret);
-        var now = TimeProvider.System.GetUtcNow();
+        var now = PacedClock.Shared.GetUtcNow();
         foreach (var (i, days) in Enumerable.Repeat(5, 3).Append(90).Index())
         {
             await using var agent = await TestAgent.ConnectAsync(
