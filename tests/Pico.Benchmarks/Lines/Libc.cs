@@ -54,6 +54,10 @@ internal static class Libc
         return TimeSpan.FromSeconds(time.Seconds) + TimeSpan.FromTicks(time.Nanoseconds / TimeSpan.NanosecondsPerTick);
     }
 
+    /// <summary>Sends a signal to a process; -1 if that has ended.</summary>
+    [DllImport("libc", EntryPoint = "kill")]
+    public static extern int Signal(int processId, int signal);
+
     /// <summary>Takes one packet, and gives its size; -1 if none waits.</summary>
     [DllImport("libc", EntryPoint = "read")]
     public static extern nint Read(SafeFileHandle device, [Out] byte[] packet, nint capacity);

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using System.Globalization;
+using Pico.Benchmarks.Lines;
 
 namespace Pico.Benchmarks.Processes;
 
@@ -7,6 +7,7 @@ namespace Pico.Benchmarks.Processes;
 internal sealed class ManagedProcess : IAsyncDisposable
 {
     private const int KeptLines = 40;
+    private const int HangUp = 1, Terminate = 15;
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Process _process;
@@ -65,16 +66,26 @@ internal sealed class ManagedProcess : IAsyncDisposable
         await _process.WaitForExitAsync(CancellationToken.None);
     }
 
+    /// <summary>Sends SIGHUP, on which Pico's programs read their files again.</summary>
+    public void Reload() => Signal(HangUp);
+
+    /// <summary>Sends SIGTERM, and gives the exit code.</summary>
+    public async Task<int> StopAsync(CancellationToken cancellationToken)
+    {
+        Signal(Terminate);
+        await _process.WaitForExitAsync(cancellationToken);
+        return _process.ExitCode;
+    }
+
     public async ValueTask DisposeAsync()
     {
         if (!_process.HasExited)
         {
             // SIGTERM: nginx's master takes its workers along, and the others close their sockets.
-            await Tool.RunAsync("kill", ["-TERM", Id.ToString(CultureInfo.InvariantCulture)], CancellationToken.None);
             using var timeout = new CancellationTokenSource(StopTimeout, _time);
             try
             {
-                await _process.WaitForExitAsync(timeout.Token);
+                await StopAsync(timeout.Token);
             }
             catch (OperationCanceledException)
             {
@@ -83,6 +94,12 @@ internal sealed class ManagedProcess : IAsyncDisposable
         }
 
         _process.Dispose();
+    }
+
+    private void Signal(int signal)
+    {
+        if (!_process.HasExited)
+            _ = Libc.Signal(Id, signal);
     }
 
     private void Keep(string? line)

@@ -23,15 +23,28 @@ internal static class Tool
     /// <summary>Runs a program to its end and gives what it wrote (standard output, then standard error) and its exit code.</summary>
     public static async Task<(string Output, int ExitCode)> RunAsync(string path, IEnumerable<string> arguments, CancellationToken cancellation)
     {
+        var (output, errors, exitCode) = await CaptureAsync(path, arguments, cancellation);
+        return (output + errors, exitCode);
+    }
+
+    /// <summary>Runs a program to its end and gives its standard output alone. Throws if it fails.</summary>
+    public static async Task<string> ReadOutputAsync(string path, string[] arguments, CancellationToken cancellationToken)
+    {
+        var (output, errors, exitCode) = await CaptureAsync(path, arguments, cancellationToken);
+        return exitCode == 0 ? output : throw new BenchmarkException($"`{path} {string.Join(' ', arguments)}` ended with exit code {exitCode}:\n{errors}");
+    }
+
+    private static async Task<(string Output, string Errors, int ExitCode)> CaptureAsync(
+        string path, IEnumerable<string> arguments, CancellationToken cancellation)
+    {
         var start = new ProcessStartInfo(path, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
         using var process = Process.Start(start)!;
         try
         {
             var output = process.StandardOutput.ReadToEndAsync(cancellation);
             var errors = process.StandardError.ReadToEndAsync(cancellation);
-            var text = await output + await errors;
             await process.WaitForExitAsync(cancellation);
-            return (text, process.ExitCode);
+            return (await output, await errors, process.ExitCode);
         }
         catch (OperationCanceledException)
         {

@@ -1,236 +1,190 @@
 using System.Globalization;
-using System.Net.Sockets;
-using Pico.Benchmarks.Load;
-using Pico.Benchmarks.Processes;
-using Pico.Benchmarks.Targets;
 
 namespace Pico.Benchmarks.Soak;
 
 /// <summary>
-/// Everything at once, for long: kept and new connections, small and large, slow readers, clients that go away, tunnels that are lost, agents that die.
+/// Plays the events of a vendor's year, as fast as the programs take them.
 /// <code>
-///   wrk, clients ──▶ server ◀── agent            requests must not fail
-///                          ◀── relay ◀── agent-cut      loses its tunnels: requests may fail
-///                          ◀── an agent that is killed and started anew: requests may fail
+///   pool, transaction ─▶ sidecar ═▶ HAProxy ═▶ three nodes ◀═ HAProxy ◀═ agents ─▶ PostgreSQL, nginx, an echo, a database that hangs
 /// </code>
+/// Each period has the same steps. (1) Clients give up on databases that hang, and customers are invited.
+/// (2) Tokens, jobs, customers and restarts come all at once, while nodes roll and crash.
+/// (3) Certificates are renewed, and more tokens come without a roll. So each period leaves the sidecar with as many former tunnels as it keeps.
+/// (4) The pool and the status are checked, and the processes are measured at rest.
 /// </summary>
-internal sealed class SoakRun(TargetContext context, TimeSpan length, Action<string> say)
+internal sealed class SoakRun : IDisposable
 {
-    private const string Cut = "cut";
-    private const string Killed = "killed";
-    private const int SliceSeconds = 3;
+    /// <summary>The tokens of step 3.</summary>
+    private const int CalmSidecarTokens = 80, CalmAgentTokens = 10;
 
-    private static readonly Scenario Small = Scenario.All.Single(scenario => scenario.Name == "small");
-    private static readonly Scenario Upload = Scenario.All.Single(scenario => scenario.IsUpload);
-    private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan SlowPause = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan TryInterval = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    /// <summary>One of so many queries of the transaction is followed by a large one.</summary>
+    private const int QueriesPerDump = 20, DumpSize = 1 << 20;
 
-    private readonly int _port = FreePort.Take(1)[0];
-    private readonly List<SoakSample> _samples = [];
-    private readonly List<SoakLatency> _latencies = [];
-    private long _start;
-    private int _new;
-    private int _slow;
-    private int _reset;
-    private int _restarts;
-    private int _answered;
-    private int _failed;
+    private static readonly TimeSpan TrafficPause = TimeSpan.FromMilliseconds(100);
 
-    public IReadOnlyList<SoakSample> Samples => _samples;
+    /// <summary>The clock is not faster than in life, and a node forgets a departed endpoint only after ten minutes.</summary>
+    private static readonly TimeSpan LongestExpiry = TimeSpan.FromMinutes(12);
 
-    public IReadOnlyList<SoakLatency> Latencies => _latencies;
+    private readonly SoakContext _context;
+    private readonly YearPlan _plan;
+    private readonly SoakServices _services;
+    private readonly SoakCluster _cluster;
+    private readonly StandingAgents _agents;
+    private readonly SoakSidecar _sidecar;
+    private readonly WorkerPool _pool;
+    private readonly TrialCustomers _trials;
+    private readonly ProxyClients _clients;
+    private readonly ImpatientClients _impatient;
+    private readonly HoldingsReader _holdings;
+    private readonly long _start;
+    private int _rows;
 
-    /// <summary>What ran, in numbers.</summary>
-    public string Ran { get; private set; } = "";
-
-    private double Progress => context.Time.GetElapsedTime(_start) / length;
-
-    /// <summary>Runs to its end. Throws if a request fails that must not, or a process ends.</summary>
-    public async Task RunAsync(CancellationToken cancellation)
+    /// <summary>Prepares a run.</summary>
+    public SoakRun(SoakContext context, YearPlan plan)
     {
-        var ports = FreePort.Take(5);
-        var (upstream, admin) = (ports[0], ports[1]);
-        await using var server = Target.Server("server", context, _port, upstream, admin);
-        await using var relay = new CuttingRelay(upstream);
-        await using var agent = Target.Agent("agent", context, upstream, ports[2]);
-        await using var cut = Target.Agent("agent-cut", context, relay.Port, ports[3], Cut);
-        var target = new RunningTarget("pico", _port, [server, agent, cut]);
-        await target.WaitUntilReadyAsync(Scenario.All, context.Time, cancellation);
-
-        using var over = new CancellationTokenSource(length, context.Time);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(over.Token, cancellation);
-        _start = context.Time.GetTimestamp();
-        Task[] loops =
-        [
-            SampleAsync([server, agent, cut], stop.Token),
-            LatencyAsync(target, stop.Token),
-            LoadAsync(target, "64k", 2, stop.Token),
-            LoadAsync(target, "10m", 1, stop.Token),
-            LoadAsync(target, Upload.Name, 1, stop.Token),
-            EveryAsync(TimeSpan.FromMilliseconds(50), NewConnectionAsync, stop.Token),
-            .. Enumerable.Range(0, 4).Select(_ => EveryAsync(TimeSpan.FromMilliseconds(250), SlowReaderAsync, stop.Token)),
-            EveryAsync(TimeSpan.FromMilliseconds(200), ResetAsync, stop.Token),
-            EveryAsync(TryInterval, token => TryAsync(Cut, token), stop.Token),
-            EveryAsync(TryInterval, token => TryAsync(Killed, token), stop.Token),
-            EveryAsync(TimeSpan.FromSeconds(5), token => CutAsync(relay, token), stop.Token),
-            RestartAsync(upstream, ports[4], stop.Token),
-        ];
-        foreach (var loop in loops)
-            _ = loop.ContinueWith(_ => stop.Cancel(), CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
-        await Task.WhenAll(loops.Select(IgnoreStop));
-        cancellation.ThrowIfCancellationRequested();
-        target.ThrowIfExited();
-        if (_answered < _failed)
-            throw new BenchmarkException($"Of the requests whose agents are cut off or killed, {_answered:N0} were answered and {_failed:N0} failed.");
-        Ran = string.Create(CultureInfo.InvariantCulture,
-            $"{length.TotalMinutes:0.##} minutes of small requests at four connections, `64k` at two, `10m` and `upload-10m` at one each, all as fast as they are answered; beside them {_new:N0} requests on connections of their own, "
-            + $"{_slow:N0} downloads of 10 MiB at 0.8 MB/s, four at a time, and {_reset:N0} downloads and uploads whose client went away with a reset. None of these failed but the last. A second agent lost all its tunnels {relay.Cuts:N0} times, "
-            + $"a third was killed and started anew {_restarts:N0} times: of requests to these two {_answered:N0} were answered, {_failed:N0} were not.");
+        (_context, _plan, _start) = (context, plan, context.Time.GetTimestamp());
+        _services = new(context);
+        _cluster = new(context);
+        var records = new CustomerRecords(context, _cluster);
+        _agents = new(context, _cluster, records);
+        _sidecar = new(context, _cluster);
+        _pool = new(context, _sidecar);
+        _trials = new(context, records, _sidecar);
+        _clients = new(context, _cluster);
+        _impatient = new(context, _cluster, _sidecar, _clients);
+        _holdings = new(context, plan, _cluster.Oldest, _sidecar.Program, _agents);
     }
 
-    private static async Task IgnoreStop(Task loop)
+    /// <summary>Runs to the end, and gives the figures in Markdown. Throws at the first failure.</summary>
+    public async Task<string> RunAsync()
     {
-        try
+        var programs = _context.Programs.ToList();
+        var year = PlayYearAsync();
+        await _context.RunTogetherAsync(year, RepeatDuringAsync(year, CheckProgramsAsync)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_context.Failure is not { } failure)
+            return await year;
+        Say($"The run has failed at {_context.Time.GetUtcNow():u}. The programs' logs are in {_context.Logs}.");
+        // A client can notice that a program dies before its exit is known. That exit is then the better message.
+        await Task.Delay(TimeSpan.FromSeconds(1), _context.Time, CancellationToken.None);
+        await CheckProgramsAsync();
+        throw new BenchmarkException(failure is BenchmarkException ? failure.Message : failure.ToString());
+
+        Task CheckProgramsAsync()
         {
-            await loop;
-        }
-        catch (OperationCanceledException)
-        {
-            // The time is over, or another loop failed.
+            programs.ForEach(program => program.ThrowIfExited());
+            return Task.CompletedTask;
         }
     }
 
-    private async Task SampleAsync(ManagedProcess[] processes, CancellationToken cancellation)
+    /// <inheritdoc/>
+    public void Dispose()
     {
-        var every = Math.Max(10, (int)(length.TotalSeconds / 60));
-        using var timer = new PeriodicTimer(SampleInterval, context.Time);
-        while (await timer.WaitForNextTickAsync(cancellation))
+        _pool.Dispose();
+        _cluster.Dispose();
+        _services.Dispose();
+    }
+
+    private async Task<string> PlayYearAsync()
+    {
+        await _services.StartAsync();
+        await _agents.InviteAsync(_services);
+        await _cluster.StartAsync();
+        await _agents.StartAsync(_services);
+        await _sidecar.StartAsync();
+        using var transaction = (PostgresConnection)await _sidecar.OpenAsync(StandingAgents.Database);
+        await QueryAsync(transaction, "begin; create table ledger (entry int)", expected: null);
+
+        var measured = new List<IReadOnlyList<Holdings>>();
+        for (var period = 0; period < _plan.Periods; period++)
         {
-            foreach (var process in processes)
-                process.ThrowIfExited();
-            var sample = new SoakSample(Progress, processes.ToDictionary(process => process.Name, process => Holdings.Read(process.Id)));
-            _samples.Add(sample);
-            if (_samples.Count % every == 0)
-            {
-                say($"{context.Time.GetElapsedTime(_start):hh\\:mm\\:ss}  p99 {_latencies.LastOrDefault()?.P99Milliseconds:0.00} ms  "
-                    + string.Join("  ", sample.Processes.Select(process => $"{process.Key}: {process.Value}"))
-                    + $"  ({_new} new connections, {_slow} slow, {_reset} reset; cut off or killed: {_answered} answered, {_failed} not)");
-            }
+            Say($"Period {period + 1} of {_plan.Periods} begins.");
+            var events = PlayPeriodAsync(period);
+            await _context.RunTogetherAsync(
+                events, RepeatDuringAsync(events, _clients.DownloadAsync), RepeatDuringAsync(events, () => InsertAsync(transaction)));
+            await _pool.CheckAsync(); // 4
+            await _impatient.WaitUntilReleasedAsync();
+            await _context.PollAsync(() => StatusCheck.FindFalseWarningAsync(_cluster));
+            measured.Add(await _holdings.ReadAsync());
+            Say(string.Join("\n       ", measured[^1]));
+        }
+
+        var played = _context.Time.GetElapsedTime(_start);
+        var verdict = await WaitUntilLevelAsync(new(measured[(_plan.Periods / 2) - 1], measured[^1]));
+        await _pool.CheckAsync();
+        await QueryAsync(transaction, "commit; select count(*) from ledger", $"{_rows}");
+        Say($"The run has passed. The agent with tokens has opened {await _agents.CountRenewedTunnelsAsync()} tunnels, and the transaction has {_rows} rows.");
+        return string.Create(CultureInfo.InvariantCulture, $"""
+            {verdict.ToTable()}
+            The events took {played.TotalMinutes:0.0} minutes, and the whole run {_context.Time.GetElapsedTime(_start).TotalMinutes:0.0}.
+            Requests and unprotected connections that were lost with a node: {_cluster.Losses.Counts.Values.Sum()}.
+            """);
+    }
+
+    private async Task PlayPeriodAsync(int period)
+    {
+        await ForEachAsync(_plan.Hangs, _ => _impatient.GiveUpAsync()); // 1
+        await _trials.InviteAsync(Share(_plan.Customers), _services.Echo);
+        // No roll may relieve the sidecar of its former tunnels while the pool fills.
+        if (period == 0)
+            await _pool.RenewAsync(WorkerPool.Size);
+
+        await _context.RunTogetherAsync( // 2
+            _pool.RenewAsync(Share(_plan.SidecarTokens).Length - CalmSidecarTokens),
+            _agents.RenewAsync(Share(_plan.AgentTokens).Length - CalmAgentTokens),
+            _clients.RunJobsAsync(Share(_plan.Jobs)),
+            _trials.UseAndDeleteAsync(),
+            ForEachAsync(_plan.AgentRestarts, number => _agents.RestartAsync(number, _sidecar)),
+            ReplaceNodesAsync());
+
+        await ForEachAsync(_plan.Certificates, _cluster.RenewCertificatesAsync); // 3
+        await _context.RunTogetherAsync(_pool.RenewAsync(CalmSidecarTokens), _agents.RenewAsync(CalmAgentTokens));
+
+        int[] Share(int total) => _plan.Share(total, period);
+
+        async Task ForEachAsync(int total, Func<int, Task> play)
+        {
+            foreach (var number in Share(total))
+                await play(number);
+        }
+
+        async Task ReplaceNodesAsync()
+        {
+            await _context.DelayAsync(TimeSpan.FromSeconds(1)); // the other events are under way by then
+            await ForEachAsync(_plan.Crashes, _cluster.CrashAsync);
+            await ForEachAsync(_plan.Rolls, _ => _cluster.RollAsync());
         }
     }
 
-    private async Task LatencyAsync(RunningTarget target, CancellationToken cancellation)
+    /// <summary>What only waits for its expiry is no growth, so the last measurement is repeated. A leak stays however long that takes.</summary>
+    private async Task<SoakVerdict> WaitUntilLevelAsync(SoakVerdict verdict)
     {
-        while (true)
+        if (verdict.FindGrowth() is not { } growth)
+            return verdict;
+        Say($"{growth} The run waits for what expires.");
+        await _context.PollAsync(MeasureAsync, _plan.WaitsForExpiries ? LongestExpiry : SoakContext.StepTimeout);
+        return verdict;
+
+        async Task<string?> MeasureAsync() => (verdict = verdict with { End = await _holdings.ReadAsync() }).FindGrowth();
+    }
+
+    private async Task InsertAsync(PostgresConnection transaction)
+    {
+        await QueryAsync(transaction, $"insert into ledger values ({++_rows}) returning entry", $"{_rows}");
+        if (_rows % QueriesPerDump == 0)
+            await _context.RunStepAsync("A large query of the open transaction", token => transaction.CheckAsync(DumpSize, token));
+    }
+
+    private Task QueryAsync(PostgresConnection transaction, string sql, string? expected) =>
+        _context.RunStepAsync("A query of the open transaction", token => transaction.ExpectAsync(sql, expected, token));
+
+    private async Task RepeatDuringAsync(Task other, Func<Task> action)
+    {
+        while (!other.IsCompleted)
         {
-            var progress = Progress;
-            var load = await Wrk.RunAsync(target, Small, 4, SliceSeconds, cancellation);
-            _latencies.Add(new SoakLatency(progress, load.P99Microseconds / 1e3));
+            await action();
+            await _context.DelayAsync(TrafficPause);
         }
     }
 
-    private static async Task LoadAsync(RunningTarget target, string name, int connections, CancellationToken cancellation)
-    {
-        var scenario = Scenario.All.Single(scenario => scenario.Name == name);
-        while (true)
-        {
-            if (await Wrk.RunAsync(target, scenario, connections, SliceSeconds, cancellation) is { Requests: 0 })
-                throw new BenchmarkException($"No request of {name} ended within {SliceSeconds} s.\n{target.LastLines()}");
-        }
-    }
-
-    /// <summary>Again and again, one at a time, not more often than given. What it does may take a minute.</summary>
-    private async Task EveryAsync(TimeSpan interval, Func<CancellationToken, Task> action, CancellationToken cancellation)
-    {
-        using var timer = new PeriodicTimer(interval, context.Time);
-        while (await timer.WaitForNextTickAsync(cancellation))
-        {
-            using var timeout = new CancellationTokenSource(Patience, context.Time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
-            try
-            {
-                await action(either.Token);
-            }
-            catch (Exception failure) when (failure is IOException or SocketException || (failure is OperationCanceledException && !cancellation.IsCancellationRequested))
-            {
-                throw new BenchmarkException($"A request that must not fail did after {Progress:P0} of the time: {failure.Message}");
-            }
-        }
-    }
-
-    private async Task NewConnectionAsync(CancellationToken cancellation)
-    {
-        await DownloadAsync(Small, TimeSpan.Zero, cancellation);
-        _new++;
-    }
-
-    private async Task SlowReaderAsync(CancellationToken cancellation)
-    {
-        await DownloadAsync(Scenario.Download, SlowPause, cancellation);
-        Interlocked.Increment(ref _slow);
-    }
-
-    private async Task DownloadAsync(Scenario scenario, TimeSpan pause, CancellationToken cancellation)
-    {
-        using var request = await RawRequest.SendAsync(_port, RunningTarget.EndpointId, scenario.Path, upload: 0, cancellation);
-        var status = await request.ReadHeadAsync(cancellation);
-        if (status != 200)
-            throw new BenchmarkException($"{scenario.Name} was answered with {status}.");
-        await request.ReadAsync(scenario.Bytes, pause, context.Time, cancellation);
-        if (request.Remaining != 0)
-            throw new BenchmarkException($"{scenario.Name} came with {request.Remaining} bytes too many.");
-    }
-
-    private async Task ResetAsync(CancellationToken cancellation)
-    {
-        var isUpload = _reset++ % 4 == 3;
-        using var request = await RawRequest.SendAsync(
-            _port, RunningTarget.EndpointId, isUpload ? Upload.Path : Scenario.Download.Path, isUpload ? Upload.Bytes : 0, cancellation);
-        if (isUpload)
-        {
-            await request.SendBodyAsync(256 * 1024, cancellation);
-        }
-        else
-        {
-            await request.ReadHeadAsync(cancellation);
-            await request.ReadAsync(64 * 1024, TimeSpan.Zero, context.Time, cancellation);
-        }
-
-        request.Reset();
-    }
-
-    /// <summary>A small request that may fail.</summary>
-    private async Task TryAsync(string endpoint, CancellationToken cancellation)
-    {
-        try
-        {
-            using var request = await RawRequest.SendAsync(_port, endpoint, Small.Path, upload: 0, cancellation);
-            Interlocked.Increment(ref await request.ReadHeadAsync(cancellation) == 200 ? ref _answered : ref _failed);
-        }
-        catch (Exception failure) when (failure is IOException or SocketException)
-        {
-            Interlocked.Increment(ref _failed);
-        }
-    }
-
-    // A request that comes while its tunnel resumes opens a new stream, which then stays idle for a minute.
-    // If the cuts kept step with the requests, that would happen at almost none of them or at all, and a change of step would look like a leak.
-    private async Task CutAsync(CuttingRelay relay, CancellationToken cancellation)
-    {
-        await Task.Delay(TryInterval * Random.Shared.NextDouble(), context.Time, cancellation);
-        relay.Cut();
-    }
-
-    private async Task RestartAsync(int upstream, int port, CancellationToken cancellation)
-    {
-        while (true)
-        {
-            await using var agent = Target.Agent("agent-killed", context, upstream, port, Killed);
-            await Task.Delay(TimeSpan.FromSeconds(10), context.Time, cancellation);
-            await agent.KillAsync();
-            _restarts++;
-        }
-    }
+    private void Say(string text) => Console.WriteLine($"{_context.Time.GetElapsedTime(_start):mm\\:ss}  {text}");
 }

@@ -1,0 +1,52 @@
+using System.Collections.Concurrent;
+
+namespace Pico.Benchmarks.Soak;
+
+/// <summary>How a node ends.</summary>
+internal enum NodeEvent
+{
+    /// <summary>It is killed. That can fail requests, connections of the door, and connections of <c>forward</c> that have carried no byte yet.</summary>
+    Crash,
+
+    /// <summary>It drains. That can cut only connections of the door.</summary>
+    Stop,
+}
+
+/// <summary>Tolerates the losses that <c>docs/rolls.md</c> lists, and only while their cause lasts. Any thread.</summary>
+internal sealed class ListedLosses(SoakContext context)
+{
+    // The timestamp at which the latest event of each kind was over. It lies in the future while the event lasts.
+    private readonly ConcurrentDictionary<NodeEvent, long> _ends = new();
+    private readonly ConcurrentDictionary<string, int> _counts = new();
+
+    /// <summary>The number of tolerated losses, by endpoint.</summary>
+    public IReadOnlyDictionary<string, int> Counts => _counts;
+
+    /// <summary>Records that an event lasts while <paramref name="action"/> runs.</summary>
+    public async Task RecordAsync(NodeEvent kind, Func<Task> action)
+    {
+        _ends[kind] = long.MaxValue;
+        await action();
+        _ends[kind] = context.Time.GetTimestamp();
+    }
+
+    /// <summary>Runs a step, and repeats it if it was lost during one of <paramref name="causes"/>. Any other loss fails the run.</summary>
+    public Task RunStepAsync(string what, string endpoint, NodeEvent[] causes, Func<CancellationToken, Task> step) =>
+        context.RunStepAsync($"{what} to {endpoint}", async cancellationToken =>
+        {
+            while (true)
+            {
+                var start = context.Time.GetTimestamp();
+                try
+                {
+                    await step(cancellationToken);
+                    return;
+                }
+                catch (Exception failure) when (SoakContext.IsLoss(failure) && causes.Any(cause => _ends.GetValueOrDefault(cause) >= start))
+                {
+                    _counts.AddOrUpdate(endpoint, 1, (_, count) => count + 1);
+                    await Task.Delay(TimeSpan.FromMilliseconds(250), context.Time, cancellationToken);
+                }
+            }
+        });
+}
