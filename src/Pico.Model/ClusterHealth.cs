@@ -33,6 +33,7 @@ public static class ClusterHealth
         [
             .. certificates.Select(port => JudgePort(port, now)),
             seen is { } end ? JudgeIngress(end, now) : null,
+            .. FindEmptyKeys(fleet),
             .. lists.Select(FindBroken),
             .. lists.Select(FindDifference),
         ];
@@ -72,6 +73,12 @@ public static class ClusterHealth
                 Replaces = same.Max(static seen => seen.Replaces),
             }),
     ];
+
+    private static IEnumerable<ClusterFinding> FindEmptyKeys(FleetSnapshot fleet) =>
+        from report in fleet.Reports
+        from option in report.EmptyKeys ?? []
+        group report.Node by option into nodes
+        select new ClusterFinding(HealthCause.EmptyKey, nodes.Key, $"At {Names(nodes)}: {EmptyKey.Explain(nodes.Key)}");
 
     // Many balancers renew without a cut, and then no agent sees the new certificate. So its end is never a certainty.
     private static ClusterFinding? JudgeIngress(DateTimeOffset end, DateTimeOffset now)
