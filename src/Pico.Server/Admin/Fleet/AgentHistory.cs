@@ -120,8 +120,13 @@ internal sealed class AgentHistory(
         : null;
 
     // The agent's own words have the service's address and the system's error.
-    private static string ExplainService(string failure, string detail) =>
-        detail.Length > 0 ? $"{failure}: {PrintableText.Of(EventLog.Cut(detail)).TrimEnd('.')}." : $"{failure}.";
+    private static string ExplainService(string failure, string detail)
+    {
+        // An agent names both the configured address and the one that it dialled, which are the same unless the first has a host name.
+        if (detail.Split(": ", 3) is [var configured, var dialled, var error] && configured.EndsWith($"/{dialled}", StringComparison.Ordinal))
+            detail = $"{configured}: {error}";
+        return detail.Length > 0 ? $"{failure}: {PrintableText.Of(EventLog.Cut(detail)).TrimEnd('.')}." : $"{failure}.";
+    }
 
     private static bool HasEndedInOrder(TunnelRecord tunnel) =>
         tunnel.Connection.Completion is { IsCompletedSuccessfully: true, Result.Error: TunnelError.None };

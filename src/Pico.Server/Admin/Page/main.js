@@ -152,7 +152,7 @@ function showNodes(status) {
 
 function showConnection(state) {
   setAttribute(find("connection"), "data-state", state);
-  setText(find("connection-text"), state === "live" ? "Live" : "Connection lost, trying again");
+  setText(find("connection-text"), state === "live" ? "Live" : "Reconnecting");
   if (state === "live")
     find("sign-out").hidden = !token.get();
   else

@@ -5,7 +5,6 @@ using Pico.Server.Auth;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Errors;
 using Pico.Server.Node;
-using Pico.Server.Relays.Legs;
 using Pico.Server.Upstreams;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
@@ -13,14 +12,8 @@ using Pico.Tunnel.Relaying;
 namespace Pico.Server.Relays.Outcomes;
 
 /// <summary>
-/// Decides which TCP connections count as failed or cut, and counts them for the metrics and the status. Any thread.
-/// <code>
-///   a connection fails                    at its client's node
-///   its access is withdrawn               at its client's node
-///   its agent or a node is lost           at the node that sees the tunnel or the link end. The other node sees only a reset, as a service's
-///   a node stops                          at that node, which hands the count to another
-///   a session finds no further leg        at the node that its forwarder tells
-/// </code>
+/// Counts failed and cut TCP connections for the metrics and the status. Any thread.
+/// It decides which refusals count as failures, at the client's node. Its callers have already decided what is a cut.
 /// </summary>
 internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerBook customers, TimeProvider time)
 {
@@ -93,20 +86,6 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
             series.CountFailure(id, FailureCause.Unreachable);
     }
 
-    /// <summary>A connection has broken. <paramref name="cause"/> is this node's or another's decision behind that, if any.</summary>
-    public void RecordBreak(RelayedConnection connection, EndCause cause)
-    {
-        var cut = (connection, connection.Relayed.Link) switch
-        {
-            (LegJoin leg, null) => CutOfLeg(leg.Break!),
-            (not LegJoin, null) => CutOf(cause) ?? CutOfTunnel(connection),
-            (not LegJoin, { Open: { Protocol: EndpointProtocol.Tcp, CarriesRequests: false } }) => CutOfRelayed(connection, cause),
-            _ => null,
-        };
-        if (cut is { } known)
-            RecordCuts(new(connection.Upstream.EndpointId, known, 1));
-    }
-
     /// <summary>Counts cuts that another node or a forwarder has told. The caller has judged that it may speak of their endpoint.</summary>
     public void RecordNotice(CutNotice cuts)
     {
@@ -126,26 +105,6 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
         if (cuts.Cause != CutCause.NodeStopped || Heir?.Invoke(cuts) != true)
             Count(cuts);
     }
-
-    private static CutCause? CutOf(EndCause cause) => cause switch
-    {
-        EndCause.NodeStopped => CutCause.NodeStopped,
-        EndCause.TokenRevoked or EndCause.TokenCutOff or EndCause.CustomerSuspended or EndCause.AccessWithdrawn => CutCause.Withdrawn,
-        _ => null,
-    };
-
-    private static CutCause? CutOfTunnel(RelayedConnection connection) =>
-        connection.Service.Error != StreamError.TunnelLost ? null : connection.Upstream.Proximity == Proximity.Here ? CutCause.AgentLost : CutCause.NodeLost;
-
-    private static CutCause? CutOfRelayed(RelayedConnection connection, EndCause cause) =>
-        cause == EndCause.NodeStopped ? CutCause.NodeStopped
-        : CutOfTunnel(connection) ?? (connection.Client.Error == StreamError.TunnelLost ? CutCause.NodeLost : null);
-
-    // A leg's break is a cut only if a node has ended the session with it. Only a node gives a reason, for its agent's end.
-    private static CutCause? CutOfLeg(LegBreak how) =>
-        EndCauses.Of(how.Code) != EndCause.None ? CutCause.Withdrawn
-        : how is { Code: StreamError.ServiceReset, IsClients: false, Reason: not null } ? CutCause.AgentLost
-        : null;
 
     private static string NameOf(VerifiedToken token)
     {

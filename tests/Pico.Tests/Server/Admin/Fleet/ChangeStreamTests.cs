@@ -50,7 +50,7 @@ public sealed class ChangeStreamTests
         {
             if (Volatile.Read(ref isDown))
             {
-                opened.Refuse(StreamError.ServiceUnreachable, "tcp://10.0.0.5:80: Connection refused");
+                opened.Refuse(StreamError.ServiceUnreachable, "tcp://10.0.0.5:80: 10.0.0.5:80: Connection refused");
                 return Task.CompletedTask;
             }
 
