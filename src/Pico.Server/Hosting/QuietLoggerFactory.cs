@@ -41,6 +41,10 @@ internal sealed class QuietLoggerFactory(ILoggerFactory inner, TimeProvider time
     {
     }
 
+    // Kestrel takes the HPACK index 0 for a fault of its own. It is the client's, and Http2FaultLog names that client.
+    private static bool IsMalformedHead(Exception? exception) =>
+        exception is IndexOutOfRangeException { StackTrace: { } trace } && trace.Contains("HPackDecoder", StringComparison.Ordinal);
+
     private bool IsDue(string category, EventId id) => _throttles.GetOrAdd((category, id.Id), static _ => new()).Value.TryTake(time);
 
     private sealed class QuietLogger(ILogger inner, LogLevel least, Func<EventId, bool> isDue) : ILogger
@@ -52,7 +56,7 @@ internal sealed class QuietLoggerFactory(ILoggerFactory inner, TimeProvider time
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
-            if (logLevel >= least && (logLevel < LogLevel.Warning || isDue(eventId)))
+            if (logLevel >= least && !IsMalformedHead(exception) && (logLevel < LogLevel.Warning || isDue(eventId)))
                 inner.Log(logLevel, eventId, state, exception, formatter);
         }
     }

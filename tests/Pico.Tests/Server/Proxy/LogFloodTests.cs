@@ -157,6 +157,18 @@ public sealed class LogFloodTests : IDisposable
         }
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task Client_ThatSendsTheHpackIndexZero_IsNamedWithoutAStackTrace()
+    {
+        await using var server = await StartAsync();
+        using var client = await Http2Client.ConnectAsync(server.Server.ProxyAddress);
+
+        await client.SendAsync(Http2Type.Headers, Http2Frames.EndStream | Http2Frames.EndHeaders, 1, [0x80]);
+
+        await _log.WaitForAsync("violated HTTP/2", TimeSpan.FromSeconds(60));
+        Assert.Single(Lines);
+    }
+
     private async Task<TestServer> StartAsync(Action<ServerOptions>? configure = null)
     {
         var server = await TestServer.StartAsync(
