@@ -37,6 +37,9 @@ internal enum EndCause : byte
 
     /// <summary>The node with the agent's tunnel, or the link to it, was lost under a session's leg. The session may go on over another.</summary>
     NodeLost,
+
+    /// <summary>The service has not read a request's body, and other requests needed the HTTP/2 window or the memory that it held.</summary>
+    UploadStalled,
 }
 
 /// <summary>What each <see cref="EndCause"/> is called in the access log, and between nodes.</summary>
@@ -54,6 +57,7 @@ internal static class EndCauses
         EndCause.UpstreamReset => "upstream_reset",
         EndCause.Moved => "moved",
         EndCause.NodeLost => "node_lost",
+        EndCause.UploadStalled => "upload_stalled",
         _ => throw new ArgumentOutOfRangeException(nameof(cause), cause, null),
     };
 

@@ -1,19 +1,12 @@
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Server.Proxy;
+using Pico.Server.Proxy.General.Uploads;
 
 namespace Pico.Server.Hosting;
 
 /// <summary>Kestrel's limits for a proxy in production, each with its reason.</summary>
 internal static class KestrelSettings
 {
-    private const int KiB = 1024;
-
-    /// <summary>What one HTTP/2 stream may have in flight towards a slow service before the client must wait.</summary>
-    private const int Http2StreamWindow = 1024 * KiB;
-
-    /// <summary>The same for all streams of a connection: four that stand still leave room for the others.</summary>
-    private const int Http2ConnectionWindow = 4 * Http2StreamWindow;
-
     public static void Apply(KestrelServerOptions kestrel, ProxyOptions options)
     {
         kestrel.AddServerHeader = false; // the service's own header passes
@@ -33,11 +26,12 @@ internal static class KestrelSettings
         limits.RequestHeadersTimeout = TimerOf(options.RequestHeadTimeout);
 
         limits.Http2.MaxStreamsPerConnection = 256;
-        limits.Http2.InitialStreamWindowSize = Http2StreamWindow;
-        limits.Http2.InitialConnectionWindowSize = Http2ConnectionWindow;
+        limits.Http2.InitialStreamWindowSize = StallRules.StreamWindow;
+        limits.Http2.InitialConnectionWindowSize = StallRules.ConnectionWindow;
         limits.Http2.MaxRequestHeaderFieldSize = options.MaxRequestHeadSize;
         limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(30); // under the idle limits of common load balancers
-        limits.Http2.KeepAlivePingTimeout = TimeSpan.FromSeconds(20);
+        // A ping waits behind all data that a slow client has not read, also in a balancer's buffers. So TCP finds a dead client, as for HTTP/1.1.
+        limits.Http2.KeepAlivePingTimeout = Timeout.InfiniteTimeSpan;
     }
 
     private static TimeSpan TimerOf(TimeSpan option) => option > TimeSpan.Zero ? option : Timeout.InfiniteTimeSpan;

@@ -11,6 +11,7 @@ using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.General;
 using Pico.Server.Proxy.General.H2c;
 using Pico.Server.Proxy.General.Http1Client;
+using Pico.Server.Proxy.General.Uploads;
 using Pico.Server.Proxy.Http1;
 using Pico.Server.Proxy.Routing;
 
@@ -40,6 +41,7 @@ internal static partial class ProxyServices
         services.AddHttp1();
         services.AddSingleton<GeneralPath>();
         services.AddSingleton<Http2FaultLog>();
+        services.AddSingleton<UploadWatcher>();
 
         // Services behind endpoints, for the general path
         services.AddSingleton<Http1Forwarder>();

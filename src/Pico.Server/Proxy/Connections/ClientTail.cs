@@ -8,6 +8,9 @@ namespace Pico.Server.Proxy.Connections;
 /// <summary>What was written to a client's connection last, and is still on its way when its writer is done with it.</summary>
 internal sealed class ClientTail(ConnectionContext connection, TimeSpan idleTimeout, TimeProvider time)
 {
+    /// <summary>Even a very slow client has read this much before the keep-alive time-out is over.</summary>
+    private const int FewBytes = 64 * 1024;
+
     /// <summary>How often the kernel is asked what the client has taken.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
@@ -33,6 +36,18 @@ internal sealed class ClientTail(ConnectionContext connection, TimeSpan idleTime
     {
         if (!await WaitAsync(TcpState.IsOver))
             connection.Abort(new ConnectionAbortedException("The client did not take the end of the response."));
+    }
+
+    /// <summary>
+    /// Lets an HTTP/2 client close first, which it does when it has read the GOAWAY. A balancer can still hold megabytes for it, and the client sends
+    /// frames while it reads them. A closed connection would answer those with a reset, which discards the rest. A drain ends this wait.
+    /// </summary>
+    public async Task ClosedByClientAsync()
+    {
+        if (connection.Features.Get<IConnectionSocketFeature>() is not { Socket: var socket } || (TcpState.CountBytes(socket) ?? 0) <= FewBytes)
+            return;
+        var closeRequested = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
+        await WaitAsync(client => closeRequested.IsCancellationRequested || TcpState.HasPeerEnded(client) || TcpState.IsOver(client));
     }
 
     /// <summary>Asks until <paramref name="isDone"/> is true; false if the client took nothing for longer than a body may stand still.</summary>

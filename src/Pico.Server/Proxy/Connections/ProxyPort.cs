@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
 using Pico.Server.Proxy.General;
+using Pico.Server.Proxy.General.Uploads;
 
 namespace Pico.Server.Proxy.Connections;
 
@@ -61,7 +62,23 @@ internal static class ProxyPort
             listening.Protocols = HttpProtocols.Http2;
             var faults = listening.ApplicationServices.GetRequiredService<Http2FaultLog>();
             listening.Use(next => connection => faults.OnConnectionAsync(connection, next));
+            var uploads = listening.ApplicationServices.GetRequiredService<UploadWatcher>();
+            listening.Use(next => connection => uploads.OnConnectionAsync(connection, next));
             listening.Use(next => connection => ((HandedOverConnection)connection).RunAsync(next));
+            listening.WaitForSlowClients();
+        });
+    }
+
+    // Kestrel counts a connection as idle from its last write on, although the client may still be reading.
+    private static void WaitForSlowClients(this ListenOptions listening)
+    {
+        var options = listening.ApplicationServices.GetRequiredService<ProxyOptions>();
+        var time = listening.ApplicationServices.GetRequiredService<TimeProvider>();
+        listening.Use(next => async connection =>
+        {
+            await next(connection);
+            if (Http2FaultLog.HasEndedIdle(connection))
+                await new ClientTail(connection, options.IdleTimeout, time).ClosedByClientAsync();
         });
     }
 }

@@ -13,6 +13,7 @@ using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.General.H2c;
 using Pico.Server.Proxy.General.Http1Client;
 using Pico.Server.Proxy.General.Upgrades;
+using Pico.Server.Proxy.General.Uploads;
 using Pico.Server.Proxy.Routing;
 using Pico.Server.Upstreams.Metrics;
 using Pico.Tunnel.Protocol;
@@ -67,9 +68,16 @@ internal sealed partial class GeneralPath(
         var isLong = IsLong(context);
         work?.Begin(isLong);
         using var permission = error == ProxyError.None ? admission.Watch(context, access.Streams) : null;
-        // Kestrel reports neither its writes nor its pauses, so the whole request is watched. HTTP/2 is always read, and has its own pings.
-        using var watched = HttpProtocol.IsHttp2(context.Request.Protocol) ? null : work?.Watch?.BeginWait();
+        // Kestrel reports neither its writes nor its pauses, so the whole request is watched.
+        using var watched = work?.Watch?.BeginWait();
+        using var upload = error == ProxyError.None ? ConnectionUploads.Begin(context, endpoint!.EndpointId) : null;
         var result = error == ProxyError.None ? await ForwardAsync(context, admission, watch) : new(error, token.Reason ?? "") { Case = admission.Problem };
+        if (upload?.End() is { } whyReset)
+        {
+            result = new(ProxyError.UpstreamTimeout, whyReset, result.IsUpgraded, result.HeadAt);
+            watch?.Explain(EndCause.UploadStalled);
+        }
+
         work?.End(isLong);
         permit.Exit();
         if (error == ProxyError.None && endpoint!.MayLogFault(result.Error, time))

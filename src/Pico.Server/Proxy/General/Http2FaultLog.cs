@@ -16,11 +16,17 @@ internal sealed partial class Http2FaultLog(TimeProvider time, ILogger<Http2Faul
     /// <summary>The attribute in which Kestrel says why a connection ended (the semantic conventions of OpenTelemetry for <c>kestrel.connection.duration</c>).</summary>
     private const string ErrorType = "error.type";
 
+    private const string KeepAliveTimeout = "keep_alive_timeout";
+
     /// <summary>What ends connections though nobody broke the protocol.</summary>
     private static readonly FrozenSet<string> Ordinary = FrozenSet.Create(
-        "connection_reset", "io_error", "keep_alive_timeout", "request_headers_timeout", "aborted_by_app", "app_shutdown_timeout", "write_canceled", "server_timeout");
+        "connection_reset", "io_error", KeepAliveTimeout, "request_headers_timeout", "aborted_by_app", "app_shutdown_timeout", "write_canceled", "server_timeout");
 
     private LogThrottle _throttle;
+
+    /// <summary>True if Kestrel has ended <paramref name="connection"/> because no request came. Ask inside of <see cref="OnConnectionAsync"/>.</summary>
+    public static bool HasEndedIdle(ConnectionContext connection) =>
+        connection.Features.Get<IConnectionMetricsTagsFeature>()?.Tags.Any(static tag => tag is { Key: ErrorType, Value: KeepAliveTimeout }) == true;
 
     /// <summary>Runs a connection and logs how it ended.</summary>
     public async Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next)

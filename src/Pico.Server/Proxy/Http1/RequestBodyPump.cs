@@ -148,10 +148,18 @@ internal sealed class RequestBodyPump(PipeReader input, RequestIntake intake, IB
     {
         try
         {
-            var writing = stream.WriteAsync(bytes);
-            using (socket?.BeginWait(writing.IsCompleted))
-                await writing;
-            return true;
+            // A read can have a megabyte, and a slow service would seem idle until it has taken all of that.
+            while (true)
+            {
+                var piece = bytes.Slice(0, Math.Min(bytes.Length, TunnelStream.FullPiece));
+                var writing = stream.WriteAsync(piece);
+                using (socket?.BeginWait(writing.IsCompleted))
+                    await writing;
+                bytes = bytes.Slice(piece.End);
+                if (bytes.IsEmpty)
+                    return true;
+                observer.OnBodyProgress();
+            }
         }
         catch (StreamException)
         {

@@ -125,7 +125,7 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
         {
             var read = await _client.ReadAsync();
             clock.Touch();
-            return read;
+            return read.Limit(ExchangeRules.MaxPiece);
         }
         catch (Exception exception)
         {

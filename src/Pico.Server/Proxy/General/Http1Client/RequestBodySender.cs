@@ -4,6 +4,7 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Pico.Server.Observing;
+using Pico.Server.Proxy.General.Uploads;
 using Pico.Server.Proxy.Wire;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -86,12 +87,14 @@ internal static class RequestBodySender
     private static async Task SendPiecesAsync(PipeReader body, TunnelStream stream, RequestFraming framing, SentBody sent, ExchangeClock clock, RequestWatch? watch)
     {
         var size = new ArrayBufferWriter<byte>(16);
+        if (body is UploadReader reader)
+            reader.Upload.Destination = stream;
         // Another try may have to go on reading from here.
         using var over = body.StopOn(clock.Token);
         while (true)
         {
             clock.WaitsForClient = true;
-            var result = await body.ReadAsync();
+            var result = (await body.ReadAsync()).Limit(TunnelStream.FullPiece);
             clock.WaitsForClient = false;
             if (clock.Token.IsCancellationRequested)
             {

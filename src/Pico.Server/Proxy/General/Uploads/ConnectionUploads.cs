@@ -1,0 +1,90 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Pico.Server.Proxy.General.Uploads;
+
+/// <summary>The open uploads of one HTTP/2 connection, which share its window. A feature of that connection. Any thread.</summary>
+internal sealed class ConnectionUploads(UploadWatcher watcher)
+{
+    private const string ForWindow =
+        "An upload was reset: the service did not read it, and it held up another endpoint's request on the same HTTP/2 connection.";
+
+    private readonly Lock _lock = new();
+    private readonly HashSet<Upload> _open = []; // under _lock
+    private bool _isQueued;
+    private bool _hasArrival;
+
+    // Only the watcher uses these.
+    private TimeSpan _arrivalAt;
+    private TimeSpan _resetAt;
+    private string? _resetEndpoint;
+
+    /// <summary>Begins to watch what the client of <paramref name="context"/> sends. Null if it sends nothing, or not by HTTP/2.</summary>
+    public static Upload? Begin(HttpContext context, string endpointId)
+    {
+        var features = context.Features;
+        var connect = features.Get<IHttpExtendedConnectFeature>() is { IsExtendedConnect: true } extended ? extended : null;
+        var sends = connect is not null || features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody == true;
+        if (!sends || features.Get<ConnectionUploads>() is not { } connection)
+            return null;
+
+        var upload = new Upload(connection, context, endpointId, connect is null ? context.Request.BodyReader : null);
+        if (connect is null)
+            features.Set<IRequestBodyPipeFeature>(new UploadReader(context.Request.BodyReader, upload));
+        else
+            features.Set<IHttpExtendedConnectFeature>(new UploadConnect(connect, upload));
+        lock (connection._lock)
+            connection._open.Add(upload);
+        connection.RequestPoll();
+        return upload;
+    }
+
+    /// <summary>Forgets an upload whose request has ended.</summary>
+    public void Remove(Upload upload)
+    {
+        lock (_lock)
+            _open.Remove(upload);
+    }
+
+    /// <summary>Records that bytes have come for a request that waited for them.</summary>
+    public void RecordArrival() => Volatile.Write(ref _hasArrival, true);
+
+    /// <summary>Puts the connection into the watcher's next poll. Further calls before that poll cost one comparison.</summary>
+    public void RequestPoll()
+    {
+        if (!Volatile.Read(ref _isQueued) && !Interlocked.Exchange(ref _isQueued, true))
+            watcher.Add(this);
+    }
+
+    /// <summary>Samples the uploads, and resets those that keep the window closed. It asks for another poll unless all wait for their client.</summary>
+    public (Upload[] Uploads, UploadSample[] Samples) Poll(TimeSpan now)
+    {
+        Interlocked.Exchange(ref _isQueued, false);
+        if (Interlocked.Exchange(ref _hasArrival, false))
+            _arrivalAt = now;
+        Upload[] open;
+        lock (_lock)
+            open = [.. _open];
+
+        var (uploads, samples) = (new List<Upload>(open.Length), new List<UploadSample>(open.Length));
+        foreach (var upload in open)
+        {
+            if (upload.Sample(now) is not { } sample)
+                continue;
+            uploads.Add(upload);
+            samples.Add(sample);
+            if (!sample.WaitsForClient)
+                RequestPoll();
+        }
+
+        var lastReset = now - _resetAt < StallRules.RepeatPeriod ? _resetEndpoint : null;
+        foreach (var index in StallRules.ChooseForWindow([.. samples], now - _arrivalAt, lastReset))
+        {
+            uploads[index].Reset(ForWindow);
+            (_resetAt, _resetEndpoint) = (now, samples[index].EndpointId);
+            samples[index] = samples[index] with { Unread = 0 };
+        }
+
+        return ([.. uploads], [.. samples]);
+    }
+}

@@ -1,0 +1,122 @@
+namespace Pico.Server.Proxy.General.Uploads;
+
+/// <summary>
+/// Chooses the uploads of HTTP/2 that are reset, because other requests need what their unread bytes hold. It has no clock and no I/O.
+/// <code>
+///   a connection's window   stalled uploads hold half of it, and a request of another endpoint waits for its bytes
+///   the node's memory       the uploads of all connections hold more than their budget
+/// </code>
+/// </summary>
+internal static class StallRules
+{
+    /// <summary>What one request may have in flight towards a slow service before its client must wait.</summary>
+    public const int StreamWindow = 1024 * 1024;
+
+    /// <summary>The same for all requests of a connection. Any client can make the node hold this much, so it is small.</summary>
+    public const int ConnectionWindow = 4 * StreamWindow;
+
+    /// <summary>Kestrel reopens a window only when more than half of it was read. So this many stalled bytes close it for good.</summary>
+    private const int ConnectionBudget = ConnectionWindow / 2;
+
+    /// <summary>For so long after a reset, the same endpoint's uploads get only <see cref="ShortPatience"/>.</summary>
+    public static readonly TimeSpan RepeatPeriod = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long an upload may stand still while it surely holds up others.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    /// <summary>The same if that is in doubt: the other request may be idle, or the service reads other uploads and may only be slow.</summary>
+    private static readonly TimeSpan LongPatience = TimeSpan.FromSeconds(30);
+
+    /// <summary>An endpoint's further uploads take the freed window, four at a time. Others must not wait the whole time again for each four.</summary>
+    private static readonly TimeSpan ShortPatience = TimeSpan.FromMilliseconds(150);
+
+    /// <summary>A shorter wait for a client's bytes can be a round trip.</summary>
+    private static readonly TimeSpan LeastWait = TimeSpan.FromSeconds(1);
+
+    /// <summary>The indexes of the <paramref name="uploads"/> that keep their connection's window closed.</summary>
+    /// <param name="uploads">All uploads of one connection.</param>
+    /// <param name="silence">For how long no bytes have come for a request that waited. While some come, the window is open.</param>
+    /// <param name="lastReset">The endpoint whose uploads were last reset for this window, if that was within <see cref="RepeatPeriod"/>.</param>
+    public static List<int> ChooseForWindow(UploadSample[] uploads, TimeSpan silence, string? lastReset = null)
+    {
+        var chosen = ChooseAfter(Patience, uploads, silence);
+        if (chosen.Count > 0 || lastReset is null)
+            return chosen;
+        return ChooseAfter(ShortPatience, Array.ConvertAll(uploads, upload => upload.EndpointId == lastReset ? upload : upload with { Unread = 0 }), silence);
+    }
+
+    /// <summary>
+    /// The uploads that take too much of the heap's <paramref name="limit"/>, beginning with the endpoint that holds most. Stalled ones may fill
+    /// a quarter of it. Those that move may fill half: soon after that, the node would refuse every new client.
+    /// </summary>
+    public static List<(int Connection, int Upload)> ChooseForMemory(UploadSample[][] connections, long limit)
+    {
+        var unread = Array.ConvertAll(connections, uploads => uploads.Sum(upload => upload.Unread));
+        var held = unread.Sum(Held);
+        if (held <= limit / 4)
+            return [];
+
+        var ofEndpoint = connections.SelectMany(uploads => uploads)
+            .AggregateBy(upload => upload.EndpointId, 0L, (sum, upload) => sum + upload.Unread).ToDictionary();
+        // A connection's other uploads take the window that one has freed. So an endpoint's uploads are reset a connection at a time.
+        var candidates = connections
+            .SelectMany((uploads, connection) => LongestFirst(uploads).Select(index => (Connection: connection, Index: index, Sample: uploads[index])))
+            .GroupBy(candidate => (candidate.Connection, candidate.Sample.EndpointId))
+            .OrderByDescending(group => ofEndpoint[group.Key.EndpointId]).ThenByDescending(group => group.First().Sample.Still)
+            .SelectMany(group => group);
+        var chosen = new List<(int, int)>();
+        foreach (var (connection, index, upload) in candidates)
+        {
+            // A small request that waits for its service's restart does not pay for another endpoint's uploads.
+            var isStalled = upload.Still >= Patience && ofEndpoint[upload.EndpointId] >= StreamWindow;
+            if (held <= (isStalled ? limit / 4 : limit / 2))
+                continue;
+            held -= Held(unread[connection]) - Held(unread[connection] - upload.Unread);
+            unread[connection] -= upload.Unread;
+            chosen.Add((connection, index));
+        }
+
+        return chosen;
+    }
+
+    private static List<int> ChooseAfter(TimeSpan patience, UploadSample[] uploads, TimeSpan silence)
+    {
+        var leastWait = patience < LeastWait ? patience : LeastWait;
+        if (silence < leastWait || uploads.Where(upload => upload.Still >= patience).Sum(upload => upload.Unread) < ConnectionBudget)
+            return [];
+
+        var reading = uploads.Where(upload => upload.Unread > 0 && upload.Still < patience).Select(upload => upload.EndpointId).ToHashSet();
+        foreach (var waiting in uploads.Where(upload => upload.WaitsForClient && upload.Still >= leastWait).GroupBy(upload => upload.EndpointId))
+        {
+            var isHeldUp = waiting.Any(upload => !upload.MayBeIdle && upload.Still >= patience);
+            var stalled = LongestFirst(uploads).Where(i => uploads[i].Still >= LongPatience || (isHeldUp && !reading.Contains(uploads[i].EndpointId)));
+            if (FreeWindow(uploads, [.. stalled], waiting.Key) is { Count: > 0 } chosen)
+                return chosen;
+        }
+
+        return [];
+    }
+
+    /// <summary>Chooses as few as let <paramref name="waitingEndpoint"/> go on, and none if its own uploads would still hold it up.</summary>
+    private static List<int> FreeWindow(UploadSample[] uploads, int[] stalled, string waitingEndpoint)
+    {
+        var held = stalled.Sum(i => uploads[i].Unread);
+        var others = stalled.GroupBy(i => uploads[i].EndpointId).Where(endpoint => endpoint.Key != waitingEndpoint)
+            .OrderByDescending(endpoint => endpoint.Sum(i => uploads[i].Unread)).SelectMany(endpoint => endpoint);
+        var chosen = new List<int>();
+        foreach (var index in others)
+        {
+            if (held < ConnectionBudget)
+                break;
+            held -= uploads[index].Unread;
+            chosen.Add(index);
+        }
+
+        return held < ConnectionBudget ? chosen : [];
+    }
+
+    private static IEnumerable<int> LongestFirst(UploadSample[] uploads) =>
+        Enumerable.Range(0, uploads.Length).Where(i => uploads[i].Unread > 0).OrderByDescending(i => uploads[i].Still);
+
+    private static long Held(long unreadOfConnection) => Math.Min(unreadOfConnection, ConnectionWindow);
+}

@@ -1,0 +1,147 @@
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Http;
+using Pico.Tunnel;
+using Pico.Tunnel.Streams;
+
+namespace Pico.Server.Proxy.General.Uploads;
+
+/// <summary>
+/// What a client of HTTP/2 sends on one request: a body, or its side of a WebSocket. Its reader reports each step, and <see cref="UploadWatcher"/> polls it.
+/// </summary>
+/// <param name="connection">The uploads of its connection.</param>
+/// <param name="context">The request. Kestrel reuses this object, so it is not touched after <see cref="End"/>.</param>
+/// <param name="endpointId">The request's endpoint.</param>
+/// <param name="body">Kestrel's reader of the body; null for a WebSocket.</param>
+internal sealed class Upload(ConnectionUploads connection, HttpContext context, string endpointId, PipeReader? body) : IDisposable
+{
+    private readonly Lock _lock = new();
+    private readonly bool _isStream = body is null || context.Request.ContentType?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true;
+
+    // Under _lock.
+    private Step _step;
+    private long _remaining = context.Request.ContentLength ?? long.MaxValue;
+    private long _lastRead;
+    private bool _hasBegun;
+    private bool _hasMoved = true;
+    private bool _isEnded;
+    private string? _whyReset;
+    private long _sent;
+    private TimeSpan _movedAt;
+
+    private enum Step
+    {
+        /// <summary>Nobody reads, as while the node connects to the service.</summary>
+        Unattended,
+
+        /// <summary>A read waits for the client.</summary>
+        Reading,
+
+        /// <summary>The bytes of a read are on their way to the service.</summary>
+        Sending,
+    }
+
+    /// <summary>The stream that carries only this request, if there is one. It shows progress in smaller steps than the reads do.</summary>
+    public TunnelStream? Destination { get; set; }
+
+    /// <summary>To be called before each read.</summary>
+    public void BeginRead()
+    {
+        lock (_lock)
+            (_step, _hasMoved) = (Step.Reading, true);
+    }
+
+    /// <summary>Records a read of so many <paramref name="bytes"/>.</summary>
+    public void EndRead(long bytes, bool isLast, bool hasWaited)
+    {
+        lock (_lock)
+        {
+            if (bytes > 0 && hasWaited)
+                connection.RecordArrival();
+            (_step, _hasMoved, _lastRead) = (Step.Sending, true, bytes);
+            _hasBegun |= bytes > 0;
+            if (isLast)
+                _remaining = bytes;
+        }
+
+        connection.RequestPoll();
+    }
+
+    /// <summary>Records that the reader is done with so many <paramref name="bytes"/> of its last read.</summary>
+    public void Advance(long bytes)
+    {
+        lock (_lock)
+            (_step, _hasMoved, _remaining, _lastRead) = (Step.Unattended, true, _remaining - bytes, _lastRead - bytes);
+    }
+
+    /// <summary>Its state at the poll of <paramref name="now"/>. Null if it is over.</summary>
+    public UploadSample? Sample(TimeSpan now)
+    {
+        var sent = Destination?.CountSent() ?? 0;
+        lock (_lock)
+        {
+            if (_isEnded || _remaining == 0)
+                return null;
+            var unread = CountUnread();
+            if (_hasMoved || sent != _sent)
+                (_hasMoved, _sent, _movedAt) = (false, sent, now);
+            return new(endpointId, unread, now - _movedAt) { WaitsForClient = _step == Step.Reading, MayBeIdle = _isStream && (_hasBegun || body is null) };
+        }
+    }
+
+    /// <summary>Resets the request, unless it has ended. Kestrel then returns its part of the connection's window.</summary>
+    public void Reset(string why)
+    {
+        lock (_lock)
+        {
+            if (_isEnded)
+                return;
+            (_isEnded, _whyReset) = (true, why);
+            context.Abort();
+        }
+    }
+
+    /// <summary>Keeps it from being reset from now on. Gives the reason if it was reset before.</summary>
+    public string? End()
+    {
+        lock (_lock)
+        {
+            _isEnded = true;
+            return _whyReset;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        End();
+        connection.Remove(this);
+    }
+
+    private long CountUnread() => _step switch
+    {
+        Step.Reading => 0,
+        Step.Unattended => _hasMoved ? _lastRead : Peek(),
+        // Kestrel does not tell what has come since the last read. A client that is held back soon fills its window.
+        _ => _hasMoved ? _lastRead : Math.Min(_remaining, StallRules.StreamWindow),
+    };
+
+    // The lock keeps the reader from beginning a read meanwhile.
+    private long Peek()
+    {
+        try
+        {
+            if (body is null || !body.TryRead(out var read))
+                return 0;
+            var length = read.Buffer.Length;
+            body.AdvanceTo(read.Buffer.Start);
+            if (read.IsCanceled) // that was meant for the reader
+                body.CancelPendingRead();
+            return length;
+        }
+        catch (Exception)
+        {
+            // Kestrel throws whatever has ended the request, and will throw it for the reader too.
+            return 0;
+        }
+    }
+}

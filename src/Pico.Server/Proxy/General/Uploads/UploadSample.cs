@@ -1,0 +1,14 @@
+namespace Pico.Server.Proxy.General.Uploads;
+
+/// <summary>The state of one request's body at a poll.</summary>
+/// <param name="EndpointId">The request's endpoint.</param>
+/// <param name="Unread">How many of its bytes the node may hold for the service.</param>
+/// <param name="Still">For how long it has not moved.</param>
+internal readonly record struct UploadSample(string EndpointId, long Unread, TimeSpan Still)
+{
+    /// <summary>True if the service has all that has come, and the node waits for the client.</summary>
+    public bool WaitsForClient { get; init; }
+
+    /// <summary>True if its client may have nothing to send, as on a WebSocket or a stream of gRPC.</summary>
+    public bool MayBeIdle { get; init; }
+}

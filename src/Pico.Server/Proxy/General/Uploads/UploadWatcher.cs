@@ -1,0 +1,78 @@
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging;
+using Pico.Tunnel;
+using Pico.Tunnel.Buffers;
+
+namespace Pico.Server.Proxy.General.Uploads;
+
+/// <summary>
+/// Resets the uploads that <see cref="StallRules"/> choose. Kestrel has no event for a closed window, so this polls the HTTP/2 connections
+/// that may hold bytes for a service. While none does, it has no timer.
+/// </summary>
+internal sealed class UploadWatcher(TimeProvider time, ILogger<UploadWatcher> logger)
+{
+    private const string ForMemory =
+        "An upload was reset: the service did not keep up with it, and unread uploads take too much of this node's memory.";
+
+    /// <summary>This is short because clients can send a hundred megabytes between two polls.</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>The most that one interval counts for. If the whole process stood still, that is no service's fault.</summary>
+    private static readonly TimeSpan LongestInterval = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _lock = new();
+    private List<ConnectionUploads> _queued = []; // under _lock
+    private bool _isPolling; // under _lock
+    private TimeSpan _now; // the sum of all intervals
+
+    /// <summary>Connection middleware in front of Kestrel's HTTP/2.</summary>
+    public Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next)
+    {
+        connection.Features.Set(new ConnectionUploads(this));
+        return next(connection);
+    }
+
+    /// <summary>Polls <paramref name="connection"/> once.</summary>
+    public void Add(ConnectionUploads connection)
+    {
+        lock (_lock)
+        {
+            _queued.Add(connection);
+            if (_isPolling)
+                return;
+            _isPolling = true;
+        }
+
+        _ = PollAsync().LogFaultAsync(logger, "watching uploads");
+    }
+
+    private async Task PollAsync()
+    {
+        do
+        {
+            var startedAt = time.GetTimestamp();
+            await Task.Delay(Interval, time);
+            var elapsed = time.GetElapsedTime(startedAt);
+            _now += elapsed < LongestInterval ? elapsed : LongestInterval;
+            Poll();
+        }
+        while (KeepsPolling());
+    }
+
+    private void Poll()
+    {
+        List<ConnectionUploads> connections;
+        lock (_lock)
+            (connections, _queued) = (_queued, []);
+
+        var polled = connections.ConvertAll(connection => connection.Poll(_now));
+        foreach (var (connection, index) in StallRules.ChooseForMemory([.. polled.Select(connection => connection.Samples)], MemoryReserve.Limit))
+            polled[connection].Uploads[index].Reset(ForMemory);
+    }
+
+    private bool KeepsPolling()
+    {
+        lock (_lock)
+            return _isPolling = _queued.Count > 0;
+    }
+}

@@ -1,0 +1,13 @@
+namespace Pico.Tunnel.Streams;
+
+/// <summary>Shows whether a write that has not completed still moves.</summary>
+public static class StreamProgress
+{
+    /// <summary>How many bytes the tunnel has taken from <paramref name="stream"/>, including those of a pending write. Any thread.</summary>
+    public static long CountSent(this TunnelStream stream)
+    {
+        ArgumentNullException.ThrowIfNull(stream);
+        lock (stream.Tunnel.Sender.Gate)
+            return stream.Written - stream.Pending.Length;
+    }
+}

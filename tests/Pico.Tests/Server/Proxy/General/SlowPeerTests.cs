@@ -1,0 +1,140 @@
+using System.Net;
+using System.Net.WebSockets;
+using System.Text;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+using Pico.Tests.Agent;
+using Pico.Tests.Server.Proxy.Http2;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Tests.Server.Proxy.General;
+
+/// <summary>A slow peer keeps its transfer, and a service that has stopped reading holds up no other endpoint of a gateway's HTTP/2 connection.</summary>
+[Slow(OnlyWaits = true)]
+public sealed class SlowPeerTests : IDisposable
+{
+    private static readonly byte[] Large = new byte[25_000_000];
+
+    private readonly HttpClient _gateway = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
+    private readonly RecordingLogger _log = new();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public void Dispose()
+    {
+        _gateway.Dispose();
+        _log.Dispose();
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData(EndpointProtocol.Http, 32, false)]
+    [InlineData(EndpointProtocol.H2C, 32, false)]
+    [InlineData(EndpointProtocol.Http, 6, true)]
+    [InlineData(EndpointProtocol.H2C, 6, true)]
+    public async Task Posts_BesideStalledUploadsOfAnotherEndpoint_Pass(EndpointProtocol protocol, int count, bool areWebSockets)
+    {
+        await using var deaf = await TestService.StartAsync(protocol == EndpointProtocol.H2C ? HttpProtocols.Http2 : HttpProtocols.Http1, NeverReadAsync);
+        await using var reading = await TestService.StartAsync(HttpProtocols.Http1, context =>
+        {
+            context.Features.Get<IHttpMinRequestBodyDataRateFeature>()!.MinDataRate = null;
+            return context.Request.Body.CopyToAsync(Stream.Null, context.RequestAborted);
+        });
+        await using var server = await TestServer.StartAsync(o => o.Proxy.ConnectTimeout = TimeSpan.FromMinutes(3), _log);
+        await using var busy = await AddAgentAsync(server, "busy", protocol, ProxyTestServer.To(deaf.Port));
+        await using var hooks = await AddAgentAsync(server, "hooks", EndpointProtocol.Http, ProxyTestServer.To(reading.Port));
+
+        var uploads = Enumerable.Range(0, count)
+            .Select(_ => areWebSockets ? SendByWebSocketAsync(server) : PostAsync(server, "busy", Large.Length, HttpVersion.Version20)).ToArray();
+
+        // These pass at once until the uploads have closed the window. The next one passes only if some uploads are reset.
+        while (!_log.ToString().Contains("Endpoint busy: UpstreamTimeout. An upload was reset", StringComparison.Ordinal))
+        {
+            Assert.Equal(HttpStatusCode.OK, await PostAsync(server, "hooks", 100_000, HttpVersion.Version20));
+            await Task.Delay(TimeSpan.FromMilliseconds(100), TimeProvider.System, Cancel);
+        }
+
+        Assert.Equal(HttpStatusCode.OK, await PostAsync(server, "hooks", Large.Length, HttpVersion.Version20));
+        Assert.DoesNotContain(uploads, upload => upload.IsCompletedSuccessfully);
+        _gateway.CancelPendingRequests();
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData("1.1")]
+    [InlineData("2.0")]
+    public async Task Upload_ThatItsServiceReadsSlowly_OutlastsTheIdleTimeout(string version)
+    {
+        const int Length = 2_000_000, PerSecond = 50_000;
+        await using var server = await TestServer.StartAsync(o => o.Proxy.IdleTimeout = TimeSpan.FromSeconds(10));
+        await using var agent = await AddAgentAsync(server, "web", EndpointProtocol.Http, async stream =>
+        {
+            await Server.TestService.ReadHeadAsync(stream);
+            var (body, piece) = (stream.AsStream(), new byte[PerSecond]);
+            for (var read = 0; read < Length; read += piece.Length)
+            {
+                await Task.Delay(TimeSpan.FromSeconds(1), TimeProvider.System);
+                await body.ReadExactlyAsync(piece);
+            }
+
+            await stream.WriteAsync(Encoding.ASCII.GetBytes("HTTP/1.1 204 No Content\r\n\r\n"));
+        });
+
+        Assert.Equal(HttpStatusCode.NoContent, await PostAsync(server, "web", Length, Version.Parse(version)));
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Http2Connection_WhoseDownloadMayLieInABalancer_StaysAfterItsKeepAliveTime()
+    {
+        var idleTimeout = TimeSpan.FromSeconds(15);
+        await using var server = await TestServer.StartAsync(o => (o.Proxy.KeepAliveTimeout, o.Proxy.IdleTimeout) = (idleTimeout / 3, idleTimeout));
+        await using var agent = await AddAgentAsync(server, "web", EndpointProtocol.Http, Server.TestService.Answering(new string('x', 200_000)));
+        using var balancer = await Http2Client.ConnectAsync(server.Server.ProxyAddress);
+        var startedAt = TimeProvider.System.GetTimestamp();
+
+        await balancer.SendHeadAsync(1, [(":method", "GET"), (":scheme", "http"), (":authority", "web.test"), (":path", "/")], endStream: true);
+        await balancer.SendAsync(Http2Frames.Frame(Http2Type.WindowUpdate, 0, 200_000));
+        await balancer.SendAsync(Http2Frames.Frame(Http2Type.WindowUpdate, 1, 200_000));
+        Assert.Equal("200", await balancer.OutcomeAsync(1));
+        Assert.Equal("goaway 0", await balancer.OutcomeAsync(1));
+        await balancer.SendAsync(Http2Frames.Frame(Http2Type.WindowUpdate, 0, 200_000));
+
+        Assert.Equal("closed", await balancer.OutcomeAsync(1));
+        Assert.InRange(TimeProvider.System.GetElapsedTime(startedAt), idleTimeout, TimeSpan.MaxValue);
+    }
+
+    private static async Task NeverReadAsync(HttpContext context)
+    {
+        using var socket = context.WebSockets.IsWebSocketRequest ? await context.WebSockets.AcceptWebSocketAsync() : null;
+        await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private static async Task<TestAgent> AddAgentAsync(TestServer server, string endpoint, EndpointProtocol protocol, Func<TunnelStream, Task> serve)
+    {
+        var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: serve);
+        Assert.Null(await agent.RegisterAsync(endpoint, protocol));
+        return agent;
+    }
+
+    private async Task<HttpStatusCode> PostAsync(TestServer server, string endpoint, int length, Version version)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{server.Server.ProxyAddress}/")
+        {
+            Headers = { { "x-pico-endpoint", endpoint } },
+            Content = new ByteArrayContent(Large, 0, length),
+            Version = version,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
+        using var response = await _gateway.SendAsync(request, Cancel);
+        return response.StatusCode;
+    }
+
+    private async Task SendByWebSocketAsync(TestServer server)
+    {
+        using var socket = new ClientWebSocket { Options = { HttpVersion = HttpVersion.Version20, HttpVersionPolicy = HttpVersionPolicy.RequestVersionExact } };
+        socket.Options.SetRequestHeader("x-pico-endpoint", "busy");
+        await socket.ConnectAsync(new($"ws://{server.Server.ProxyAddress}/"), _gateway, Cancel);
+        while (true)
+            await socket.SendAsync(Large.AsMemory(0, 100_000), WebSocketMessageType.Binary, endOfMessage: true, Cancel);
+    }
+}

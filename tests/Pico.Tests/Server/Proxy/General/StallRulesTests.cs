@@ -1,0 +1,75 @@
+using Pico.Server.Proxy.General.Uploads;
+
+namespace Pico.Tests.Server.Proxy.General;
+
+public sealed class StallRulesTests
+{
+    private const int MiB = 1024 * 1024;
+
+    [Fact]
+    public void Window_HeldAgainstAnotherEndpoint_IsFreedOfTheLongestStalled() =>
+        Assert.Equal([1, 3, 2], Choose(Unread("busy", 5), Unread("busy", 9), Unread("busy", 6), Unread("busy", 7), Waiting("hooks", 5)));
+
+    [Fact]
+    public void Window_HeldBySeveralEndpoints_IsFreedOfTheOneThatHoldsMost() =>
+        Assert.Equal([1, 2], Choose(Unread("modest", 99), Unread("busy", 9), Unread("busy", 8), Waiting("hooks", 5)));
+
+    [Fact]
+    public void Uploads_ThatHoldUpNoOtherEndpoint_Stay()
+    {
+        UploadSample[] stalled = [Unread("busy", 999), Unread("busy", 999)];
+
+        Assert.Empty(Choose(stalled));
+        Assert.Empty(Choose([.. stalled, Unread("modest", 999), Waiting("busy", 999)]));
+        Assert.Empty(Choose(stalled[0], Waiting("hooks", 999)));
+        Assert.Empty(StallRules.ChooseForWindow([.. stalled, Waiting("hooks", 999)], silence: TimeSpan.Zero));
+    }
+
+    [Theory]
+    [InlineData(4, 99, false, 0)]
+    [InlineData(29, 4, false, 0)]
+    [InlineData(5, 5, false, 1)]
+    [InlineData(29, 99, true, 0)]
+    [InlineData(30, 1, true, 1)]
+    [InlineData(99, 0, false, 0)]
+    public void Uploads_GetMoreTime_WhileTheOtherRequestMayBeIdle(int stalled, int waited, bool mayBeIdle, int resets) =>
+        Assert.Equal(resets, Choose(Unread("busy", stalled), Unread("busy", stalled), Waiting("hooks", waited) with { MayBeIdle = mayBeIdle }).Count);
+
+    [Theory]
+    [InlineData("busy", 1)]
+    [InlineData("another", 0)]
+    public void Uploads_GetLessTime_AfterOthersOfTheirEndpointWereReset(string lastReset, int resets)
+    {
+        UploadSample[] uploads = [Unread("busy", 1), Unread("busy", 1), Waiting("hooks", 1)];
+
+        Assert.Equal(resets, StallRules.ChooseForWindow(uploads, TimeSpan.FromSeconds(1), lastReset).Count);
+    }
+
+    [Theory]
+    [InlineData(29, 0)]
+    [InlineData(30, 1)]
+    public void Uploads_GetMoreTime_WhileTheirServiceReadsAnother(int stalled, int resets) =>
+        Assert.Equal(resets, Choose(Unread("busy", stalled), Unread("busy", stalled), Unread("busy", 0), Waiting("hooks", 99)).Count);
+
+    [Theory]
+    [InlineData(47, 999, 47)]
+    [InlineData(200, 5, 47)]
+    [InlineData(95, 0, 95)]
+    [InlineData(200, 0, 95)]
+    public void Memory_OfTheChart_KeepsSoManyFullConnections_AndAModestEndpoint(int count, int stalled, int kept)
+    {
+        UploadSample[] full = [.. Enumerable.Repeat(Unread("busy", stalled), 32)];
+        UploadSample[][] connections = [[.. Enumerable.Repeat(Unread("modest", stalled), 4)], .. Enumerable.Repeat(full, count)];
+
+        var chosen = StallRules.ChooseForMemory(connections, 768 * MiB);
+
+        Assert.DoesNotContain(chosen, upload => upload.Connection == 0);
+        Assert.Equal((count - kept) * full.Length, chosen.Count);
+    }
+
+    private static List<int> Choose(params UploadSample[] uploads) => StallRules.ChooseForWindow(uploads, silence: TimeSpan.FromMinutes(1));
+
+    private static UploadSample Unread(string endpoint, int seconds) => new(endpoint, MiB, TimeSpan.FromSeconds(seconds));
+
+    private static UploadSample Waiting(string endpoint, int seconds) => new(endpoint, 0, TimeSpan.FromSeconds(seconds)) { WaitsForClient = true };
+}
