@@ -122,9 +122,9 @@ spec:
                       - rule: has(self.port) || !has(self.from)
                         message: from guards a Service; give port too, or leave it out
                       - rule: >-
-                          !has(self.protocol) || self.protocol != 'TCP' || !(has(self.hostHeader) || has(self.origin) || has(self.responseTimeout)
+                          !has(self.protocol) || self.protocol != 'TCP' || !(has(self.hostHeader) || has(self.origin) || has(self.forwarded) || has(self.responseTimeout)
                           || has(self.sessionPersistence) && self.sessionPersistence.type != 'Address')
-                        message: hostHeader, origin, responseTimeout and sessions by Cookie or Header are for HTTP, not for TCP
+                        message: hostHeader, origin, forwarded, responseTimeout and sessions by Cookie or Header are for HTTP, not for TCP
                       - rule: "!(has(self.hostHeader) && self.hostHeader == 'local' || has(self.origin) && self.origin == 'local')"
                         message: only the agent knows what local stands for; give hostHeader and origin in full, or set them in the agent's file
                       - rule: "!has(self.sessionPersistence) || self.sessionPersistence.type != 'Header' || has(self.sessionPersistence.sessionName)"

@@ -114,9 +114,9 @@ spec:
                 - rule: "!(self.protocol in ['TCP', 'H2C', 'H2']) || !has(self.healthCheck) || !has(self.healthCheck.path)"
                   message: healthCheck.path is for HTTP and HTTPS; leave it out to check by a connect
                 - rule: >-
-                    self.protocol != 'TCP' || !(has(self.hostHeader) || has(self.origin) || has(self.responseTimeout)
+                    self.protocol != 'TCP' || !(has(self.hostHeader) || has(self.origin) || has(self.forwarded) || has(self.responseTimeout)
                     || has(self.sessionPersistence) && self.sessionPersistence.type != 'Address')
-                  message: hostHeader, origin, responseTimeout and sessions by Cookie or Header are for HTTP, not for TCP
+                  message: hostHeader, origin, forwarded, responseTimeout and sessions by Cookie or Header are for HTTP, not for TCP
                 - rule: "!has(self.sessionPersistence) || self.sessionPersistence.type != 'Header' || has(self.sessionPersistence.sessionName)"
                   message: sessionPersistence of type Header needs the header's name as sessionName
               properties:
@@ -350,6 +350,12 @@ spec:
                   type: string
                   maxLength: 270
                   pattern: '^(local|https?://[-A-Za-z0-9._:\[\]]+/?)$'
+                forwarded:
+                  description: >-
+                    With address, the service gets X-Forwarded-For, but no forwarded host, port or protocol.
+                    Use it for a program that compares those with a replaced Host or Origin.
+                  type: string
+                  enum: [address]
                 sessionPersistence:
                   description: >-
                     If given, the requests of one client are kept at one agent. Use it with selector: with serviceRef, the Service still chooses the pod.

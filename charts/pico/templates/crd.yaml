@@ -22,7 +22,7 @@ oneOf:
 {{- $customer := (first $crd.spec.versions).schema.openAPIV3Schema.properties }}
 {{- $endpoint := (first (.Files.Get "files/picoendpoints.yaml" | fromYaml).spec.versions).schema.openAPIV3Schema.properties }}
 {{- $entry := $customer.spec.properties.endpoints.items.properties }}
-{{- range list "hostHeader" "origin" "sessionPersistence" "responseTimeout" "idleTimeout" "maxStreams" "access" }}
+{{- range list "hostHeader" "origin" "forwarded" "sessionPersistence" "responseTimeout" "idleTimeout" "maxStreams" "access" }}
 {{- $_ := set $entry . (get $endpoint.spec.properties .) }}
 {{- end }}
 {{- $_ := set $entry.hostHeader "description" "The Host that the service gets instead of the client's, such as localhost:5173. Only the agent's file can say local." }}

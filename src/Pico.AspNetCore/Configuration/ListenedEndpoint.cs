@@ -14,8 +14,8 @@ namespace Pico.AspNetCore.Configuration;
 /// <param name="Options">Its options.</param>
 internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
 {
-    // The two others make a service see another host than the client's. Here the application gets the client's.
-    private static readonly string[] SettingNames = [.. EndpointPolicy.Names.Except(["host", "origin"])];
+    // The three others make a service see another host than the client's. Here the application gets the client's.
+    private static readonly string[] SettingNames = [.. EndpointPolicy.Names.Except(["host", "origin", "forwarded"])];
 
     /// <summary>Is equal for endpoints that can share their tunnels.</summary>
     public object SharingKey => (
@@ -111,6 +111,8 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
             yield return "Give only one of Token, TokenFile and TokenProvider.";
         if (!TokenSource.IsToken(agent.Token))
             yield return "Token must be visible ASCII without spaces, and without the word Bearer.";
+        if (File.Exists(agent.Token))
+            yield return "Token is the path of a file. Give that to TokenFile.";
         if (!Enum.IsDefined(Options.Protocol))
             yield return $"Protocol is {Options.Protocol}: give Http or H2C.";
         foreach (var prefix in Options.PathPrefixes.Where(prefix => prefix is not ['/', ..] || prefix.AsSpan().ContainsAny('*', '?', '{')))

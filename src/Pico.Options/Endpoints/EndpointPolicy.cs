@@ -32,6 +32,9 @@ public sealed record EndpointPolicy
     /// <summary>The <c>Origin</c> that the service gets from the endpoint's own pages. Null: the client's.</summary>
     public string? Origin { get; init; }
 
+    /// <summary>True if the service gets <c>X-Forwarded-For</c>, but no forwarded host, port or protocol.</summary>
+    public bool ForwardsOnlyAddress { get; init; }
+
     /// <summary>How a client is kept at one agent. Null: each request goes to any.</summary>
     public SessionRule? Session { get; init; }
 

@@ -66,6 +66,15 @@ internal static class SettingTable
             Effect = ChangeRule.Widens, // a service trusts some origins
             RefuseForTcp = p => p.Origin is null ? null : ForHttp("origin"),
         },
+        new("forwarded", "forwarded", "address")
+        {
+            Get = p => p.ForwardsOnlyAddress ? "address" : null,
+            Set = (p, v) => v.Equals("address", StringComparison.OrdinalIgnoreCase) ? p with { ForwardsOnlyAddress = true } : null,
+            Merge = (a, b, _) => a with { ForwardsOnlyAddress = a.ForwardsOnlyAddress || b.ForwardsOnlyAddress },
+            Override = (agents, declared) => agents with { ForwardsOnlyAddress = agents.ForwardsOnlyAddress || declared.ForwardsOnlyAddress },
+            Effect = ChangeRule.Widens, // a service can refuse a request, or choose a site, by the forwarded host
+            RefuseForTcp = p => p.ForwardsOnlyAddress ? ForHttp("forwarded") : null,
+        },
         new("session", "sessionPersistence", SessionRule.Expected)
         {
             Get = p => p.Session?.ToString(),

@@ -25,6 +25,7 @@ public sealed class OptionsTests(SharedServer shared)
     [InlineData("Pico:CongestionControl", "very fast", "\"very fast\" is no congestion control")]
     [InlineData("Pico:OpenPorts", "no", "Pico:OpenPorts: \"no\" is no switch")]
     [InlineData("Pico:Token", "Bearer secret", "Token must be visible ASCII")]
+    [InlineData("Pico:Token", "/bin/sh", "Token is the path of a file")]
     [InlineData("Pico:CaFile", "ca.pem", "No server begins with wss://")]
     [InlineData("Pico:Settings:host", "local", "\"host\" is no setting")]
     [InlineData("Pico:Settings:idle-timeout", "long", "idle-timeout is \"long\"")]

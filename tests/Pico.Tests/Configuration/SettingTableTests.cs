@@ -8,7 +8,8 @@ namespace Pico.Tests.Configuration;
 /// <summary>The table of endpoint settings, both CRDs and the manual name the same settings.</summary>
 public sealed class SettingTableTests
 {
-    private const string Everything = "host=a&origin=http://a&session=cookie&response-timeout=1m&idle-timeout=2m&max-streams=3&access=token";
+    private const string Everything =
+        "host=a&origin=http://a&forwarded=address&session=cookie&response-timeout=1m&idle-timeout=2m&max-streams=3&access=token";
 
     [Fact]
     public void EachSetting_IsInBothSchemas_AndInTheManual()

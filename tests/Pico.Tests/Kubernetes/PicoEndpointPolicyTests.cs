@@ -9,6 +9,7 @@ public sealed class PicoEndpointPolicyTests
     private const string Pods = "selector: {matchLabels: {app: web}}, port: 8080, ";
 
     [Theory]
+    [InlineData(Pods + "forwarded: address", "forwarded=address")]
     [InlineData(Pods + "hostHeader: local", "host=localhost:8080&origin=http://localhost:8080")]
     [InlineData(Pods + "sessionPersistence: {}, responseTimeout: 5m, idleTimeout: 0s, maxStreams: 7", "session=cookie&response-timeout=5m&idle-timeout=0&max-streams=7")]
     [InlineData(Pods + "sessionPersistence: {type: Header, sessionName: Mcp-Session-Id}", "session=header:mcp-session-id")]
@@ -26,6 +27,8 @@ public sealed class PicoEndpointPolicyTests
     }
 
     [Theory]
+    [InlineData("forwarded: none", "spec.forwarded is \"none\": give address")]
+    [InlineData("protocol: TCP, forwarded: address", "spec.forwarded is for HTTP")]
     [InlineData("hostHeader: a/b", "spec.hostHeader is \"a/b\": give local")]
     [InlineData("origin: localhost", "spec.origin is \"localhost\"")]
     [InlineData("responseTimeout: 25h", "spec.responseTimeout is \"25h\"")]

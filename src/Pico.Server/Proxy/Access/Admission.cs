@@ -55,10 +55,16 @@ internal static class Admission
         var counts = facts.IsTcp || error is not (ProxyError.Unauthorized or ProxyError.TokenExpired or ProxyError.EndpointNotPermitted);
         return new(error, facts.Policy, counts ? facts.Endpoint : null, error == ProxyError.NoAvailableUpstreams ? offline.Find(facts.Name) : null)
         {
-            Problem = facts.Rule.TakesBasic ? ProblemCase.AsksForPassword
-                : error == ProxyError.Unauthorized && facts.MayAskForLogin && !IsForPico(facts.Token) ? ProblemCase.AsksForLogin
-                : ProblemCase.Usual,
+            Problem = FindCase(facts, error),
         };
+    }
+
+    private static ProblemCase FindCase(in AdmissionFacts facts, ProxyError error)
+    {
+        var lacksToken = error == ProxyError.Unauthorized && !IsForPico(facts.Token);
+        if (facts.Rule.TakesBasic)
+            return lacksToken && facts.HasOtherAuthorization ? ProblemCase.PasswordReplaced : ProblemCase.AsksForPassword;
+        return lacksToken && facts.MayAskForLogin ? ProblemCase.AsksForLogin : ProblemCase.Usual;
     }
 
     private static ProxyError FindError(in AdmissionFacts facts, AccessRefusal refusal)

@@ -58,6 +58,9 @@ internal ref struct AdmissionFacts
     /// <summary>What became of the client's token. The default means that it has none.</summary>
     public TokenResult Token { get; set; }
 
+    /// <summary>The token was taken from an <c>Authorization</c> that holds no password. It may be meant for the service.</summary>
+    public bool HasOtherAuthorization { get; set; }
+
     /// <summary>The client's address. Null if it is in doubt, or if the endpoint does not need it.</summary>
     public IPAddress? Client { get; set; }
 

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Text;
 using System.Text;
+using Microsoft.AspNetCore.Http;
 using Pico.Server.Proxy.Wire;
 using Pico.Tunnel.Proxying;
 
@@ -22,6 +23,8 @@ internal ref struct ClientCredential
     /// <summary>How the names of Pico's own headers begin. A client that sends one does not mean to log in at the door.</summary>
     public const string OwnPrefix = "x-pico-";
 
+    private const string Basic = "Basic ";
+
     private ReadOnlySpan<byte> _value;
     private bool _isOwn;
 
@@ -34,17 +37,25 @@ internal ref struct ClientCredential
     /// <summary>It came in <c>Authorization</c>, which the service must not get then.</summary>
     public bool IsInAuthorization { get; private set; }
 
+    /// <summary>It came in <c>Authorization</c>, with another scheme than Basic. Ask before <see cref="TakePassword"/>.</summary>
+    public readonly bool IsOtherAuthorization => IsInAuthorization && !Value.IsEmpty && !IsBasic;
+
+    private readonly bool IsBasic => _value.Length > Basic.Length && Ascii.EqualsIgnoreCase(_value[..Basic.Length], Basic);
+
+    /// <summary>The same as <see cref="IsOtherAuthorization"/>, for a request that Kestrel has parsed.</summary>
+    public static bool HasOtherAuthorization(IHeaderDictionary headers) =>
+        headers.Authorization is [{ Length: > 0 } value] && !value.StartsWith(Basic, StringComparison.OrdinalIgnoreCase) && !headers.ContainsKey(HeaderName);
+
     /// <summary>True if this value of <c>Proxy-Authorization</c> is meant for the door, and not for another proxy.</summary>
     public static bool IsDoorLogin(string? value) => ProxyLogin.Parse(value) is { HoldsJwt: true };
 
     /// <summary>If it is of the scheme Basic (RFC 7617), its password counts as a bearer token from now on. The user's name is ignored.</summary>
     public void TakePassword()
     {
-        var basic = "Basic "u8;
-        if (_value.Length <= basic.Length || !Ascii.EqualsIgnoreCase(_value[..basic.Length], basic))
+        if (!IsBasic)
             return;
         Span<byte> pair = new byte[_value.Length];
-        if (Base64.DecodeFromUtf8(_value[basic.Length..], pair, out _, out var length) == OperationStatus.Done && pair.IndexOf((byte)':') is >= 0 and var colon)
+        if (Base64.DecodeFromUtf8(_value[Basic.Length..], pair, out _, out var length) == OperationStatus.Done && pair.IndexOf((byte)':') is >= 0 and var colon)
             _value = (byte[])[.. "Bearer "u8, .. pair[(colon + 1)..length]];
     }
 

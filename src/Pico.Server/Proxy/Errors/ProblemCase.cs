@@ -9,6 +9,9 @@ internal enum ProblemCase : byte
     /// <summary>A token is needed, and a browser is to ask for it as a password.</summary>
     AsksForPassword,
 
+    /// <summary>The same, but the request has another <c>Authorization</c> in the password's place.</summary>
+    PasswordReplaced,
+
     /// <summary>A token is needed, and the client is to log in as at a proxy. The status is 407.</summary>
     AsksForLogin,
 

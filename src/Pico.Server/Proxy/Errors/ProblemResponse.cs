@@ -91,11 +91,13 @@ internal static class ProblemResponse
             Code = ProxyErrors.Code(error);
             ChallengeName = problem == ProblemCase.AsksForLogin ? HeaderNames.ProxyAuthenticate : HeaderNames.WWWAuthenticate;
             Challenge = error is not (ProxyError.Unauthorized or ProxyError.TokenExpired) ? null
-                : problem is ProblemCase.AsksForPassword or ProblemCase.AsksForLogin ? "Basic realm=\"pico\""
+                : problem is ProblemCase.AsksForPassword or ProblemCase.PasswordReplaced or ProblemCase.AsksForLogin ? "Basic realm=\"pico\""
                 : AuthProblems.Challenge(token);
             IsForNow = error is ProxyError.RateLimited or ProxyError.Overloaded;
             var (title, detail) = ProblemTexts.Of(error, problem);
-            Body = WriteBody(title, Status, Code, string.IsNullOrEmpty(token.Reason) ? detail : token.Reason);
+            if (!string.IsNullOrEmpty(token.Reason))
+                detail = problem == ProblemCase.PasswordReplaced ? $"{token.Reason}. {detail}" : token.Reason;
+            Body = WriteBody(title, Status, Code, detail);
 
             var reason = Status == 499 ? "Client Closed Request" : ReasonPhrases.GetReasonPhrase(Status);
             Head = Encoding.ASCII.GetBytes(

@@ -21,6 +21,10 @@ internal static class ProblemTexts
         ProblemCase.AsksForLogin => (
             "The door needs a login",
             "Log in with the endpoint's ID as the user, and a token that names this ID in full as the password. The server's log says why a login is refused."),
+        ProblemCase.PasswordReplaced => (
+            "Another Authorization is in the password's place",
+            "If the program's pages send an Authorization of their own, as Jupyter's do, it replaces the password that the browser sends for access=basic. "
+            + "Let the program log in by a cookie, or send Pico's token in 'x-pico-authorization'."),
         ProblemCase.OldAgents => (
             "The agents are too old for the door",
             "The endpoint's agents, or the nodes that hold their tunnels, are older than 0.3.0. Upgrade them."),

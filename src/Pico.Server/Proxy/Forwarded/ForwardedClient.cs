@@ -31,6 +31,15 @@ internal static class ForwardedClient
     /// <summary>The caller that an agent is told of: the client that a trusted proxy has <paramref name="named"/>, with port 0, else the peer.</summary>
     public static IPEndPoint? AsCaller(IPEndPoint? peer, IPAddress? named) => named is null || named.Equals(peer?.Address) ? peer : new(named, 0);
 
+    /// <summary>The addresses in a value of Forwarded, as a value of X-Forwarded-For. An element without an address becomes <c>unknown</c>.</summary>
+    public static byte[] ListAddresses(ReadOnlySpan<byte> forwarded)
+    {
+        var addresses = new List<string>();
+        foreach (var element in forwarded.Split((byte)','))
+            addresses.Add(TryParse(For(forwarded[element]), out var address) ? address.ToString() : "unknown");
+        return Encoding.ASCII.GetBytes(string.Join(", ", addresses));
+    }
+
     private static IPAddress? Find(ReadOnlySpan<byte> xForwardedFor, ReadOnlySpan<byte> forwarded, TrustedNetworks proxies, bool isStrict)
     {
         var list = xForwardedFor.IsEmpty ? forwarded : xForwardedFor;

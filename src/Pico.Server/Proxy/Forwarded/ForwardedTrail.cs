@@ -12,6 +12,7 @@ namespace Pico.Server.Proxy.Forwarded;
 ///   from a stranger       what came, also of other X-Forwarded-… and X-Real-IP, is dropped; X-Forwarded-For, -Proto, -Host and Forwarded are set
 ///   from a trusted proxy  X-Forwarded-For and Forwarded are appended to; -Proto, -Host, -Port are kept, and set if missing (-Port isn't).
 ///                         If it sent only one of the families (X-Forwarded-*, Forwarded) the other is not begun: it would name the proxy as the client.
+///   forwarded=address     only X-Forwarded-For is sent
 /// </code>
 /// </summary>
 /// <remarks>Pico adds no <c>Via</c>, because that changes how services behave: nginx, for example, stops compressing.</remarks>
@@ -72,11 +73,11 @@ internal sealed class ForwardedTrail(ForwardedHop hop)
     /// Writes the header lines to send. <paramref name="host"/> is the request's Host, or empty. For strangers' connections the lines are made once and copied
     /// as long as Host stays the same.
     /// </summary>
-    public void WriteTo(IBufferWriter<byte> output, ReadOnlySpan<byte> host)
+    public void WriteTo(IBufferWriter<byte> output, ReadOnlySpan<byte> host, bool onlyAddress = false)
     {
-        if (hop.IsTrusted)
+        if (hop.IsTrusted || onlyAddress)
         {
-            Enumerate(new LineSink(output), host);
+            Enumerate(new LineSink(output), host, onlyAddress);
             return;
         }
 
@@ -91,15 +92,23 @@ internal sealed class ForwardedTrail(ForwardedHop hop)
     }
 
     /// <summary>Gives each header to send to <paramref name="sink"/>.</summary>
-    public void Enumerate<TSink>(TSink sink, ReadOnlySpan<byte> host)
+    public void Enumerate<TSink>(TSink sink, ReadOnlySpan<byte> host, bool onlyAddress = false)
         where TSink : IForwardedSink
     {
+        if (onlyAddress)
+        {
+            // A trusted proxy may name its client only in Forwarded. Without that address, the client would look as local as the proxy.
+            var isOnlyInForwarded = Taken(ForwardedHeader.For).IsEmpty && !Taken(ForwardedHeader.Forwarded).IsEmpty;
+            AddFor(sink, isOnlyInForwarded ? ForwardedClient.ListAddresses(Taken(ForwardedHeader.Forwarded)) : Taken(ForwardedHeader.For));
+            return;
+        }
+
         var x = Taken(ForwardedHeader.For).Length + Taken(ForwardedHeader.Proto).Length + Taken(ForwardedHeader.Host).Length
             + Taken(ForwardedHeader.Port).Length > 0;
         var forwarded = Taken(ForwardedHeader.Forwarded).Length > 0;
         if (x || !forwarded)
         {
-            sink.Add(ForwardedHeader.For, Taken(ForwardedHeader.For), Taken(ForwardedHeader.For).IsEmpty ? hop.Peer : hop.Sender.Plain);
+            AddFor(sink, Taken(ForwardedHeader.For));
             Keep(sink, ForwardedHeader.Proto, hop.Proto);
             Keep(sink, ForwardedHeader.Host, host);
             Keep(sink, ForwardedHeader.Port, default);
@@ -108,6 +117,9 @@ internal sealed class ForwardedTrail(ForwardedHop hop)
         if (forwarded || !x)
             AddForwarded(sink, host);
     }
+
+    private void AddFor<TSink>(TSink sink, ReadOnlySpan<byte> earlier)
+        where TSink : IForwardedSink => sink.Add(ForwardedHeader.For, earlier, earlier.IsEmpty ? hop.Peer : hop.Sender.Plain);
 
     private void Keep<TSink>(TSink sink, ForwardedHeader header, ReadOnlySpan<byte> ours)
         where TSink : IForwardedSink

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Pico.Options.Endpoints;
 using Pico.Server.Proxy.Wire;
 
 namespace Pico.Server.Proxy.Forwarded;
@@ -34,6 +35,9 @@ internal struct LoopCount
 
     /// <summary>True for the headers that <see cref="Take"/> looks at.</summary>
     public static bool Reads(KnownHeader header) => header is KnownHeader.CdnLoop or KnownHeader.Forwarded or KnownHeader.XForwardedFor;
+
+    /// <summary>True if the request gets a member. With <c>forwarded=address</c> it always does, since no other header shows that it has passed Pico.</summary>
+    public static bool NeedsMember(bool isForwarded, EndpointPolicy policy) => isForwarded || policy.ForwardsOnlyAddress;
 
     /// <summary>Takes the value of one header that <see cref="Reads"/> names.</summary>
     public void Take(KnownHeader header, ReadOnlySpan<byte> value, string endpointId)

@@ -75,7 +75,7 @@ internal readonly record struct ContextAdmission(
     }
 
     private static ValueTask<ContextAdmission> DecideAsync(
-        HttpContext context, ClientAccess access, EndpointFinder endpoints, bool mayAskForLogin, TokenResult token)
+        HttpContext context, ClientAccess access, EndpointFinder endpoints, bool mayAskForLogin, TokenResult token, bool hasOtherAuthorization = false)
     {
         var (headers, port, pass) = (context.Request.Headers, context.Features.Get<PortOptions>(), context.Features.Get<DoorPass>());
         if (pass is not null)
@@ -93,17 +93,18 @@ internal readonly record struct ContextAdmission(
         facts.Client = policy.NeedsClientAddress || access.Streams.IsEnabled ? ClientOf(context) : null;
         if (!token.IsJudged && Admission.NeedsToken(facts))
         {
+            hasOtherAuthorization = ClientCredential.HasOtherAuthorization(headers);
             var verifying = access.AdmitAsync(context, needsToken: true, ClientAccess.TakesBasic(endpoint, policy));
             // If this thread was held up, a whole fetch of keys may lie behind a completed task.
             if (!verifying.IsCompletedSuccessfully || (endpoint is not null && !ReferenceEquals(endpoint.Policy, policy)))
-                return DecideAgainAsync(context, access, endpoints, mayAskForLogin, verifying);
+                return DecideAgainAsync(context, access, endpoints, mayAskForLogin, verifying, hasOtherAuthorization);
             token = verifying.Result;
         }
 
-        facts.Token = token;
+        (facts.Token, facts.HasOtherAuthorization) = (token, hasOtherAuthorization);
         var verdict = Admission.Decide(facts, endpoints.Offline);
         headers.Remove(ClientCredential.HeaderName);
-        if (verdict.Error == ProxyError.None && hops.IsForwarded)
+        if (verdict.Error == ProxyError.None && LoopCount.NeedsMember(hops.IsForwarded, policy))
             headers.Append(LoopCount.HeaderName, LoopCount.MemberOf(endpoint!.EndpointId));
         return ValueTask.FromResult(new ContextAdmission(verdict.Error, verdict.Policy, verdict.Endpoint, token, facts.Admitted)
         {
@@ -116,11 +117,11 @@ internal readonly record struct ContextAdmission(
 
     // The endpoint and its rule can change while keys are fetched.
     private static async ValueTask<ContextAdmission> DecideAgainAsync(
-        HttpContext context, ClientAccess access, EndpointFinder endpoints, bool mayAskForLogin, ValueTask<TokenResult> verifying)
+        HttpContext context, ClientAccess access, EndpointFinder endpoints, bool mayAskForLogin, ValueTask<TokenResult> verifying, bool hasOtherAuthorization)
     {
         try
         {
-            return await DecideAsync(context, access, endpoints, mayAskForLogin, await verifying);
+            return await DecideAsync(context, access, endpoints, mayAskForLogin, await verifying, hasOtherAuthorization);
         }
         catch (OperationCanceledException)
         {

@@ -45,8 +45,10 @@ internal static class ContextRewrite
     {
         var context = (HttpContext)state;
         var (headers, rewrite) = (context.Response.Headers, context.Features.GetRequiredFeature<HeadRewrite>());
-        Rewrite(headers, rewrite.ResponseFields.Location, rewrite.ToClient);
-        Rewrite(headers, rewrite.ResponseFields.Session, rewrite.ToClient);
+        Func<string, string, string?> toClient = rewrite.ToClient;
+        foreach (var field in rewrite.ResponseFields)
+            Rewrite(headers, field, toClient);
+        Rewrite(headers, rewrite.Session?.ResponseField, toClient);
         if (rewrite.NewCookie is { } cookie && !headers.ContainsKey(ProxyErrors.HeaderName))
             headers.Append(HeaderNames.SetCookie, cookie);
         return Task.CompletedTask;

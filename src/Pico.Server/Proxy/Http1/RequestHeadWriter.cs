@@ -36,7 +36,7 @@ internal static class RequestHeadWriter
         WriteFields(output, request, head, target, trail, watch, rewrite);
         if (loopMember.Length > 0)
             LoopCount.WriteLine(output, loopMember);
-        trail.WriteTo(output, host);
+        trail.WriteTo(output, host, rewrite is { ForwardsOnlyAddress: true });
         if (request.IsUpgrade)
             output.Write(request.TakesTrailers ? "Connection: Upgrade, TE\r\nTE: trailers\r\n"u8 : "Connection: Upgrade\r\n"u8);
         else if (request.TakesTrailers)

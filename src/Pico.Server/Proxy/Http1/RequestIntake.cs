@@ -248,7 +248,8 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
                 isNextAction: Policy.Origin is not null && Request.Has(head, HeadRewrite.NextAction),
                 client.Pass);
             Head.Begin(head.Length + RoomForForwarded);
-            ParentAt = RequestHeadWriter.Write(Head, Request, head, target, trail, _isForwarded ? Endpoint!.EndpointId : "", watch, Rewrite);
+            var loopMember = LoopCount.NeedsMember(_isForwarded, Policy) ? Endpoint!.EndpointId : "";
+            ParentAt = RequestHeadWriter.Write(Head, Request, head, target, trail, loopMember, watch, Rewrite);
         }
 
         return step;
@@ -270,9 +271,11 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
         facts.MayAskForLogin = mayLogIn && access.IsEnabled && !Request.IsHttp10 && !Request.HasPicoField(head);
         facts.Pass = client.Pass;
         facts.Client = Policy.NeedsClientAddress || access.Streams.IsEnabled ? RequestObservation.ClientOf(Request, head, trail, client) : null;
-        if (Admission.NeedsToken(facts) && !TryTakeToken(head, ClientAccess.TakesBasic(endpoint, Policy)))
+        var hasOtherAuthorization = false;
+        if (Admission.NeedsToken(facts) && !TryTakeToken(head, ClientAccess.TakesBasic(endpoint, Policy), out hasOtherAuthorization))
             return IntakeStep.Verify;
 
+        facts.HasOtherAuthorization = hasOtherAuthorization;
         facts.Token = Token = client.Pass is { } pass ? access.Judge(pass) : Token;
         Client = facts.Admitted;
         var verdict = Admission.Decide(facts, endpoints.Offline);
@@ -289,7 +292,7 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
     }
 
     /// <summary>Judges the client's token; false if it is to be verified first.</summary>
-    private bool TryTakeToken(ReadOnlySpan<byte> head, bool takesBasic)
+    private bool TryTakeToken(ReadOnlySpan<byte> head, bool takesBasic, out bool hasOtherAuthorization)
     {
         var credential = default(ClientCredential);
         foreach (ref readonly var field in Request.Fields)
@@ -299,6 +302,7 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
         }
 
         Request.HidesAuthorization = credential.IsInAuthorization;
+        hasOtherAuthorization = credential.IsOtherAuthorization;
         if (Token.IsJudged)
             return true;
         if (takesBasic)

@@ -30,7 +30,8 @@ internal readonly record struct AbsoluteUrl(bool IsHttps, string Authority, stri
     /// <summary>The URL as text.</summary>
     public override string ToString() => (IsHttps ? Https : Http) + Authority + Rest;
 
-    private static ReadOnlySpan<char> WithoutPort(ReadOnlySpan<char> authority) =>
+    /// <summary>The host of <paramref name="authority"/>.</summary>
+    public static ReadOnlySpan<char> WithoutPort(ReadOnlySpan<char> authority) =>
         authority.LastIndexOf(':') is var colon && colon > authority.LastIndexOf(']') ? authority[..colon] : authority;
 
     private static ReadOnlySpan<char> WithoutUsualPort(ReadOnlySpan<char> authority) =>

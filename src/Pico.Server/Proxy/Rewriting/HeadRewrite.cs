@@ -17,6 +17,8 @@ namespace Pico.Server.Proxy.Rewriting;
 ///                    Destination       the service's scheme and host, if it names the client's address (WebDAV)
 ///   to the client    Location          the client's scheme and host, if it names either address;
 ///                                      http inside the door, where the agent adds the service's TLS
+///                    Refresh, Content-Location   the same, if the endpoint has a host
+///                    Set-Cookie        no Domain, if that covers only the endpoint's host
 ///   both ways        the session's field (<see cref="ClientSession"/>)
 /// </code>
 /// One object serves one request after the other. It allocates nothing for a request in which nothing changes.
@@ -30,6 +32,15 @@ internal sealed class HeadRewrite
     private const string Referer = "Referer";
     private const string Destination = "Destination";
     private const string Location = "Location";
+    private const string ContentLocation = "Content-Location";
+    private const string Refresh = "Refresh";
+    private const string SetCookie = "Set-Cookie";
+
+    private static readonly string[] OnlyLocation = [Location];
+    private static readonly string[] FieldsWithHost = [Location, ContentLocation, Refresh, SetCookie];
+
+    /// <summary>Trusted proxies also give the client's protocol and host under these names, and frameworks such as Rack read them.</summary>
+    private static readonly string[] OtherForwarded = ["X-Forwarded-Scheme", "X-Forwarded-Ssl", "X-Forwarded-Protocol", "X-Forwarded-Server"];
 
     private readonly ArrayBufferWriter<byte> _authority = new();
     private EndpointPolicy _policy = EndpointPolicy.None;
@@ -46,6 +57,12 @@ internal sealed class HeadRewrite
     /// <summary>The names of the request's fields that pass through <see cref="ToService"/>.</summary>
     public List<string> RequestFields { get; } = [];
 
+    /// <summary>The names of the response's fields that pass through <see cref="ToClient"/>, besides that of the session.</summary>
+    public string[] ResponseFields => Host is not null ? FieldsWithHost : _isHttps || IsTlsAddedBehindDoor ? OnlyLocation : [];
+
+    /// <inheritdoc cref="EndpointPolicy.ForwardsOnlyAddress"/>
+    public bool ForwardsOnlyAddress => _policy.ForwardsOnlyAddress;
+
     /// <summary>The value of a Set-Cookie to add to the response; null for none.</summary>
     public string? NewCookie => Session?.NewCookie(_isHttps);
 
@@ -56,7 +73,8 @@ internal sealed class HeadRewrite
 
     /// <summary>False if nothing can change in such an exchange.</summary>
     public static bool IsNeeded(EndpointUpstreams endpoint, EndpointPolicy policy, ForwardedHop hop, DoorPass? pass) =>
-        hop.IsSecure || hop.IsTrusted || policy is not { Host: null, Origin: null, Session: null } || (pass is not null && !endpoint.IsPlain);
+        hop.IsSecure || hop.IsTrusted || policy is not { Host: null, Origin: null, Session: null, ForwardsOnlyAddress: false }
+        || (pass is not null && !endpoint.IsPlain);
 
     /// <summary>Starts a request. <paramref name="facts"/> must hold its method, the headers of its URL, and the client if the policy needs it.</summary>
     public void Begin(EndpointUpstreams endpoint, EndpointPolicy policy, in RequestFacts facts, bool isNextAction, DoorPass? pass)
@@ -68,8 +86,11 @@ internal sealed class HeadRewrite
         _authority.Write(RequestedUrl.AuthorityOf(facts));
         Session = _policy.Session is { } rule ? new ClientSession(rule, endpoint, facts.Client) : null;
         RequestFields.Clear();
-        if (_policy.Origin is not null && !isNextAction)
+        // Without X-Forwarded-Host, Next.js compares Origin with Host.
+        if (_policy.Origin is not null && (!isNextAction || ForwardsOnlyAddress))
             RequestFields.AddRange(Origin, Referer);
+        if (ForwardsOnlyAddress)
+            RequestFields.AddRange(OtherForwarded);
         if (facts.Method.SequenceEqual("MOVE"u8) || facts.Method.SequenceEqual("COPY"u8))
             RequestFields.Add(Destination);
         if (Session?.RequestField is { } field)
@@ -93,6 +114,8 @@ internal sealed class HeadRewrite
     {
         if (field == Session?.RequestField)
             return Session.Take(value);
+        if (OtherForwarded.Contains(field))
+            return null;
         if (AbsoluteUrl.Parse(value) is not { } url || !url.IsAt(Authority))
             return value;
         if (field == Destination)
@@ -101,24 +124,36 @@ internal sealed class HeadRewrite
         return _isHttps && !url.IsHttps ? value : _policy.Origin + url.Rest;
     }
 
-    /// <summary>The names of the response's fields that pass through <see cref="ToClient"/>; either may be null.</summary>
-    public (string? Location, string? Session) ResponseFields =>
-        (_isHttps || Host is not null || IsTlsAddedBehindDoor ? Location : null, Session?.ResponseField);
-
     /// <summary>The one of <see cref="ResponseFields"/> that has this name, if it may change; else null.</summary>
-    public string? FindResponseField(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) => ResponseFields switch
+    public string? FindResponseField(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
-        ({ } location, _) when Ascii.EqualsIgnoreCase(name, location) && !value.StartsWith("/"u8) => location,
-        (_, { } session) when Ascii.EqualsIgnoreCase(name, session) => session,
-        _ => null,
+        foreach (var field in ResponseFields)
+        {
+            if (Ascii.EqualsIgnoreCase(name, field))
+                return MayChange(field, value) ? field : null;
+        }
+
+        return Session?.ResponseField is { } session && Ascii.EqualsIgnoreCase(name, session) ? session : null;
+    }
+
+    /// <summary>What the client gets for a value of one of <see cref="ResponseFields"/>, or of the session's field.</summary>
+    public string ToClient(string field, string value) => field switch
+    {
+        Location or ContentLocation => CorrectUrl(value),
+        Refresh => RefreshField.ReplaceUrl(value, CorrectUrl),
+        SetCookie => CookieDomain.Correct(value, AbsoluteUrl.WithoutPort(Host), AbsoluteUrl.WithoutPort(Authority)),
+        _ => Session!.WithKey(value),
     };
 
-    /// <summary>What the client gets for a value of one of <see cref="ResponseFields"/>.</summary>
-    public string ToClient(string field, string value)
+    private static bool MayChange(string field, ReadOnlySpan<byte> value) =>
+        field == SetCookie ? CookieDomain.MayBeIn(value) : !value.StartsWith("/"u8) || value.StartsWith("//"u8);
+
+    private string CorrectUrl(string value)
     {
-        if (field != Location)
-            return Session!.WithKey(value);
         var authority = Authority;
+        // A URL without a scheme takes that of the page.
+        if (authority.Length > 0 && value.StartsWith("//", StringComparison.Ordinal))
+            return AbsoluteUrl.Parse($"http:{value}") is { } named && named.IsAt(Host) ? $"//{authority}{named.Rest}" : value;
         if (authority.Length == 0 || AbsoluteUrl.Parse(value) is not { } url)
             return value;
         // A service names its own port, which the node does not know. For a client of forward, another port of localhost is another program.

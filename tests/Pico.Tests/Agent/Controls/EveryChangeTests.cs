@@ -64,6 +64,7 @@ public sealed class EveryChangeTests
         new("unhealthy-threshold", null, "9", Widens, Changes, "health=/"),
         new("host", "wiki.corp", "payroll.corp", Widens, Widens),
         new("origin", null, "https://wiki.corp", Widens, Widens),
+        new("forwarded", null, "address", Widens, Widens),
         new("session", null, "cookie", Changes, Changes),
         new("response-timeout", "1m", "0s", Widens, Narrows),
         new("idle-timeout", "1m", "1h", Widens, Narrows),

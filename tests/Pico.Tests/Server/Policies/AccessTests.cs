@@ -54,6 +54,27 @@ public sealed class AccessTests
 
     [Theory]
     [MemberData(nameof(Site.Ways), MemberType = typeof(Site))]
+    public async Task Program_WhoseAuthorizationReplacesThePassword_IsNamedAsTheCause(string way)
+    {
+        const string Cause = "an Authorization of their own", Jupyters = "Authorization: token 0123abcd";
+        await using var site = await Site.StartAsync(way, configure: WithKeys);
+        await site.AddAgentAsync("web?access=basic", await site.AddServiceAsync());
+
+        foreach (var own in new[] { Jupyters, "Authorization: Bearer 0123abcd" })
+        {
+            var answer = await site.AskAsync("GET web", own);
+            Assert.Equal(("401 unauthorized", "Basic realm=\"pico\""), (answer.Outcome, answer["www-authenticate"]));
+            Assert.Contains(Cause, answer.Body, StringComparison.Ordinal);
+            Assert.DoesNotContain("0123abcd", answer.Body, StringComparison.Ordinal);
+        }
+
+        foreach (var otherCause in new string[][] { [], [Basic("wrong")], [Jupyters, "x-pico-authorization: Bearer wrong"] })
+            Assert.DoesNotContain(Cause, (await site.AskAsync("GET web", otherCause)).Body, StringComparison.Ordinal);
+        Assert.Equal("token 0123abcd", (await site.AskAsync("GET web", Jupyters, $"x-pico-{Bearer}"))["got-authorization"]);
+    }
+
+    [Theory]
+    [MemberData(nameof(Site.Ways), MemberType = typeof(Site))]
     public async Task Browser_GetsInByPasswordAndPreflight(string way)
     {
         await using var site = await Site.StartAsync(way, configure: WithKeys);

@@ -29,6 +29,40 @@ public sealed class HostAndOriginTests
 
     [Theory]
     [MemberData(nameof(Site.Ways), MemberType = typeof(Site))]
+    public async Task VirtualHost_InAResponse_IsCorrectedWhereverABrowserActsOnIt(string way)
+    {
+        await using var site = await Site.StartAsync(way, configure: o => o.Proxy.TrustedProxies = ["127.0.0.1"]);
+        var port = await site.AddServiceAsync();
+        await site.AddAgentAsync("web?host=wiki.corp.example.com:81", port);
+        await site.AddAgentAsync("usual", port);
+        (string Field, string Sent, string? Corrected)[] cases =
+        [
+            ("set-cookie", "id=1; Domain=wiki.corp.example.com; Path=/", "id=1; Path=/"),
+            ("set-cookie", "id=1;HttpOnly;domain = .CORP.example.com", "id=1;HttpOnly"),
+            ("set-cookie", "id=1; Domain=example.com", null),
+            ("set-cookie", "id=1; Domain=ki.corp.example.com; Domain=; Domain", null),
+            ("set-cookie", "Domain=wiki.corp.example.com; Path=/", null),
+            ("refresh", "0; url=http://wiki.corp.example.com:81/a;b", "0; url=https://web.example.com/a;b"),
+            ("refresh", "1.5,URL = 'http://wiki.corp.example.com:81'", "1.5,URL = 'https://web.example.com'"),
+            ("refresh", "3;http://wiki.corp.example.com:81/", "3;https://web.example.com/"),
+            ("refresh", "0; url=/login?next=http://wiki.corp.example.com:81/", null),
+            ("refresh", "0; url='", null),
+            ("refresh", "30", null),
+            ("content-location", "http://wiki.corp.example.com:81/a.en", "https://web.example.com/a.en"),
+            ("content-location", "http://usual.example.com/", null),
+            ("location", "//wiki.corp.example.com:81/a", "//web.example.com/a"),
+            ("location", "//other.test/a", null),
+        ];
+
+        foreach (var (field, sent, corrected) in cases)
+        {
+            Assert.Equal(corrected ?? sent, (await site.AskAsync("GET web", Https, $"say-{field}: {sent}"))[field]);
+            Assert.Equal(sent, (await site.AskAsync("GET usual", Https, $"say-{field}: {sent}"))[field]);
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Site.Ways), MemberType = typeof(Site))]
     public async Task Origin_OfAForeignPage_StaysForeign(string way)
     {
         await using var site = await Site.StartAsync(way, configure: o => o.Proxy.TrustedProxies = ["127.0.0.1"]);

@@ -71,7 +71,8 @@ internal sealed class Site(TestCluster cluster, int nodes, string way) : IAsyncD
     public async Task<Answer> AskAsync(int node, string line, params string[] headers)
     {
         using var response = await OpenAsync(node, line, headers);
-        var fields = response.Headers.NonValidated.ToDictionary(h => h.Key, h => h.Value.ToString(), StringComparer.OrdinalIgnoreCase);
+        var fields = response.Headers.NonValidated.Concat(response.Content.Headers.NonValidated)
+            .ToDictionary(h => h.Key, h => h.Value.ToString(), StringComparer.OrdinalIgnoreCase);
         return new((int)response.StatusCode, await response.Content.ReadAsStringAsync(), fields);
     }
 

@@ -34,12 +34,13 @@ internal sealed class H2cTransformer(RequestBody? body, ExchangeClock clock, Req
         proxyRequest.RequestUri = new Uri(destinationPrefix + (target.StartsWith('/') ? OriginTarget.ToAscii(target) : "/"), RawTarget);
 
         var incoming = httpContext.Request.Headers;
-        proxyRequest.Headers.Host = httpContext.Features.Get<HeadRewrite>()?.Host ?? (incoming.Host.Count == 0 ? null : incoming.Host.ToString());
+        var rewrite = httpContext.Features.Get<HeadRewrite>();
+        proxyRequest.Headers.Host = rewrite?.Host ?? (incoming.Host.Count == 0 ? null : incoming.Host.ToString());
         proxyRequest.Headers.ExpectContinue = null; // Kestrel answers it when the body is read, which is at once
         EndToEndFields.Copy(incoming, proxyRequest);
         foreach (var connection in incoming.Connection)
             RemoveNamed(proxyRequest, connection);
-        ReplaceTrail(httpContext, proxyRequest);
+        ReplaceTrail(httpContext, proxyRequest, rewrite is { ForwardsOnlyAddress: true });
         if (watch is { ReplacesParent: true })
             ReplaceParent(watch, proxyRequest);
         if (body is not null)
@@ -133,7 +134,7 @@ internal sealed class H2cTransformer(RequestBody? body, ExchangeClock clock, Req
         request.Options.Set(H2cClients.Trace, watch.Context);
     }
 
-    private static void ReplaceTrail(HttpContext context, HttpRequestMessage request)
+    private static void ReplaceTrail(HttpContext context, HttpRequestMessage request, bool onlyAddress)
     {
         var trail = new ForwardedTrail(context.Features.GetRequiredFeature<ForwardedHop>());
         foreach (var (name, values) in context.Request.Headers)
@@ -147,7 +148,7 @@ internal sealed class H2cTransformer(RequestBody? body, ExchangeClock clock, Req
             }
         }
 
-        trail.Enumerate(new Sink(request), Encoding.Latin1.GetBytes(context.Request.Headers.Host.ToString()));
+        trail.Enumerate(new Sink(request), Encoding.Latin1.GetBytes(context.Request.Headers.Host.ToString()), onlyAddress);
     }
 
     private readonly struct Sink(HttpRequestMessage request) : IForwardedSink

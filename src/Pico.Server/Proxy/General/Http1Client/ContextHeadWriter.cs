@@ -37,7 +37,8 @@ internal static class ContextHeadWriter
         parentAt = 0;
         var headers = context.Request.Headers;
         var host = headers.Host.ToString();
-        if (!TryWriteRequestLine(output, context, upgrade) || !output.TryWriteField("Host", context.Features.Get<HeadRewrite>()?.Host ?? host))
+        var rewrite = context.Features.Get<HeadRewrite>();
+        if (!TryWriteRequestLine(output, context, upgrade) || !output.TryWriteField("Host", rewrite?.Host ?? host))
             return false;
 
         WriteHopFields(output, headers, upgrade);
@@ -48,7 +49,7 @@ internal static class ContextHeadWriter
                 return false;
         }
 
-        trail.WriteTo(output, Encoding.Latin1.GetBytes(host));
+        trail.WriteTo(output, Encoding.Latin1.GetBytes(host), rewrite is { ForwardsOnlyAddress: true });
         WriteFraming(output, framing, context.Request.ContentLength);
         if (watch is { ReplacesParent: true })
         {
