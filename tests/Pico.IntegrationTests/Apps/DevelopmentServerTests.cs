@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Page;
 
@@ -19,7 +20,7 @@ public sealed class DevelopmentServerTests(HttpsServer pico, Browser browser) : 
         _project.Write("index.html", """<!doctype html><body><script type="module" src="/main.js"></script>""");
         _project.Write("main.js", "document.body.textContent = 'first draft'; import.meta.hot.accept();");
         await using var vite = await StartNodeAsync("vite", "bin/vite.js", "--port", $"{_port}");
-        await using var agent = await pico.ExposeAsync("vite", _port, "?host=local");
+        await using var agent = await pico.ExposeAsync("vite", _port, "?host=local&forwarded=address");
         await using var tab = await Tab.OpenAsync(browser, pico.Url("vite"));
 
         await tab.ReceivesAsync("connected");
@@ -76,6 +77,52 @@ public sealed class DevelopmentServerTests(HttpsServer pico, Browser browser) : 
     [Fact(Timeout = 240_000)]
     public async Task Jupyter_WithHostLocal_RunsACell()
     {
+        var token = $"{Guid.NewGuid():N}";
+        await using var jupyter = await StartJupyterAsync($"--IdentityProvider.token={token}");
+        await using var agent = await pico.ExposeAsync("jupyter", _port, "?host=local");
+        await using var tab = await Tab.OpenAsync(browser, pico.Url("jupyter", $"/notebooks/sum.ipynb?token={token}"));
+
+        await AssertRunsACellAsync(tab);
+        (await pico.CurlAsync("jupyter-bare", $"/api/contents?token={token}")).Succeeded(403);
+    }
+
+    [Fact(Timeout = 240_000)]
+    public async Task Jupyter_WithAPassword_RunsACellBehindAccessBasic()
+    {
+        using var issuer = new TokenIssuer("key");
+        await using var closed = new HttpsServer { Options = ["--proxy.auth.public-key-files", _home.Write("key.pem", TokenIssuer.Pem(issuer))] };
+        await closed.InitializeAsync();
+        var hash = Convert.ToHexStringLower(SHA256.HashData("secretsalt"u8));
+        await using var jupyter = await StartJupyterAsync($"--PasswordIdentityProvider.hashed_password=sha256:salt:{hash}");
+        await using var agent = await closed.ExposeAsync("jupyter", _port, "?host=local&forwarded=address&access=basic");
+        var token = issuer.Mint(TimeSpan.FromHours(1), "jupyter");
+        await using var tab = await Tab.OpenAsync(browser, closed.Url("jupyter", "/notebooks/sum.ipynb"), new() { Username = "anybody", Password = token });
+
+        await tab.Page.FillAsync("#password_input", "secret");
+        await tab.Page.ClickAsync("#login_submit");
+
+        await AssertRunsACellAsync(tab);
+    }
+
+    public void Dispose()
+    {
+        _project.Dispose();
+        _home.Dispose();
+    }
+
+    private static async Task AssertRunsACellAsync(Tab tab)
+    {
+        // The page drops a cell that is run before its kernel is there.
+        await tab.UntilAsync("window.jupyterapp?.shell.currentWidget?.sessionContext?.kernelDisplayStatus === 'idle'");
+        await tab.Page.ClickAsync(".jp-CodeCell .cm-content");
+        await tab.Page.Keyboard.PressAsync("Shift+Enter");
+
+        await tab.ShowsAsync("it is 42");
+        await tab.ReceivesAsync();
+    }
+
+    private Task<BackgroundProcess> StartJupyterAsync(string login)
+    {
         var program = Path.Combine(Repository.Root, "artifacts/tools/jupyter/bin/jupyter-notebook");
         if (!File.Exists(program))
             throw Tool.Lacking("Jupyter is not installed: tests/tools");
@@ -85,27 +132,9 @@ public sealed class DevelopmentServerTests(HttpsServer pico, Browser browser) : 
               "cells": [{ "id": "a", "cell_type": "code", "metadata": {}, "execution_count": null, "outputs": [], "source": "print('it is', 6 * 7)" }]
             }
             """);
-        var token = $"{Guid.NewGuid():N}";
-        await using var jupyter = await StartAsync(
-            $"JUPYTER_TOKEN={token}", program, "--no-browser", "--allow-root", $"--port={_port}", "--expose-app-in-browser",
-            "--LabApp.extension_manager=readonly", "--LabApp.news_url=None", "--LabApp.check_for_updates_class=jupyterlab.NeverCheckForUpdate");
-        await using var agent = await pico.ExposeAsync("jupyter", _port, "?host=local");
-        await using var tab = await Tab.OpenAsync(browser, pico.Url("jupyter", $"/notebooks/sum.ipynb?token={token}"));
-
-        // The page drops a cell that is run before its kernel is there.
-        await tab.UntilAsync("window.jupyterapp?.shell.currentWidget?.sessionContext?.kernelDisplayStatus === 'idle'");
-        await tab.Page.ClickAsync(".jp-CodeCell .cm-content");
-        await tab.Page.Keyboard.PressAsync("Shift+Enter");
-
-        await tab.ShowsAsync("it is 42");
-        await tab.ReceivesAsync();
-        (await pico.CurlAsync("jupyter-bare", $"/api/contents?token={token}")).Succeeded(403);
-    }
-
-    public void Dispose()
-    {
-        _project.Dispose();
-        _home.Dispose();
+        return StartAsync(
+            program, "--no-browser", "--allow-root", $"--port={_port}", "--expose-app-in-browser",
+            "--LabApp.extension_manager=readonly", "--LabApp.news_url=None", "--LabApp.check_for_updates_class=jupyterlab.NeverCheckForUpdate", login);
     }
 
     private async Task AssertReloadsHotAsync(Tab tab, string file)

@@ -15,13 +15,20 @@ internal sealed class PythonService : IAsyncDisposable
     /// <summary>The process itself.</summary>
     public BackgroundProcess Process { get; }
 
-    /// <summary>Starts a script that takes the port as its argument.</summary>
-    public static async Task<PythonService> StartAsync(string script)
+    /// <summary>Starts a script that takes the port as its first argument.</summary>
+    public static async Task<PythonService> StartAsync(string script, params string[] moreArguments)
     {
         var port = Ports.Free();
-        var service = new PythonService(BackgroundProcess.Start(await RequireAsync(), ["-u", Script(script), $"{port}"]), port);
+        var service = new PythonService(BackgroundProcess.Start(await RequireAsync(), ["-u", Script(script), $"{port}", .. moreArguments]), port);
         await service.Process.WaitUntilAsync($"{script} listens", () => TcpProbe.Listens(port));
         return service;
+    }
+
+    /// <summary>Starts Django's admin site. With a <paramref name="virtualHost"/>, it answers only to that name, and its cookies have that domain.</summary>
+    public static async Task<PythonService> StartDjangoAsync(string database, string? virtualHost)
+    {
+        await RequireAsync("django", "python3-django");
+        return await StartAsync("django_site.py", virtualHost is null ? [database] : [database, virtualHost]);
     }
 
     /// <summary>Runs a script to its end; fails if it does.</summary>
