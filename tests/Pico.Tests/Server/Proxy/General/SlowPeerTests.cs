@@ -52,7 +52,7 @@ public sealed class SlowPeerTests : IDisposable
         while (!_log.ToString().Contains("Endpoint busy: UpstreamTimeout. An upload was reset", StringComparison.Ordinal))
         {
             Assert.Equal(HttpStatusCode.OK, await PostAsync(server, "hooks", 100_000, HttpVersion.Version20));
-            await Task.Delay(TimeSpan.FromMilliseconds(100), TimeProvider.System, Cancel);
+            await Task.Delay(TimeSpan.FromMilliseconds(100), PacedClock.Shared, Cancel);
         }
 
         Assert.Equal(HttpStatusCode.OK, await PostAsync(server, "hooks", Large.Length, HttpVersion.Version20));
@@ -73,7 +73,7 @@ public sealed class SlowPeerTests : IDisposable
             var (body, piece) = (stream.AsStream(), new byte[PerSecond]);
             for (var read = 0; read < Length; read += piece.Length)
             {
-                await Task.Delay(TimeSpan.FromSeconds(1), TimeProvider.System);
+                await Task.Delay(TimeSpan.FromSeconds(1), PacedClock.Shared);
                 await body.ReadExactlyAsync(piece);
             }
 
@@ -90,7 +90,7 @@ public sealed class SlowPeerTests : IDisposable
         await using var server = await TestServer.StartAsync(o => (o.Proxy.KeepAliveTimeout, o.Proxy.IdleTimeout) = (idleTimeout / 3, idleTimeout));
         await using var agent = await AddAgentAsync(server, "web", EndpointProtocol.Http, Server.TestService.Answering(new string('x', 200_000)));
         using var balancer = await Http2Client.ConnectAsync(server.Server.ProxyAddress);
-        var startedAt = TimeProvider.System.GetTimestamp();
+        var startedAt = PacedClock.Shared.GetTimestamp();
 
         await balancer.SendHeadAsync(1, [(":method", "GET"), (":scheme", "http"), (":authority", "web.test"), (":path", "/")], endStream: true);
         await balancer.SendAsync(Http2Frames.Frame(Http2Type.WindowUpdate, 0, 200_000));
@@ -100,13 +100,13 @@ public sealed class SlowPeerTests : IDisposable
         await balancer.SendAsync(Http2Frames.Frame(Http2Type.WindowUpdate, 0, 200_000));
 
         Assert.Equal("closed", await balancer.OutcomeAsync(1));
-        Assert.InRange(TimeProvider.System.GetElapsedTime(startedAt), idleTimeout, TimeSpan.MaxValue);
+        Assert.InRange(PacedClock.Shared.GetElapsedTime(startedAt), idleTimeout, TimeSpan.MaxValue);
     }
 
     private static async Task NeverReadAsync(HttpContext context)
     {
         using var socket = context.WebSockets.IsWebSocketRequest ? await context.WebSockets.AcceptWebSocketAsync() : null;
-        await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private static async Task<TestAgent> AddAgentAsync(TestServer server, string endpoint, EndpointProtocol protocol, Func<TunnelStream, Task> serve)
