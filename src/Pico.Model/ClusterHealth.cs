@@ -49,7 +49,7 @@ public static class ClusterHealth
         var reported = sightings.ToList();
         var all = Join(reported);
         var common = all.MaxBy(static seen => (seen.Witnesses, seen.SeenAt));
-        if (common is null || all.Any(seen => seen.EndsAt == SeenCertificate.Own && seen.Witnesses == common.Witnesses))
+        if (common is not { Witnesses: > 0 } || all.Any(seen => seen.EndsAt == SeenCertificate.Own && seen.Witnesses == common.Witnesses))
             return null;
 
         // A tunnel can outlast several renewals, so a successor's successor counts too.

@@ -5,10 +5,10 @@ using Pico.Server.Upstreams.Restarts;
 namespace Pico.Server.Admin.Fleet;
 
 /// <summary>
-/// Which certificate each witness last saw on its way to this node. A witness is a customer or a token's subject, so it stays the same when its
-/// credential is renewed. It has a vote while it has a tunnel here. Any thread.
+/// Which certificate each witness last saw on its way to this node.
+/// A witness is a credential, and has a vote while it has a tunnel here. Any thread.
 /// </summary>
-internal sealed class CertificateWitnesses(TimeProvider time)
+internal sealed class CertificateWitnesses
 {
     /// <summary>Each takes about 250 bytes.</summary>
     private const int MaxWitnesses = 10_000;
@@ -22,61 +22,78 @@ internal sealed class CertificateWitnesses(TimeProvider time)
     /// <summary>The same if the certificate had ended by then, since it may be what keeps the agent out.</summary>
     private static readonly TimeSpan TimeLockedOut = TimeSpan.FromDays(1);
 
-    private readonly RecentMap<Witness> _witnesses = new(MaxWitnesses);
+    /// <summary>Most certificates are renewed within this time.</summary>
+    private static readonly TimeSpan HolderMemory = TimeSpan.FromDays(90);
+
+    private readonly TimeProvider _time;
+    private readonly RecentMap<Witness> _witnesses; // by fingerprint
+
+    // What each customer, or each subject at one address, saw last. So a change of the certificate shows also if the credential is new.
+    private readonly RecentMap<SeenCertificate> _holders;
 
     // A witness remembers only its last change, but another's tunnel can be older than several renewals.
     private readonly RecentMap<SeenCertificate> _renewals = new(2 * MaxReported);
     private readonly Lock _writing = new();
 
-    /// <summary>Records that an agent has seen a certificate that is valid until <paramref name="endsAt"/>; null if it has seen none.</summary>
-    public void Record(VerifiedToken token, DateTimeOffset? endsAt)
+    /// <summary>Begins without witnesses.</summary>
+    public CertificateWitnesses(TimeProvider time)
     {
-        var (key, now) = (KeyOf(token), time.GetUtcNow());
+        _time = time;
+        _witnesses = new(MaxWitnesses, new(time, HistoryExpiry.Shortest, MayVote));
+        _holders = new(MaxWitnesses, new(time, HolderMemory));
+    }
+
+    /// <summary>Records that an agent has seen a certificate that is valid until <paramref name="endsAt"/>; null if it has seen none.</summary>
+    public void Record(VerifiedToken token, string host, DateTimeOffset? endsAt)
+    {
+        // A subject can be long, and its hash keeps the entries small.
+        var holder = token.Customer.Length > 0 ? token.Customer : $"{host} {token.Principal.GetHashCode(StringComparison.Ordinal):x}";
         lock (_writing)
         {
             if (endsAt is not { } end)
             {
-                _witnesses.Remove(key);
+                _witnesses.Remove(token.Fingerprint);
                 return;
             }
 
-            var former = _witnesses.Find(key)?.Seen;
+            var (known, now) = (_witnesses.Find(token.Fingerprint), _time.GetUtcNow());
+            var former = known?.Seen ?? _holders.Find(holder);
             var seen = new SeenCertificate(end, now, Witnesses: 0) { Replaces = former?.EndsAt == end ? former.Replaces : former?.EndsAt };
-            _witnesses.Set(key, new Witness(key, seen, now));
+            _witnesses.Set(token.Fingerprint, new Witness(seen, known?.Tunnels ?? 0, now));
+            _holders.Set(holder, seen);
             if (former?.EndsAt < end)
                 _renewals.Set($"{former.EndsAt.UtcTicks} {end.UtcTicks}", seen);
         }
     }
 
-    /// <summary>Records that a tunnel with <paramref name="token"/> has ended.</summary>
-    public void RecordDeparture(VerifiedToken token)
+    /// <summary>Records that a tunnel with <paramref name="token"/> has begun (+1) or ended (-1).</summary>
+    public void CountTunnel(VerifiedToken token, int change)
     {
         lock (_writing)
         {
-            if (_witnesses.Find(KeyOf(token)) is { } witness)
-                _witnesses.Set(witness.Key, witness with { PresentAt = time.GetUtcNow() });
+            if (_witnesses.Find(token.Fingerprint) is { } witness)
+                _witnesses.Set(token.Fingerprint, new Witness(witness.Seen, Math.Max(0, witness.Tunnels + change), _time.GetUtcNow()));
         }
     }
 
-    /// <summary>Counts the votes for each certificate. <paramref name="connected"/> has the tokens of the open tunnels.</summary>
-    public IReadOnlyList<SeenCertificate> Count(IEnumerable<VerifiedToken> connected)
+    /// <summary>The votes for each certificate. Entries without votes only tell which certificate has replaced which.</summary>
+    public IReadOnlyList<SeenCertificate> CountVotes()
     {
-        if (!_witnesses.Values.Any())
-            return [];
-        var (present, now) = (connected.Select(KeyOf).ToHashSet(), time.GetUtcNow());
-        var all = ClusterHealth.Join(_witnesses.Values.Select(witness => HasVote(witness) ? witness.Seen with { Witnesses = 1 } : witness.Seen));
+        var haveAllLeft = _witnesses.Values.All(static witness => witness.Tunnels == 0);
+        var all = ClusterHealth.Join(_witnesses.Values.Select(witness => witness.Seen with { Witnesses = HasVote(witness, haveAllLeft) ? 1 : 0 }));
         var common = all.OrderByDescending(static seen => seen.Witnesses).Take(MaxReported);
         var latest = all.OrderByDescending(static seen => seen.SeenAt).Take(MaxReported);
         return [.. common.Union(latest).Union(_renewals.Values)];
-
-        bool HasVote(Witness witness) =>
-            present.Contains(witness.Key) || now - witness.PresentAt < (witness.Seen.EndsAt <= witness.PresentAt ? TimeLockedOut : TimeToReturn);
     }
 
-    // A subject can be long, and a hash keeps the entries small. Two witnesses with one hash merely share a vote.
-    private static string KeyOf(VerifiedToken token) => token.Customer.Length > 0
-        ? token.Customer
-        : $"#{(token.Subject.Length > 0 ? token.Principal : token.Identity).GetHashCode(StringComparison.Ordinal):x}";
+    private bool MayVote(string fingerprint) => _witnesses.Find(fingerprint) is { } witness && HasVote(witness, haveAllLeft: true);
 
-    private sealed record Witness(string Key, SeenCertificate Seen, DateTimeOffset PresentAt);
+    // If all have left shortly before the certificate's end, that end may be why none returns.
+    private bool HasVote(Witness witness, bool haveAllLeft)
+    {
+        var mayBeLockedOut = witness.Seen.EndsAt - witness.PresentAt <= (haveAllLeft ? TimeLockedOut : TimeSpan.Zero);
+        return witness.Tunnels > 0 || _time.GetUtcNow() - witness.PresentAt < (mayBeLockedOut ? TimeLockedOut : TimeToReturn);
+    }
+
+    private sealed record Witness(SeenCertificate Seen, int Tunnels, DateTimeOffset PresentAt);
 }

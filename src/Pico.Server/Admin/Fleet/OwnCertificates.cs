@@ -17,14 +17,14 @@ internal sealed class OwnCertificates
     private const string HeaderName = "Pico-Certificate-End";
 
     private readonly ConcurrentDictionary<string, PortTls> _ports = new();
-    private readonly AgentTunnels _tunnels;
     private readonly CertificateWitnesses _witnesses;
 
     /// <summary>Begins to follow the tunnels.</summary>
     public OwnCertificates(AgentTunnels tunnels, TimeProvider time)
     {
-        (_tunnels, _witnesses) = (tunnels, new(time));
-        tunnels.Removed += tunnel => _witnesses.RecordDeparture(tunnel.Token);
+        _witnesses = new(time);
+        tunnels.Added += tunnel => _witnesses.CountTunnel(tunnel.Token, +1);
+        tunnels.Removed += tunnel => _witnesses.CountTunnel(tunnel.Token, -1);
     }
 
     /// <summary>Notes the TLS of a port, before the server starts.</summary>
@@ -35,7 +35,7 @@ internal sealed class OwnCertificates
         [.. _ports.Select(static port => new PortCertificate(port.Key, port.Value.Current.NotAfter)).OrderBy(static own => own.Port, StringComparer.Ordinal)];
 
     /// <summary>The certificates that agents last saw on their way to this node.</summary>
-    public IReadOnlyList<SeenCertificate> Seen() => _witnesses.Count(_tunnels.All.Select(static tunnel => tunnel.Token));
+    public IReadOnlyList<SeenCertificate> Seen() => _witnesses.CountVotes();
 
     /// <summary>A step of the upstream port. It believes only agents that were admitted, for a new tunnel or to resume one.</summary>
     public async Task ObserveAsync(HttpContext context, RequestDelegate next)
@@ -46,7 +46,8 @@ internal sealed class OwnCertificates
         var own = _ports.GetValueOrDefault(ServerPort.Upstream.Name)?.Current.NotAfter;
         // Older agents do not say. They must still outvote the one customer whose proxy presents its own certificate.
         var reported = ParseEnd(context.Request.Headers[HeaderName]) ?? own;
-        _witnesses.Record(offer.Token, reported is not null && reported == own ? SeenCertificate.Own : reported);
+        var end = reported is not null && reported == own ? SeenCertificate.Own : reported;
+        _witnesses.Record(offer.Token, AgentHistory.HostOf(offer.RemoteAddress), end);
     }
 
     private static DateTimeOffset? ParseEnd(string? text) =>

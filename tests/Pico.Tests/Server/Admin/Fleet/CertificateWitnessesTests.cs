@@ -15,7 +15,7 @@ public sealed class CertificateWitnessesTests
     public CertificateWitnessesTests() => _witnesses = new(_clock);
 
     [Fact]
-    public async Task Agent_ThatRenewsItsToken_HasOneVote()
+    public async Task Agent_ThatRenewsItsToken_IsNotOutvotedByItsFormerTokens()
     {
         await using var server = await TestServer.StartAsync(options => options.Upstream.Auth.Secret = TokenMint.Secret);
         var now = PacedClock.Shared.GetUtcNow();
@@ -38,12 +38,14 @@ public sealed class CertificateWitnessesTests
         See(endsOnDay: 5, "a", "b");
         Leave("a", "b");
         See(endsOnDay: 90, "c");
-        Assert.Equal(5, EndDay("c"));
+        Assert.Equal(5, EndDay());
 
         _clock.Advance(TimeSpan.FromMinutes(1));
 
-        Assert.Equal(90, EndDay("c"));
         Assert.Equal(90, EndDay());
+        Leave("c");
+        _clock.Advance(TimeSpan.FromMinutes(1));
+        Assert.Null(EndDay());
     }
 
     [Fact]
@@ -55,7 +57,7 @@ public sealed class CertificateWitnessesTests
         Leave("a", "b");
         _clock.Advance(TimeSpan.FromHours(2));
 
-        Assert.Equal(5, EndDay("proxied"));
+        Assert.Equal(5, EndDay());
     }
 
     [Fact]
@@ -65,24 +67,39 @@ public sealed class CertificateWitnessesTests
         for (var day = 60; day <= 360; day += 60)
         {
             See(day, "c");
-            Assert.Equal(day, EndDay("a", "b", "c"));
+            Assert.Equal(day, EndDay());
         }
 
         See(endsOnDay: 5, "a");
 
-        Assert.Equal(5, EndDay("a", "b", "c"));
+        Assert.Equal(5, EndDay());
     }
 
-    private static VerifiedToken Secret(string customer) => VerifiedToken.Anonymous with { Customer = customer };
+    [Fact]
+    public void Agents_ThatShareASubject_OutvoteOneBehindItsOwnProxy()
+    {
+        for (var i = 1; i <= 3; i++)
+            Connect(VerifiedToken.Anonymous with { Principal = "fleet", Fingerprint = $"{i}" }, $"192.0.2.{i}", endsOnDay: i < 3 ? 5 : 90);
+
+        Assert.Equal(5, EndDay());
+    }
+
+    private static VerifiedToken Secret(string customer) => VerifiedToken.Anonymous with { Customer = customer, Fingerprint = customer };
 
     private void See(int endsOnDay, params string[] customers)
     {
         _clock.Advance(TimeSpan.FromSeconds(1));
         foreach (var customer in customers)
-            _witnesses.Record(Secret(customer), _clock.Start.AddDays(endsOnDay));
+            Connect(Secret(customer), "192.0.2.1", endsOnDay);
     }
 
-    private void Leave(params string[] customers) => Array.ForEach(customers, customer => _witnesses.RecordDeparture(Secret(customer)));
+    private void Connect(VerifiedToken token, string host, int endsOnDay)
+    {
+        _witnesses.Record(token, host, _clock.Start.AddDays(endsOnDay));
+        _witnesses.CountTunnel(token, +1);
+    }
 
-    private int? EndDay(params string[] connected) => (ClusterHealth.IngressEnd(_witnesses.Count(connected.Select(Secret))) - _clock.Start)?.Days;
+    private void Leave(params string[] customers) => Array.ForEach(customers, customer => _witnesses.CountTunnel(Secret(customer), -1));
+
+    private int? EndDay() => (ClusterHealth.IngressEnd(_witnesses.CountVotes()) - _clock.Start)?.Days;
 }
