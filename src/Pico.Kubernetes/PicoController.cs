@@ -56,7 +56,7 @@ public sealed partial class PicoController : IAsyncDisposable
         _options = options;
         _time = time;
         _logger = loggers.CreateLogger("Pico.Kubernetes");
-        _client = KubeConnection.Connect(configuration, time);
+        _client = KubeConnection.Connect(configuration, time, _logger);
         _identity = $"{Environment.MachineName}-{RandomHex(4)}";
         _version = new ApiVersion(_client, time, _logger) { Mode = options.Agent.SidecarMode };
         _certificate = new ServingCertificate(_logger);

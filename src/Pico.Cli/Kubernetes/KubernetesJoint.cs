@@ -32,7 +32,7 @@ internal static partial class KubernetesJoint
         KubeAccess access;
         try
         {
-            access = KubeAccess.Open(kubernetes.ConfigFile, time);
+            access = KubeAccess.Open(kubernetes.ConfigFile, time, loggers.CreateLogger("Pico.Kubernetes"));
         }
         catch (IOException e) when (!needsKeys)
         {

@@ -26,11 +26,12 @@ public sealed class KubeAccess : IDisposable
     /// </summary>
     /// <param name="kubeConfigFile">A kubeconfig file; empty: the pod's ServiceAccount, whose token is read again as it is renewed.</param>
     /// <param name="time">The clock.</param>
-    public static KubeAccess Open(string kubeConfigFile, TimeProvider time)
+    /// <param name="logger">Is told of certificates that cannot be read again.</param>
+    public static KubeAccess Open(string kubeConfigFile, TimeProvider time, ILogger logger)
     {
         ArgumentNullException.ThrowIfNull(kubeConfigFile);
         var configuration = KubeConnection.ConfigureServer(kubeConfigFile);
-        return Over(KubeConnection.Connect(configuration, time), configuration.Namespace);
+        return Over(KubeConnection.Connect(configuration, time, logger), configuration.Namespace);
     }
 
     internal static KubeAccess Over(KubeClient client, string @namespace) => new(client, @namespace);

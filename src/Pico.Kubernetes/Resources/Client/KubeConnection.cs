@@ -3,6 +3,8 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using k8s;
 using k8s.Exceptions;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Options.Files;
 using Pico.Options.Net;
 
@@ -48,7 +50,7 @@ internal static class KubeConnection
             : throw new IOException("this is no pod with a ServiceAccount token (no KUBERNETES_SERVICE_HOST, or no /var/run/secrets/kubernetes.io/serviceaccount/token), and no kube-config is given");
 
     /// <summary>Opens nothing yet.</summary>
-    public static KubeClient Connect(KubeSettings settings, TimeProvider time)
+    public static KubeClient Connect(KubeSettings settings, TimeProvider time, ILogger? logger = null)
     {
         var configuration = settings.Client;
         SocketsHttpHandler CreatePool(KubeCertificates certificates) => new()
@@ -66,7 +68,7 @@ internal static class KubeConnection
             AllowAutoRedirect = false,
             SslOptions = Tls(configuration, certificates),
         };
-        var http = new HttpClient(new RenewingHandler(settings, CreatePool, time))
+        var http = new HttpClient(new RenewingHandler(settings, CreatePool, time, logger ?? NullLogger.Instance))
         {
             BaseAddress = new Uri(configuration.Host),
             Timeout = Timeout.InfiniteTimeSpan, // each call has its own

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Microsoft.Extensions.Logging;
 
 namespace Pico.Kubernetes.Resources.Client;
 
@@ -9,7 +10,9 @@ namespace Pico.Kubernetes.Resources.Client;
 /// <param name="settings">Has the first certificates, and reads the later ones.</param>
 /// <param name="createPool">Makes a pool that uses the given certificates.</param>
 /// <param name="time">The clock.</param>
-internal sealed class RenewingHandler(KubeSettings settings, Func<KubeCertificates, HttpMessageHandler> createPool, TimeProvider time) : HttpMessageHandler
+/// <param name="logger">Is told why a reading has failed.</param>
+internal sealed partial class RenewingHandler(KubeSettings settings, Func<KubeCertificates, HttpMessageHandler> createPool, TimeProvider time, ILogger logger)
+    : HttpMessageHandler
 {
     /// <summary>A request reads the certificates again if the last reading is this old.</summary>
     public static readonly TimeSpan ReadInterval = TimeSpan.FromSeconds(10);
@@ -17,7 +20,7 @@ internal sealed class RenewingHandler(KubeSettings settings, Func<KubeCertificat
     // A file system or a plugin that hangs must not stop the requests.
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly Lock _lock = new(); // guards all fields
+    private readonly Lock _lock = new(); // guards the pools and the start of a reading
     private KubeCertificates _certificates = settings.Certificates;
     private HttpMessageInvoker _pool = new(createPool(settings.Certificates));
     private HttpMessageInvoker? _former; // a request may just have taken it, so it is disposed of at the next change
@@ -25,6 +28,7 @@ internal sealed class RenewingHandler(KubeSettings settings, Func<KubeCertificat
     private Task _readOrTimedOut = Task.CompletedTask;
     private long _readAt = time.GetTimestamp();
     private bool _isDisposed;
+    private string? _problem; // only a reading uses it, and those do not overlap
 
     /// <inheritdoc/>
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
@@ -66,19 +70,25 @@ internal sealed class RenewingHandler(KubeSettings settings, Func<KubeCertificat
         try
         {
             var certificates = await settings.ReadCertificatesAsync();
+            if (IsIncomplete(certificates))
+                throw new FormatException("an authority, certificate or key is now empty or missing");
             lock (_lock)
             {
-                if (_isDisposed || certificates == _certificates || IsIncomplete(certificates))
+                if (_isDisposed || certificates == _certificates)
                     return;
                 var pool = new HttpMessageInvoker(createPool(certificates));
                 _former?.Dispose();
                 (_former, _pool, _certificates) = (_pool, pool, certificates);
+                _problem = null;
             }
         }
         catch (Exception e) when (
             e is IOException or UnauthorizedAccessException or FormatException or CryptographicException or ArgumentException or HttpRequestException)
         {
             // A file may be half written, or a certificate may have come before its key. The last good ones stay until the next reading.
+            if (_problem != e.Message)
+                LogNotRead(logger, e.Message);
+            _problem = e.Message;
         }
     }
 
@@ -87,4 +97,7 @@ internal sealed class RenewingHandler(KubeSettings settings, Func<KubeCertificat
         IsLost(_certificates.Authorities, read.Authorities) || IsLost(_certificates.Certificate, read.Certificate) || IsLost(_certificates.Key, read.Key);
 
     private static bool IsLost(string? before, string? now) => !string.IsNullOrEmpty(before) && string.IsNullOrEmpty(now);
+
+    [LoggerMessage(6621, LogLevel.Warning, "Cannot read the certificates for the Kubernetes API again, so the previous ones stay in use: {Reason}")]
+    private static partial void LogNotRead(ILogger logger, string reason);
 }
