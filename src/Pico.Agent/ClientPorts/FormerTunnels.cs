@@ -12,18 +12,22 @@ namespace Pico.Agent.ClientPorts;
 /// <code>
 ///   1 each counts in the memory plan
 ///   2 when there are many, the sessions of the oldest move to the newest tunnel, and an empty tunnel closes
-///   3 when the plan has no memory for more, the one that has been idle for the longest time is closed
+///   3 when memory or descriptors run short, the one that has been idle for the longest time is closed
 /// </code>
 /// A renewal alone moves nothing, because a move restarts a connection's idle time-out, and puts it under the new token too. Thread-safe.
 /// </summary>
 /// <param name="memory">Where the tunnels are counted.</param>
 /// <param name="sessions">The forwarder's sessions.</param>
+/// <param name="countFree">Tells how many further connections the memory and the file descriptors allow.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Gets the warning of step 3.</param>
-internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKeeper sessions, TimeProvider time, ILogger logger)
+internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKeeper sessions, Func<long> countFree, TimeProvider time, ILogger logger)
 {
     /// <summary>With the kubelet's tokens, a connection thus keeps its tunnel for at least two days.</summary>
     private const int MaxUnmoved = 64;
+
+    /// <summary>Tunnels that cannot be emptied must leave capacity for so many new connections.</summary>
+    private const int LeastFree = 16;
 
     private readonly Lock _lock = new();
     private readonly List<Former> _tunnels = []; // guarded by _lock; the oldest is first
@@ -35,21 +39,23 @@ internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKe
         if (tunnel.StreamCount == 0)
             return; // it is closing
         var former = new Former(tunnel, time.GetTimestamp());
+        // Under a small limit too, the moves begin long before a tunnel has to be closed.
+        var (unmoved, isShort) = (Math.Min(MaxUnmoved, memory.Capacity / 3), countFree() < LeastFree);
         HashSet<TunnelConnection> oldest;
         Former? idlest = null;
         lock (_lock)
         {
             _tunnels.ForEach(known => known.RecordTraffic(former.UsedAt));
+            if (isShort || _tunnels.Count >= memory.Capacity)
+                idlest = _tunnels.SkipLast(unmoved).MinBy(static known => known.UsedAt); // the sessions of these have had their offer
+            _tunnels.RemoveAll(known => known == idlest);
             _tunnels.Add(former);
-            if (_tunnels.Count > memory.Capacity)
-                _tunnels.Remove(idlest = _tunnels.MinBy(static known => known.UsedAt)!);
-            // Under a small limit too, the moves begin long before a tunnel has to be closed.
-            oldest = [.. _tunnels.SkipLast(Math.Min(MaxUnmoved, memory.Capacity / 3)).Select(static known => known.Tunnel)];
+            oldest = [.. _tunnels.SkipLast(unmoved).Select(static known => known.Tunnel)];
         }
 
         _ = KeepAsync(former); // 1
         foreach (var session in sessions.All.Where(session => oldest.Contains(session.Tunnel)))
-            session.Legs.OfferMove(); // 2
+            session.Legs.OfferMove(isUrgent: isShort || oldest.Count > unmoved); // 2
         if (idlest is not null)
             Close(idlest.Tunnel); // 3
     }
@@ -64,15 +70,15 @@ internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKe
     private void Close(TunnelConnection tunnel)
     {
         if (_warning.ShouldSay(""))
-            LogClosed(memory.Capacity, tunnel.StreamCount);
+            LogClosed(memory.Count, tunnel.StreamCount);
         // This code is not final for sessions, so those that have not moved yet can still resume.
         _ = tunnel.CloseAsync(TunnelError.TooManyTunnels, "the forwarder has no memory for more tunnels of former tokens").AsTask();
     }
 
     [LoggerMessage(3670, LogLevel.Warning,
-        "The memory holds only {Capacity} tunnels of former tokens. Closing the longest idle one, whose connections ({Count}) could not move. "
-        + "Give pooled connections a lifetime, update agents before 0.5.0, or raise the memory limit. Logged at most once a minute.")]
-    private partial void LogClosed(int capacity, int count);
+        "{Tunnels} tunnels of former tokens use up the memory or file descriptors. Closing the longest idle one, whose connections ({Count}) have not moved. "
+        + "Give pooled connections a lifetime, update agents before 0.5.0, or raise the limit. Logged at most once a minute.")]
+    private partial void LogClosed(int tunnels, int count);
 
     /// <summary>A tunnel, and when it was last seen in use. Each renewal compares its byte counters, so its traffic costs no timestamp.</summary>
     private sealed class Former(TunnelConnection tunnel, long replacedAt)

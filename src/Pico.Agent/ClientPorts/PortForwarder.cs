@@ -71,7 +71,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
         _splicer = new SocketSplicer(new ReceiveBuffers(MemoryPlan.OfProcess.Reads), time, _traffic, servesClients: true);
         _sockets = SocketMemory.CreateBudget(MemoryPlan.OfProcess, time, _logger);
         _formerTunnels = new FormerTunnelMemory(MemoryPlan.OfProcess, _memory, _sockets);
-        _tunnel.Replaced += new FormerTunnels(_formerTunnels, _sessions.Keeper, time, _logger).Add;
+        _tunnel.Replaced += new FormerTunnels(_formerTunnels, _sessions.Keeper, () => Math.Min(_memory.FreePlaces, FreeDescriptors), time, _logger).Add;
         Socket[] probeSockets = [];
         try
         {
@@ -106,6 +106,8 @@ public sealed partial class PortForwarder : IAsyncDisposable
 
     /// <summary>Where each fixed port listens.</summary>
     public IReadOnlyList<IPEndPoint> LocalAddresses => [.. _ports.Select(port => port.Address)];
+
+    private int FreeDescriptors => FileDescriptors.ForClients - _running.Count - (_targets?.Count ?? 0) - _formerTunnels.Count;
 
     /// <summary>
     /// Forwards until <paramref name="stop"/>; then takes no new connections, and lets those that are open finish within
@@ -212,7 +214,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
         {
             if (!FileDescriptors.MayKeep(socket, SocketPriority.Low))
                 throw new IOException($"this process is near its limit of {FileDescriptors.Limit} file descriptors; raise it (ulimit -n)");
-            using var share = _targets?.Shares.Take(port.Open.EndpointId, FindScarcest(room));
+            using var share = _targets?.Shares.Take(port.Open.EndpointId, EndpointShares.Capacity.Least(_memory.FreePlaces, room.CurrentCount, FreeDescriptors));
             using var place = _memory.TryTake(hasTls: false) ?? throw new IOException($"this process is near its limit of {_memory.Limit}");
             if (await OpenAsync(port, socket, stop) is not { } stream)
             {
@@ -248,9 +250,6 @@ public sealed partial class PortForwarder : IAsyncDisposable
             _running.End();
         }
     }
-
-    private EndpointShares.Capacity FindScarcest(SemaphoreSlim room) => EndpointShares.Capacity.Least(
-        _memory.FreePlaces, room.CurrentCount, descriptors: FileDescriptors.ForClients - _running.Count - _targets!.Count - _formerTunnels.Count);
 
     /// <summary>Null if the client leaves while it waits.</summary>
     private async Task<IByteStream?> OpenAsync(ListeningPort port, Socket socket, CancellationToken stop)

@@ -69,9 +69,11 @@ public sealed class SessionLegs
     internal bool IsAgent { get; init; }
 
     /// <summary>Has the forwarder try once to move the session to its newest tunnel. If that fails, the session keeps its leg.</summary>
-    public void OfferMove()
+    /// <param name="isUrgent">Otherwise a session stays that has been idle since the last offer, because each move restarts its idle time-out.</param>
+    public void OfferMove(bool isUrgent)
     {
-        _isOfferedMove = true;
+        lock (_lock)
+            _isOfferedMove |= _state.TakeUse() || isUrgent;
         Troubled?.Invoke();
     }
 

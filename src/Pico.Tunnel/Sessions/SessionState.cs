@@ -24,6 +24,7 @@ internal sealed class SessionState(int peerRoom = 0)
 
     private const int MaxUntold = 256 * 1024;
 
+    private long _bytesAtLastUse = -1;
     private long _run; // the bytes taken since this end's last write or tick
     private long _peerEnd;
     private long _told;
@@ -148,4 +149,11 @@ internal sealed class SessionState(int peerRoom = 0)
     /// <summary>The forwarder takes the agent's answer. False if bytes would be lost in either direction.</summary>
     public bool TryTakeAnswer(SessionTicket answer, long keptFrom) =>
         answer.From <= Taken && answer.Taken >= Acknowledged && TryApply(new(answer.Taken)) && keptFrom <= Acknowledged;
+
+    /// <summary>True at the first call, and then if the session has carried a byte since the call before.</summary>
+    public bool TakeUse()
+    {
+        var before = _bytesAtLastUse;
+        return (_bytesAtLastUse = Written + Taken) != before;
+    }
 }

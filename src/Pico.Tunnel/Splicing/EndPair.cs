@@ -25,8 +25,8 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     /// <summary>In bytes per second. Nothing shows how far a service has read after its client's end, so it gets the time for this rate.</summary>
     private const int SlowestService = 2048;
 
-    /// <summary>The last bytes of a client that is gone get at least this time. It covers a session's wait for another leg.</summary>
-    private static readonly TimeSpan LeastDelivery = TimeSpan.FromMinutes(2);
+    /// <summary>The last bytes of a client that is gone get at least this time. It covers the longest pause of a session.</summary>
+    private static readonly TimeSpan LeastDelivery = TimeSpan.FromSeconds(155);
 
     /// <summary>How long a service may take no byte of a client that is gone. The credit of a slow service comes minutes apart.</summary>
     private static readonly TimeSpan LongestStandstill = TimeSpan.FromMinutes(30);
@@ -35,6 +35,7 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     private volatile bool _readsService = true;
     private long _lastBytes; // a timestamp, only under an idle time-out
     private long _answered; // the client's bytes before the service's last ones
+    private long _longestRequest; // the most bytes that the client has sent without an answer in between
     private int _error;
 
     /// <summary>The end on the client's side.</summary>
@@ -91,7 +92,8 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     /// <summary>Watches a client that has sent its last byte. Only keep-alive shows whether it has closed, or waits for its answer.</summary>
     internal SocketWatch.ReaderWait WatchWaitingClient() // 6
     {
-        var underWay = Math.Min(Bytes.There - Volatile.Read(ref _answered), TunnelOptions.Default.MaxWindow);
+        // An answer does not prove that the service has read everything. So any upload counts, and only a client with small requests is soon given up.
+        var underWay = Math.Min(_longestRequest, TunnelOptions.Default.MaxWindow);
         return client.Watch?.BeginWaitForAnswer(LeastDelivery + TimeSpan.FromSeconds(underWay / SlowestService)) ?? default;
     }
 
@@ -111,7 +113,9 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     {
         RecordActivity();
         Bytes.Add(isClients, bytes);
-        if (!isClients)
+        if (isClients)
+            _longestRequest = Math.Max(_longestRequest, Bytes.There - Volatile.Read(ref _answered));
+        else
             Volatile.Write(ref _answered, Bytes.There);
     }
 

@@ -17,17 +17,20 @@ public sealed class FormerTunnelsTests
     [Fact]
     public void Plan_Of128MiB_HoldsAtLeast200() => Assert.InRange(new MemoryPlan(96 << 20, IsLimited: true).FormerTunnels, 200, 300);
 
-    [Fact]
-    public async Task Tunnels_WhoseStreamsCannotMove_CountInThePlan_AndTheLongestIdleEndsWhenItIsFull()
+    [Theory]
+    [InlineData(0, 9)]
+    [InlineData(50, 6)]
+    public async Task Tunnels_WhoseStreamsCannotMove_CountInThePlan_AndTheLongestIdleEndsWhenItIsFull(int connections, int tunnels)
     {
         var (plan, clock) = (new MemoryPlan(12 << 20, IsLimited: true), new TestClock());
         var room = new StreamRoom(plan);
+        using var taken = room.Take(connections * MemoryPlan.StreamBytes);
         var free = room.FreePlaces;
         using var log = new RecordingLogger();
         using var sessions = new SessionKeeper(TunnelOptions.Default, clock);
-        var former = new FormerTunnels(new(plan, room, sockets: null), sessions, clock, log);
+        var former = new FormerTunnels(new(plan, room, sockets: null), sessions, () => room.FreePlaces, clock, log);
         var open = new List<(TunnelPair Pair, TunnelStream Stream)>();
-        while (open.Count < plan.FormerTunnels)
+        while (open.Count < tunnels)
             await RenewAsync();
         Assert.Equal(free - (open.Count * MemoryPlan.FormerTunnelBytes / MemoryPlan.StreamBytes), room.FreePlaces);
         Assert.Empty(log.Messages);
@@ -66,9 +69,13 @@ public sealed class FormerTunnelsTests
         var first = session.Tunnel;
         scene.WriteToken(port, scene.Jwt(subject, "second", endpoint));
 
-        session.Legs.OfferMove();
+        // The offers come to an end, because each further move would restart the session's idle time-out.
+        await Eventually.TrueAsync(() =>
+        {
+            session.Legs.OfferMove(isUrgent: false);
+            return !session.Legs.NeedsLeg;
+        });
 
-        await Eventually.TrueAsync(() => !session.Legs.NeedsLeg);
         await client.EchoAsync();
         Assert.Equal(moves, session.Tunnel != first);
     }
