@@ -34,6 +34,9 @@ public sealed class PacedClock : TimeProvider
     /// <summary>The clock of this process. Its heartbeat starts with the first use.</summary>
     public static TimeProvider Shared => OfProcess.Value;
 
+    /// <summary>For a time-out that knows only real time, such as that of HttpClient. It ends a hang, and outlasts a slow clock.</summary>
+    public static TimeSpan RealPatience { get; } = TimeSpan.FromMinutes(5);
+
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
     public override long GetTimestamp()

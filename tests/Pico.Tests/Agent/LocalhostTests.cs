@@ -74,7 +74,7 @@ public sealed class LocalhostTests
     public async Task Agent_WithItsPortOnLocalhost_AnswersOnBothLoopbacks()
     {
         await using var agent = new RunningAgent(new AgentOptions { Endpoints = [new EndpointSpec { Id = "a", Host = "localhost", Port = 1 }], BindAddress = "localhost:0" });
-        using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(20) };
+        using var http = new HttpClient { Timeout = PacedClock.RealPatience };
 
         foreach (var host in new[] { "127.0.0.1", "[::1]" })
             Assert.Equal("ok\n", await http.GetStringAsync($"http://{host}:{agent.Agent.LocalAddress!.Port}/health", Cancel));

@@ -33,7 +33,7 @@ public sealed class ServerInPodTests : IAsyncDisposable
         _log.Dispose();
     }
 
-    [Fact(Timeout = 120_000)]
+    [Fact(Timeout = 180_000)]
     public async Task Server_StartedWhileTheApiServerIsAway_IsStartingAtEveryNode_UntilThatIsBack()
     {
         // A balancer's page is far longer than a value of the gossip.
@@ -59,7 +59,7 @@ public sealed class ServerInPodTests : IAsyncDisposable
         await cluster[0].StatusAsync(s => s.Nodes is [_, { State: "ready", Reason: null }]);
     }
 
-    [Fact(Timeout = 120_000)]
+    [Fact(Timeout = 180_000)]
     public async Task LingeringServer_WhosePodsDeadlineIsShortened_ShowsIt_AndEndsAtIt()
     {
         var now = DateTimeOffset.FromUnixTimeSeconds(PacedClock.Shared.GetUtcNow().ToUnixTimeSeconds());

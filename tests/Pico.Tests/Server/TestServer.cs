@@ -12,7 +12,7 @@ namespace Pico.Tests.Server;
 /// <summary>A server on loopback, on ports that are free.</summary>
 internal sealed class TestServer : IAsyncDisposable
 {
-    private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(60) }; // the first request compiles much code
+    private readonly HttpClient _http = new() { Timeout = PacedClock.RealPatience };
 
     private TestServer(PicoServer server) => Server = server;
 

@@ -79,7 +79,7 @@ public sealed class DrainPathTests
 
     private static async Task<HttpStatusCode> PostAsync(TestServer server, params (string Name, string Value)[] headers)
     {
-        using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(20) };
+        using var http = new HttpClient { Timeout = PacedClock.RealPatience };
         using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{server.Server.AdminAddress}/drain");
         foreach (var (name, value) in headers)
             request.Headers.Add(name, value);

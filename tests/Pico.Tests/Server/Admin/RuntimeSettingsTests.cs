@@ -78,7 +78,7 @@ public sealed class RuntimeSettingsTests
 
     private static async Task<(HttpStatusCode Status, JsonNode Said)> PutAsync(TestServer server, string path, params (string Name, string Value)[] headers)
     {
-        using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(20) };
+        using var http = new HttpClient { Timeout = PacedClock.RealPatience };
         using var request = new HttpRequestMessage(HttpMethod.Put, $"http://{server.Server.AdminAddress}{path}");
         foreach (var (name, value) in headers)
             request.Headers.Add(name, value);

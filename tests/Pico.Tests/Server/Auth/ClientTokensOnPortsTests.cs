@@ -142,7 +142,7 @@ public sealed class ClientTokensOnPortsTests
         BaseAddress = new Uri($"http://{server.Server.ProxyAddress}"),
         DefaultRequestVersion = new Version(version),
         DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
-        Timeout = TimeSpan.FromSeconds(30),
+        Timeout = PacedClock.RealPatience,
     };
 
     private static async Task<(int Status, string Code)> GetAsync(HttpClient client, string endpoint, params (string Name, string Value)[] headers)

@@ -201,7 +201,7 @@ public sealed class ClusterTests
 
     private static async Task<string> PostAsync(TestServer node, string body, string version, string endpoint = "web")
     {
-        using var http = new HttpClient { Timeout = Patience };
+        using var http = new HttpClient { Timeout = PacedClock.RealPatience };
         using var request = new HttpRequestMessage(body.Length == 0 ? HttpMethod.Get : HttpMethod.Post, $"http://{node.Server.ProxyAddress}/")
         {
             Version = Version.Parse(version),

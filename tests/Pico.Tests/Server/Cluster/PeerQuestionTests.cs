@@ -69,7 +69,7 @@ public sealed class PeerQuestionTests : IAsyncDisposable, IPeerAnswers
     [Fact]
     public async Task Ask_NodeThatDoesNotAnswer_IsGivenUpInTime()
     {
-        var failure = await Assert.ThrowsAsync<QuestionException>(() => AskAsync("/status").WaitAsync(PeerQuestion.Timeout * 3, Cancel));
+        var failure = await Assert.ThrowsAsync<QuestionException>(() => AskAsync("/status").WaitAsync(PeerQuestion.Timeout * 3, PacedClock.Shared, Cancel));
 
         // The one who asks and the one who answers have the same patience: either may be the first to lose it.
         Assert.True(failure.Code is "node_timeout" or "node_unreachable", failure.Message);
@@ -79,7 +79,7 @@ public sealed class PeerQuestionTests : IAsyncDisposable, IPeerAnswers
     public async Task Ask_MoreThanIsAnsweredAtOnce_IsRefusedAtOnce()
     {
         var waiting = Enumerable.Range(0, LinkHandler.MaxQuestions).Select(_ => AskAsync("/status")).ToList();
-        await _allEntered.Task.WaitAsync(PeerQuestion.Timeout, Cancel);
+        await _allEntered.Task.WaitAsync(PeerQuestion.Timeout, PacedClock.Shared, Cancel);
 
         var refusal = await Assert.ThrowsAsync<QuestionException>(() => AskAsync("/status"));
 

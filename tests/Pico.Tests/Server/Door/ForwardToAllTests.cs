@@ -15,7 +15,7 @@ public sealed class ForwardToAllTests : IAsyncDisposable
 {
     private const string Key = "0123456789abcdef";
 
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = DoorScene.Patience };
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = PacedClock.RealPatience };
     private readonly TempFolder _folder = new();
     private readonly RecordingLogger _log = new();
     private readonly Socket _reserved;

@@ -22,7 +22,7 @@ public sealed class DrainTests
         await using var cluster = await Cluster.TestCluster.StartAsync(2, o => o.GracePeriod = Hour);
         var server = cluster[0];
         await using var agent = await AgentAsync(server);
-        using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(20) };
+        using var http = new HttpClient { Timeout = PacedClock.RealPatience };
         using var request = Request(server, Version.Parse(version));
         var response = http.SendAsync(request, TestContext.Current.CancellationToken);
         await _asked.Task.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
@@ -45,7 +45,7 @@ public sealed class DrainTests
     {
         await using var server = await TestServer.StartAsync(o => o.GracePeriod = TimeSpan.FromMilliseconds(500));
         await using var agent = await AgentAsync(server);
-        using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(20) };
+        using var http = new HttpClient { Timeout = PacedClock.RealPatience };
         using var request = Request(server, HttpVersion.Version11);
         var response = http.SendAsync(request, TestContext.Current.CancellationToken);
         await _asked.Task.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
@@ -82,7 +82,7 @@ public sealed class DrainTests
         using (var ready = await server.AdminAsync("/ready"))
             Assert.Equal(HttpStatusCode.ServiceUnavailable, ready.StatusCode);
 
-        using var http = new HttpClient { Timeout = Patience };
+        using var http = new HttpClient { Timeout = PacedClock.RealPatience };
         using var request = Request(server, HttpVersion.Version11);
         using var response = await http.SendAsync(request, TestContext.Current.CancellationToken);
 
@@ -152,7 +152,7 @@ public sealed class DrainTests
 
     private static async Task<bool> IsAnsweredAsync(TestServer server)
     {
-        using var http = new HttpClient { Timeout = Patience };
+        using var http = new HttpClient { Timeout = PacedClock.RealPatience };
         using var request = Request(server, HttpVersion.Version11);
         try
         {

@@ -9,7 +9,7 @@ namespace Pico.Tests.Server.Hosting;
 
 public sealed class PicoServerTests : IAsyncDisposable
 {
-    private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(20) };
+    private readonly HttpClient _http = new() { Timeout = PacedClock.RealPatience };
     private readonly PicoServer _server = new(TestServer.Options());
 
     public async ValueTask DisposeAsync()

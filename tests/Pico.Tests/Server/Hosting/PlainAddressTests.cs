@@ -56,7 +56,7 @@ public sealed class PlainAddressTests
 
     private static async Task AskAsync(int port, Version version)
     {
-        using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(20) };
+        using var http = new HttpClient { Timeout = PacedClock.RealPatience };
         using var request = new HttpRequestMessage(HttpMethod.Get, $"http://127.0.0.1:{port}/") { Headers = { Host = "orders.test" }, Version = version, VersionPolicy = HttpVersionPolicy.RequestVersionExact };
         using var response = await http.SendAsync(request, TestContext.Current.CancellationToken);
     }

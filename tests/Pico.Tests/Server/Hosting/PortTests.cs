@@ -51,7 +51,7 @@ public sealed class PortTests
         await using var server = await TestServer.StartAsync(o => (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = files);
         await using var agent = await AgentAsync(server);
         using var handler = new SocketsHttpHandler { SslOptions = { RemoteCertificateValidationCallback = (_, c, _, _) => Same(certificate, c) } };
-        using var http = new HttpClient(handler) { Timeout = TimeSpan.FromSeconds(20) };
+        using var http = new HttpClient(handler) { Timeout = PacedClock.RealPatience };
         using var request = new HttpRequestMessage(HttpMethod.Get, $"https://{server.Server.ProxyAddress}/")
         {
             Headers = { Host = "orders.test" },

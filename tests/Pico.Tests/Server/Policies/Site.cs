@@ -18,7 +18,7 @@ internal sealed class Site(TestCluster cluster, int nodes, string way) : IAsyncD
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly Stack<IAsyncDisposable> _parts = [];
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false, UseCookies = false, AllowAutoRedirect = false }) { Timeout = Patience };
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false, UseCookies = false, AllowAutoRedirect = false }) { Timeout = PacedClock.RealPatience };
 
     /// <summary>The three forwarders.</summary>
     public static TheoryData<string> Ways => [Lean, "HTTP/2 to HTTP/1.1", "HTTP/2 to HTTP/2"];

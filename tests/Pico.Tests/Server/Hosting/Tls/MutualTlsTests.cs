@@ -139,7 +139,7 @@ public sealed class MutualTlsTests : IDisposable
         await using var server = await StartAsync(_ => { });
         using var certificate = _authority.Issue("client");
         using var handler = new SocketsHttpHandler { SslOptions = Options(certificate, []) };
-        using var http = new HttpClient(handler) { Timeout = TimeSpan.FromSeconds(20) };
+        using var http = new HttpClient(handler) { Timeout = PacedClock.RealPatience };
         using var request = new HttpRequestMessage(HttpMethod.Get, $"https://{server.Server.ProxyAddress}/")
         {
             Headers = { Host = "pico.test" },

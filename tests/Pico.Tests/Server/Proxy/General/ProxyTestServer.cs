@@ -96,7 +96,7 @@ internal sealed class ProxyTestServer : IAsyncDisposable
             BaseAddress = Url,
             DefaultRequestVersion = version,
             DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Timeout = TimeSpan.FromSeconds(30),
+            Timeout = PacedClock.RealPatience,
         };
         client.DefaultRequestHeaders.Host = $"{endpointId}.example.com";
         return client;

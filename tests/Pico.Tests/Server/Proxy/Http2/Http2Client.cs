@@ -7,7 +7,7 @@ namespace Pico.Tests.Server.Proxy.Http2;
 /// <summary>A client of HTTP/2 that sends what the test says, byte by byte.</summary>
 internal sealed class Http2Client(Stream connection) : IDisposable
 {
-    private readonly CancellationTokenSource _patience = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+    private readonly Deadline _patience = Deadline.After(TimeSpan.FromSeconds(60), PacedClock.Shared);
 
     public static async Task<Http2Client> ConnectAsync(IPEndPoint server)
     {
@@ -21,7 +21,6 @@ internal sealed class Http2Client(Stream connection) : IDisposable
     public static async Task<Http2Client> BeginAsync(Stream connection)
     {
         var client = new Http2Client(connection);
-        client._patience.CancelAfter(TimeSpan.FromSeconds(60));
         await client.SendAsync(Http2Frames.Preface);
         return client;
     }
@@ -101,7 +100,7 @@ internal sealed class Http2Client(Stream connection) : IDisposable
             {
                 await connection.WriteAsync(flood, stall.Token);
             }
-            catch (Exception e) when (e is IOException || (e is OperationCanceledException && !_patience.IsCancellationRequested))
+            catch (Exception e) when (e is IOException || (e is OperationCanceledException && !_patience.Token.IsCancellationRequested))
             {
                 return true;
             }
