@@ -31,11 +31,11 @@ internal sealed partial class ForwardSessions : IDisposable
         (Tunnel, Time, _logger, Over) = (tunnel, time, logger, _over.Token);
         _lost = new RepeatedMessage(time);
         _keeper = new SessionKeeper(tunnel.Options, time) { Unprotected = new UnprotectedReport(time, logger).Record };
-        _expiry = new ExpiryWarning(tunnel.TryReadCredentialAsync, () => _keeper.Count, time, logger);
+        _expiry = new ExpiryWarning(TryReadCredentialAsync, () => _keeper.Count, time, logger);
         _cuts = new CutNotices(() => tunnel.Current is { } current ? current.OpenAsync : null, time, logger);
         tunnel.FellSilent += OnSilent;
         tunnel.Connected += () => _ = _cuts.SendAsync();
-        tunnel.Connected += WarnOfOtherSubject;
+        tunnel.Connected += () => WarnOfOtherSubject(tunnel.Credential);
     }
 
     /// <summary>Where legs are opened.</summary>
@@ -114,9 +114,19 @@ internal sealed partial class ForwardSessions : IDisposable
             session.Legs.Troubled?.Invoke();
     }
 
-    private void WarnOfOtherSubject()
+    private async Task<Credential?> TryReadCredentialAsync()
     {
-        if (Tunnel.Credential is not { } now || Interlocked.Exchange(ref _lastCredential, now) is not { } former || former.Subject == now.Subject)
+        var credential = await Tunnel.TryReadCredentialAsync();
+        WarnOfOtherSubject(credential);
+        return credential;
+    }
+
+    private void WarnOfOtherSubject(Credential? now)
+    {
+        // A tunnel may still connect with an earlier token.
+        if (now is not { Replaced.IsCompleted: false } && _lastCredential is not null)
+            return;
+        if (now is null || Interlocked.Exchange(ref _lastCredential, now) is not { } former || former.Subject == now.Subject)
             return;
         var (open, subject, formerSubject) = (_keeper.Count, PrintableText.Of(now.Subject.Name), PrintableText.Of(former.Subject.Name));
         if (open > 0)

@@ -209,7 +209,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
     {
         using var client = new SocketConnection(socket, _sockets);
         IByteStream? opened = null;
-        var (earlierRefusals, earlierFailure, began) = (port.Failure.Count, port.Outcome?.LastFailure, _time.GetTimestamp());
+        var (earlierRefusals, began) = (port.Failure.Count, _time.GetTimestamp());
         try
         {
             if (!FileDescriptors.MayKeep(socket, SocketPriority.Low))
@@ -219,13 +219,13 @@ public sealed partial class PortForwarder : IAsyncDisposable
             if (await OpenAsync(port, socket, stop) is not { } stream)
             {
                 const string Left = "the client left while it waited for its service";
-                port.Outcome?.RecordFailure(Left);
+                port.Outcome?.RecordFailure(Left, _time.GetTimestamp());
                 client.Abort();
                 LogBroken(Left);
                 return;
             }
 
-            port.Outcome?.RecordOpen(opened = stream, earlierFailure, began);
+            port.Outcome?.RecordOpen(opened = stream, began);
             if (port.Failure.Count == earlierRefusals && port.Failure.Clear())
                 LogRecovered(port.Target);
             using var silence = port.Silence.Watch(stream);
@@ -234,7 +234,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
         catch (Exception e)
         {
             var cause = Cause.Of(e);
-            port.Outcome?.RecordFailure(cause);
+            port.Outcome?.RecordFailure(cause, _time.GetTimestamp());
             client.Abort();
             if (!stop.IsCancellationRequested && port.Failure.ShouldSay(RepeatKeyOf(e)))
                 LogRefused(port.Target, cause);
@@ -280,7 +280,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
         if (_sessions.Over.IsCancellationRequested || EndWords.ForForwarder(verdict, end) is not { } reason)
             return;
         _cuts.Record(port.Target, stream.Tunnel.Remote.Id, reason);
-        port.Outcome?.RecordFailure(reason);
+        port.Outcome?.RecordFailure(reason, end.AbortedAt == 0 ? _time.GetTimestamp() : end.AbortedAt);
         if (verdict.CountsAs is { } cut)
             _sessions.RecordCut(port.Open.EndpointId, cut);
     }

@@ -17,19 +17,14 @@ internal sealed class PortOutcome
     private readonly Lock _lock = new();
     private readonly HashSet<IByteStream> _open = []; // under _lock
     private readonly ChangeSignal _ended = new();
-    private Failure? _failure;
+    private (string? Reason, long At) _failure = (null, long.MinValue); // under _lock
     private long _lastSuccessBegan = long.MinValue; // under _lock
-
-    /// <summary>The last refusal or cut; null if a connection that began later has reached its service.</summary>
-    public Failure? LastFailure => Volatile.Read(ref _failure);
 
     /// <summary>A connection has reached its service. Call <see cref="RecordEnd"/> when all is recorded of it.</summary>
     /// <param name="stream">Its stream.</param>
-    /// <param name="earlier">The <see cref="LastFailure"/> at its start. A newer one stays, because a refusal comes back sooner than a success.</param>
-    /// <param name="began">The timestamp of its start.</param>
-    public void RecordOpen(IByteStream stream, Failure? earlier, long began)
+    /// <param name="began">The timestamp of its start. Only older failures are cleared, because a refusal comes back sooner than a success.</param>
+    public void RecordOpen(IByteStream stream, long began)
     {
-        Interlocked.CompareExchange(ref _failure, null, earlier);
         lock (_lock)
         {
             _open.Add(stream);
@@ -38,7 +33,13 @@ internal sealed class PortOutcome
     }
 
     /// <summary>A connection was refused or cut. Record a refusal before the client is reset.</summary>
-    public void RecordFailure(string reason) => Volatile.Write(ref _failure, new(reason));
+    /// <param name="reason">Why it has happened.</param>
+    /// <param name="at">Its timestamp. A cut is recorded later than that, when its client may have connected again.</param>
+    public void RecordFailure(string reason, long at)
+    {
+        lock (_lock)
+            _failure = at >= _failure.At ? (reason, at) : _failure;
+    }
 
     /// <summary>Ends a call of <see cref="RecordOpen"/>.</summary>
     public void RecordEnd(IByteStream stream)
@@ -56,20 +57,25 @@ internal sealed class PortOutcome
         lock (_lock)
             broken = [.. _open.Where(stream => stream.Error != StreamError.None)];
         if (broken.Length == 0)
-            return LastFailure?.Reason ?? FindHang(time);
+            return FindFailure(time);
         using var timeout = new CancellationTokenSource(LongestEnd, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         await _ended.WaitUntilAsync(() => HaveEnded(broken), either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return LastFailure?.Reason ?? FindHang(time);
+        return FindFailure(time);
     }
 
-    private string? FindHang(TimeProvider time)
+    private string? FindFailure(TimeProvider time)
     {
         Session[] sessions;
         long lastSuccess;
         lock (_lock)
+        {
+            if (_failure.Reason is not null && _failure.At >= _lastSuccessBegan)
+                return _failure.Reason;
             (sessions, lastSuccess) = ([.. _open.OfType<Session>()], _lastSuccessBegan);
-        return Array.Exists(sessions, Hangs) ? "the agent does not answer, or no server leads to it. Open connections wait for it" : null;
+        }
+
+        return Array.Exists(sessions, Hangs) ? "open connections find no way to their agent: it does not answer, or no server leads them to it" : null;
 
         bool Hangs(Session session) => session.NoWaySince is { } since && since >= lastSuccess && time.GetElapsedTime(since) >= UsualSearch;
     }
@@ -78,13 +84,5 @@ internal sealed class PortOutcome
     {
         lock (_lock)
             return !_open.Overlaps(streams);
-    }
-
-    /// <summary>One refusal or cut. Each has an object of its own, also if their words are the same.</summary>
-    /// <param name="reason">Why it has happened.</param>
-    internal sealed class Failure(string reason)
-    {
-        /// <summary>Why it has happened.</summary>
-        public string Reason => reason;
     }
 }

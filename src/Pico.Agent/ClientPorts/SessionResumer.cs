@@ -146,6 +146,8 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
 
             if (!isBehind) // 3
                 turns.RecordFailure();
+            if (!_legs.NeedsLeg)
+                return true; // a move that was only offered is tried once
             using var paused = CancellationTokenSource.CreateLinkedTokenSource(over);
             var pausing = isBehind
                 ? Task.Delay(GrowingPause(count), sessions.Time, paused.Token)

@@ -55,6 +55,9 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
     /// <inheritdoc/>
     public SocketWatch? Watch => connection.Watch;
 
+    /// <summary>The timestamp at which the splice has first reset the connection; 0 if it has not.</summary>
+    public long AbortedAt { get; private set; }
+
     /// <inheritdoc/>
     public int MaxWrite => Inbound?.Piece ?? MaxSend;
 
@@ -138,6 +141,8 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
     /// <inheritdoc/>
     public void Abort(StreamError error)
     {
+        if (AbortedAt == 0)
+            AbortedAt = time.GetTimestamp();
         _isAborted = true;
         if (IsClients && error == StreamError.ServiceReset)
             _resetting ??= ResetWhenTakenAsync();

@@ -14,7 +14,8 @@ namespace Pico.Agent.Forwarding;
 /// <param name="Failure">The TCP connection's own failure, if that has ended it. It is only for messages.</param>
 /// <param name="PeerReason">The stream's <see cref="IByteStream.PeerReason"/>. It is only for messages.</param>
 /// <param name="HasServiceEnded">The service has ended its direction in order.</param>
-internal readonly record struct SpliceOutcome(EndFacts Facts, Exception? Failure, string? PeerReason, bool HasServiceEnded);
+/// <param name="AbortedAt">The <see cref="SocketEnd.AbortedAt"/> of the TCP connection.</param>
+internal readonly record struct SpliceOutcome(EndFacts Facts, Exception? Failure, string? PeerReason, bool HasServiceEnded, long AbortedAt);
 
 /// <summary>Joins streams and sessions with TCP connections by a <see cref="StreamSplice"/>, and has what all <see cref="SocketEnd"/>s share.</summary>
 /// <param name="buffers">What is received goes there.</param>
@@ -54,7 +55,7 @@ internal sealed class SocketSplicer(
             await LingerAsync(stream);
         await socket.CloseAsync();
         await stream.DisposeAsync();
-        return new(CollectFacts(stream, connection, socket, pair), socket.Failure, stream.PeerReason, pair.HasServiceEnded);
+        return new(CollectFacts(stream, connection, socket, pair), socket.Failure, stream.PeerReason, pair.HasServiceEnded, socket.AbortedAt);
     }
 
     /// <summary>Throws away what still comes, for a while, then resets; a reset at once could overtake the answer at the peer.</summary>

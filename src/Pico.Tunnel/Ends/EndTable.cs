@@ -38,6 +38,7 @@ public static class EndTable
         StreamError.AccessWithdrawn => EndReason.AccessWithdrawn,
         StreamError.CustomerSuspended => EndReason.CustomerSuspended,
         StreamError.UnknownSession when hasOtherSubject => EndReason.OtherSubject,
+        _ when dial == TunnelError.TokenExpired => EndReason.TokenExpired,
         _ when dial?.IsRejection() == true => EndReason.AccessWithdrawn,
         _ => null,
     };
@@ -48,9 +49,11 @@ public static class EndTable
         EndReason.Closed or EndReason.Moved => new(EndKind.InOrder, reason, null),
         EndReason.ClientReset or EndReason.ServiceReset => new(EndKind.Reset, reason, null),
         EndReason.NotServed or EndReason.Unreachable or EndReason.Forbidden or EndReason.Overloaded or EndReason.NoServer => new(EndKind.Refused, reason, null),
-        EndReason.AccessWithdrawn or EndReason.CustomerSuspended or EndReason.OtherSubject => new(EndKind.Withdrawn, reason, CutCause.Withdrawn),
+        EndReason.AccessWithdrawn or EndReason.CustomerSuspended => new(EndKind.Withdrawn, reason, CutCause.Withdrawn),
         EndReason.AgentLost => new(EndKind.Cut, reason, CutCause.AgentLost),
         EndReason.NodeLost => new(EndKind.Cut, reason, CutCause.NodeLost),
+        // Nobody has wanted these to end. They have lost their server, and the token has only kept them from going on.
+        EndReason.OtherSubject or EndReason.TokenExpired => new(EndKind.Cut, reason, CutCause.NodeLost),
         EndReason.NodeStopped => new(EndKind.Cut, reason, CutCause.NodeStopped),
         EndReason.IdleTimeout or EndReason.OutOfMemory or EndReason.Aborted or EndReason.Fault => new(EndKind.Cut, reason, null),
         _ => null,
@@ -107,7 +110,7 @@ public static class EndTable
             return EndReason.Closed;
         if (facts.Decision is { } decision)
             return decision;
-        return facts is { IsFarewell: true, Code: StreamError.ServiceReset } ? EndReason.Closed : FindByCode(facts) ?? EndReason.Fault;
+        return facts is { IsFarewell: true, IsAgentGone: false, Code: StreamError.ServiceReset } ? EndReason.Closed : FindByCode(facts) ?? EndReason.Fault;
     }
 
     /// <summary>Up to four programs see the same end, and only one of them may count it.</summary>
@@ -118,6 +121,7 @@ public static class EndTable
         // A session may outlive its leg. Unless a node has ended it, only its forwarder learns that no further leg was found.
         (EndWitness.ClientsNode, true, EndReason.AgentLost) => facts.IsAgentGone,
         (EndWitness.Forwarder, true, EndReason.AgentLost or EndReason.NodeLost) => facts.Code == StreamError.TunnelLost,
+        (EndWitness.Forwarder, true, EndReason.OtherSubject or EndReason.TokenExpired) => true,
         (_, true, _) or (EndWitness.Forwarder or EndWitness.Agent, _, _) => false,
 
         // The tunnel's node has cut it because this node was late to judge a new rule. Only this node knows whether it has counted a withdrawal.

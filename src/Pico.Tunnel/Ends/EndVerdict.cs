@@ -60,6 +60,9 @@ public enum EndReason
     /// <summary>The session needed another leg, and its forwarder's token had another subject by then.</summary>
     OtherSubject,
 
+    /// <summary>The session needed another leg, and its forwarder's token had expired by then.</summary>
+    TokenExpired,
+
     /// <summary>Its agent has stopped, or is lost.</summary>
     AgentLost,
 

@@ -203,7 +203,7 @@ public sealed partial class TcpOutcomesTests
 
         await scene.Log.WaitForAsync("cannot go on: the forwarder's token has another subject", TimeSpan.FromMinutes(1));
         await kept.EchoAsync();
-        await AssertCountsAsync(scene, Cuts, "", [0, LegScene.Spare]);
+        await AssertCountsAsync(scene, Cuts, "acme node_lost 1", [0, LegScene.Spare]);
     }
 
     private static Task<LegScene> StartWithPortsAsync(string settings = "", TimeSpan? grace = null) =>

@@ -51,6 +51,7 @@ public sealed class EndTableTests
     [InlineData("ClientsNode ServiceReset NodeTowardService session agent-gone", "Cut AgentLost AgentLost")]
     [InlineData("TunnelsNode ServiceReset Agent session agent-gone", "Cut AgentLost")]
     [InlineData("Forwarder ServiceReset NodeTowardService session agent-gone", "Cut AgentLost")]
+    [InlineData("ClientsNode ServiceReset Agent session agent-gone farewell", "Cut AgentLost AgentLost")]
     // An agent is killed.
     [InlineData("ClientsNode EndLost Agent session", "Cut AgentLost")]
     [InlineData("Forwarder TunnelLost NodeTowardService session end-lost", "Cut AgentLost AgentLost")]
@@ -59,6 +60,7 @@ public sealed class EndTableTests
     [InlineData("ClientsNode PathLost NodeTowardService session", "Cut NodeLost")]
     [InlineData("Forwarder TunnelLost NodeTowardService session", "Cut NodeLost NodeLost")]
     [InlineData("Forwarder TunnelLost NodeTowardService session complete", "InOrder Closed")]
+    [InlineData("Forwarder TunnelLost NodeTowardService session decision=TokenExpired", "Cut TokenExpired NodeLost")]
     [InlineData("ClientsNode Moved Client session", "InOrder Moved")]
     [InlineData("ClientsNode Draining Agent decision=NodeStopped", "Cut NodeStopped NodeStopped")]
     // The forwarder resets a stalled transfer, which its client's socket reports like a reset of the client's.
@@ -70,6 +72,7 @@ public sealed class EndTableTests
         {
             IsSession = words.Contains("session"),
             IsComplete = words.Contains("complete"),
+            IsFarewell = words.Contains("farewell"),
             IsAgentGone = words.Contains("agent-gone"),
             TunnelEnd = words.Contains("dismissed") ? TunnelError.Unauthorized : null,
             LastLeg = words.Contains("end-lost") ? StreamError.EndLost : StreamError.None,
@@ -84,10 +87,11 @@ public sealed class EndTableTests
     [Theory]
     [InlineData(StreamError.AccessWithdrawn, null, true, EndReason.AccessWithdrawn)]
     [InlineData(StreamError.TunnelLost, TunnelError.Unauthorized, false, EndReason.AccessWithdrawn)]
+    [InlineData(StreamError.TunnelLost, TunnelError.TokenExpired, false, EndReason.TokenExpired)]
     [InlineData(StreamError.TunnelLost, TunnelError.VersionMismatch, false, null)]
     [InlineData(StreamError.UnknownSession, null, true, EndReason.OtherSubject)]
     [InlineData(StreamError.UnknownSession, null, false, null)]
-    public void Resume_ThatATokenRulesOut_BlamesNoNodeOrAgent(StreamError refusal, TunnelError? dial, bool hasOtherSubject, EndReason? expected) =>
+    public void Resume_ThatATokenRulesOut_NamesThatToken(StreamError refusal, TunnelError? dial, bool hasOtherSubject, EndReason? expected) =>
         Assert.Equal(expected, EndTable.JudgeLastResume(refusal, dial, hasOtherSubject));
 
     private static IEnumerable<EndFacts> AllFacts() =>
