@@ -14,6 +14,34 @@
 {{- end -}}
 {{- end -}}
 
+{{/* A line for each Secret that the servers would wait for: dict root, secrets (names by their values). Nothing without a cluster. */}}
+{{- define "pico.missingSecrets" -}}
+{{- $namespace := .root.Release.Namespace -}}
+{{- range $value, $name := .secrets -}}
+{{- if and $name (include "pico.hasCluster" $.root) (not (lookup "v1" "Secret" $namespace $name)) }}
+{{ $value }} names the Secret {{ $name }}, which the namespace {{ $namespace }} does not have. No new server starts until you create it.
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Those lines for the Secrets with keys. */}}
+{{- define "pico.missingKeys" -}}
+{{- $secrets := dict "cluster.gossipKey.existingSecret" .Values.cluster.gossipKey.existingSecret -}}
+{{- range $who := list "agents" "clients" "operators" -}}
+{{- $_ := set $secrets (printf "auth.%s.keysSecret" $who) (get $.Values.auth $who).keysSecret -}}
+{{- end -}}
+{{- range $index, $issuer := .Values.auth.issuers }}{{ $_ := set $secrets (printf "auth.issuers[%d].secret" $index) $issuer.secret }}{{ end -}}
+{{- include "pico.missingSecrets" (dict "root" . "secrets" $secrets) -}}
+{{- end -}}
+
+{{/* The same for certificates. cert-manager may be about to issue them, so they stop no upgrade. */}}
+{{- define "pico.missingCertificates" -}}
+{{- $tls := .Values.server.tls -}}
+{{- $secrets := dict "server.tls.proxySecret" $tls.proxySecret "server.tls.adminSecret" $tls.adminSecret -}}
+{{- if not $tls.upstreamIssuerRef }}{{ $_ := set $secrets "server.tls.upstreamSecret" $tls.upstreamSecret }}{{ end -}}
+{{- include "pico.missingSecrets" (dict "root" . "secrets" $secrets) -}}
+{{- end -}}
+
 {{/*
 The servers' replicas; empty leaves the field out. A number in a revision comes back with each rollback, so the autoscaler's stays out where it can.
 But Kubernetes takes 1 when the field goes. So a tool that only renders gets the minimum, and a Deployment that has the field keeps its present number

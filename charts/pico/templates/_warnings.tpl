@@ -1,6 +1,8 @@
 {{/* The warnings of NOTES.txt, one a line, the gravest first. */}}
 {{- define "pico.warnings" -}}
 {{- include "pico.warnings.strandedSidecars" . }}
+{{- include "pico.missingKeys" . }}
+{{- include "pico.missingCertificates" . }}
 {{- if not (include "pico.hasAgentAuth" .) }}
 Agents need no credential, so whoever reaches the upstream port may register any endpoint. See auth in the chart's values.
 {{- end }}

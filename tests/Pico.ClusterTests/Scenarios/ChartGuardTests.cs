@@ -43,6 +43,20 @@ public sealed class ChartGuardTests(PicoRelease pico)
     }
 
     [Fact]
+    public async Task SecretOfKeys_ThatIsMissing_IsNamedByTheInstall_AndStopsAnUpgrade()
+    {
+        const string Named = "auth.clients.keysSecret names the Secret pico-clients";
+        string[] values = [.. NoPods, "auth.clients.keysSecret=pico-clients", "auth.clients.publicKeyEntries={clients.pub}"];
+        await using var scene = await pico.CreateNamespaceAsync();
+        await using var release = new SmallRelease(scene);
+
+        Assert.Contains(Named, Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(values))), StringComparison.Ordinal);
+        Assert.Contains(Named, (await release.UpgradeAsync(values)).Error, StringComparison.Ordinal);
+        await scene.Kubectl.RunAsync("create", "secret", "generic", "pico-clients", "--namespace", scene.Name, "--from-literal=clients.pub=key");
+        Assert.DoesNotContain(Named, Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(values))), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Upgrade_ThatTakesRunningSidecarsOffline_SaysSoFirst()
     {
         string[] tls = ["server.tls.upstreamSecret=agents-tls", "injector.agent.serverCa=configmap/pico-ca"];
