@@ -19,8 +19,9 @@ internal sealed class Invitations(PicoSettings settings)
     {
         // Only host and port come from the visitor. The door leads to TCP endpoints, and so TLS ends at the customer's service.
         var endpoint = $"{Customer.Entry}/tcp://{customer.Service.Host}:{customer.Service.Port}";
+        string[] access = settings.Workers is "" ? ["--no-services"] : ["--client", settings.Workers];
         string[] arguments =
-            ["invite", customer.Name, endpoint, "--no-services", "--server", settings.Server, "--namespace", settings.Namespace, "--output", "json"];
+            ["invite", customer.Name, endpoint, .. access, "--server", settings.Server, "--namespace", settings.Namespace, "--output", "json"];
         using var pico = Process.Start(new ProcessStartInfo(settings.Program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
         var (output, error) = (pico.StandardOutput.ReadToEndAsync(cancellationToken), pico.StandardError.ReadToEndAsync(cancellationToken));
         await pico.WaitForExitAsync(cancellationToken);

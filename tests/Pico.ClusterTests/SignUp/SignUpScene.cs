@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
+using Pico.ClusterTests.Remote;
 using Pico.IntegrationTests.Docs;
 using Pico.IntegrationTests.Fixtures;
 
@@ -27,6 +28,7 @@ public sealed class SignUpScene(PicoRelease pico) : IAsyncDisposable
     private readonly Dictionary<string, string> _addresses = [];
     private Dictionary<string, string> _environment = [];
     private Task? _starting;
+    private TestNamespace? _jobs;
 
     internal TempFolder Folder { get; } = new();
 
@@ -68,7 +70,39 @@ public sealed class SignUpScene(PicoRelease pico) : IAsyncDisposable
 
     /// <summary>Runs the guide's curl until it gets the greeting.</summary>
     internal Task UntilReachedAsync(string customer) =>
-        Eventually.TrueAsync($"{customer} answers", Patience, async _ => (await TryAsync(Documented("curl", customer))).Text.Trim() == Greeting);
+        Eventually.TrueAsync($"{customer} answers", Patience, async _ => (await TryAsync(Documented("curl --proxy", customer))).Text.Trim() == Greeting);
+
+    /// <summary>Starts a pod with the annotation and the account of docs/workers.md, and returns its name.</summary>
+    internal async Task<string> StartWorkerAsync()
+    {
+        var place = _jobs!.Name;
+        await Kubectl.RunAsync("create", "serviceaccount", "workers", "--namespace", place);
+        await _jobs.ApplyAsync($$"""
+            apiVersion: apps/v1
+            kind: Deployment
+            metadata: {name: workers}
+            spec:
+              replicas: 0
+              selector: {matchLabels: {app: workers} }
+              template:
+                metadata: {labels: {app: workers} }
+                spec:
+                  terminationGracePeriodSeconds: 1
+                  containers: [{name: main, image: {{Images.Clients}}, command: [sh, -c, "{{AccountScene.Stay}}"]}]
+            """);
+        await Kubectl.RunAsync("patch", "deployment/workers", "--namespace", place, "--patch", Page.Yaml("docs/workers.md", "workers.yaml"));
+        await Kubectl.RunAsync("scale", "deployment/workers", "--namespace", place, "--replicas", "1");
+        var pods = await Kubectl.UntilAsync(
+            "a worker runs", place, "pods -l pico.dev/forwarder=sidecar", Patience, found => found.Count == 1 && found.All(PicoRelease.IsReady));
+        return $"{pods[0]["metadata"]!["name"]}";
+    }
+
+    /// <summary>Runs the guide's command for workers in the pod <paramref name="worker"/> until it gets the greeting.</summary>
+    internal Task UntilWorkerReachesAsync(string worker, string customer)
+    {
+        string[] exec = ["exec", worker, "--namespace", _jobs!.Name, "--container", "main", "--", "sh", "-c", Documented("curl --noproxy", customer)];
+        return Eventually.TrueAsync($"the worker reaches {customer}", Patience, async _ => (await Kubectl.TryAsync(exec)).Text.Trim() == Greeting);
+    }
 
     /// <summary>Waits until a customer's condition Ready has this reason, and returns the resource.</summary>
     internal Task<JsonNode> UntilAsync(string customer, string reason) => Kubectl.UntilAsync(
@@ -104,6 +138,7 @@ public sealed class SignUpScene(PicoRelease pico) : IAsyncDisposable
         Folder.Dispose();
         if (_starting is null)
             return;
+        await (_jobs?.DisposeAsync() ?? default);
         // Without servers and controllers, nobody works on each deletion. The request can time out half done.
         await pico.ClusterWithoutItAsync();
         await Eventually.TrueAsync("the records are deleted", 3 * Patience, async _ => (await Kubectl.TryAsync("delete", "--raw", Records)).ExitCode == 0);
@@ -128,6 +163,8 @@ public sealed class SignUpScene(PicoRelease pico) : IAsyncDisposable
         _addresses["wss://agents.example.com"] = $"ws://{await AddressAsync("upstream")}";
         _addresses["pico-proxy.pico:8000"] = _addresses["localhost:8000"] = await AddressAsync("proxy");
         _addresses["wiki.corp:8080"] = Service;
+        _jobs = await TestNamespace.CreateAsync(pico);
+        _addresses["jobs/workers"] = $"{_jobs.Name}/workers";
 
         var port = new Uri($"http://{Service}").Port;
         var script = $"require('http').createServer((_, response) => response.end('{Greeting}')).listen({port}, '127.0.0.1')";

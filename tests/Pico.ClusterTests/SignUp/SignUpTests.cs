@@ -17,9 +17,10 @@ public sealed class SignUpTests(SignUpScene scene) : IClassFixture<SignUpScene>
     private const int Fleet = 5000;
 
     [Fact]
-    public async Task Sample_WithOnlyTheRole_SignsACustomerUpInABrowser()
+    public async Task Sample_WithOnlyTheRole_SignsACustomerUpInABrowser_WhomARunningWorkerReaches()
     {
         await scene.StartAsync();
+        var worker = await scene.StartWorkerAsync();
         var address = await scene.StartSampleAsync();
         using var playwright = await Playwright.CreateAsync();
         await using var browser = await playwright.Chromium.LaunchAsync(
@@ -41,6 +42,10 @@ public sealed class SignUpTests(SignUpScene scene) : IClassFixture<SignUpScene>
         await page.WaitForSelectorAsync("#summary:not(:has-text('Asking'))");
         Assert.Equal($"It answers with the status 200. {Greeting}", $"{await page.InnerTextAsync("#summary")} {await page.InnerTextAsync("#answer")}");
         await agent.WaitForLogAsync($"\"endpoint\":\"{customer}-app\"");
+        await scene.UntilWorkerReachesAsync(worker, customer);
+        await scene.InviteAsync("byhand");
+        scene.StartAgent("byhand.yaml");
+        await scene.UntilWorkerReachesAsync(worker, "byhand");
         Assert.Empty(await scene.Kubectl.ListAsync(Home, "services -l pico.dev/endpoint-uid"));
         foreach (var beyond in new[] { $"delete pcu {customer}", $"label pcu {customer} a=b", "get secrets", "get pep" })
             Assert.Contains("Forbidden", (await scene.TryAsync($"kubectl --kubeconfig portal.kubeconfig -n {Home} {beyond}")).Error, StringComparison.Ordinal);
