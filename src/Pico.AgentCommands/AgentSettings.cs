@@ -60,7 +60,12 @@ public sealed class AgentSettings
     /// <summary>True if a token or its file is given.</summary>
     internal bool HasCredential => Agent.Token.Length > 0 || Agent.TokenFile.Length > 0;
 
-    // On one line, for the log and for --print-config.
+    /// <summary>What is probably a mistake in an allowed <paramref name="value"/> of the option <paramref name="name"/>. The injector warns of it.</summary>
+    public static IEnumerable<string> FindDoubts(string name, string value) => name == "endpoints"
+        ? EndpointSpecParser.Parse([value], []).Select(DatabaseNotice.For).OfType<string>()
+        : Definitions.FindWarnings(name, value);
+
+    // On one line, for --print-config.
     private static string? ReadCertificates(string text)
     {
         try
@@ -146,6 +151,7 @@ public sealed class AgentSettings
             + "Off if unset.",
             effect: ChangeRule.By<string>("a first log records more", (before, _) => before.Length == 0 ? Effect.Changes : Effect.Widens)
                 .Naming(FileUse.Written))
+        .Warning("connection-log", o => LogFileName.FindDoubt(o.ConnectionLog, toSwitchOff: "leave the option out"))
         .Add(
             "drain-key", OptionTypes.Matching("key", "letters and digits, 16 or more", t => t.Length >= 16 && t.All(char.IsAsciiLetterOrDigit)),
             o => o.DrainKey, (o, v) => o.DrainKey = v,

@@ -18,7 +18,7 @@ internal static partial class GossipLog
     [LoggerMessage(1103, LogLevel.Information, "Member {Life} at {Address} is down: {Reason}")]
     public static partial void MemberDown(ILogger logger, NodeLife life, IPEndPoint address, MemberDownReason reason);
 
-    [LoggerMessage(1104, LogLevel.Information, "Joined: {Members} other members")]
+    [LoggerMessage(1104, LogLevel.Information, "Joined. Other members: {Members}")]
     public static partial void Joined(ILogger logger, int members);
 
     [LoggerMessage(1105, LogLevel.Error, "This node ({Life}) was removed from the cluster: {Reason}. Replaced means that another node with this ID started later, or that this machine's clock is behind that of the previous run")]

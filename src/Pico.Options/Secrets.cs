@@ -42,6 +42,9 @@ public static class Secrets
         return HideUserInfo(value);
     }
 
+    /// <summary>True if <paramref name="text"/> is a value as it is shown, with a secret taken out.</summary>
+    public static bool IsHidden(string text) => text == Mask || Array.Exists(["…@", "?…", "#…"], mark => text.Contains(mark, StringComparison.Ordinal));
+
     /// <summary>Hides the user and password of a URL or of <c>user:password@host</c>. A name such as <c>ann@example.com</c> stays.</summary>
     public static string HideUserInfo(string value)
     {

@@ -159,6 +159,7 @@ internal sealed class EndpointBuilder
                 Protocol = address.Protocol,
                 Host = address.Host,
                 Port = address.Port,
+                MayLackTcp = address.Scheme is null && DatabaseNotice.FindService(address.Port) is not null,
                 Tls = address.UsesTls ? _tls : null,
                 Health = _checksHealth ? _health : null,
                 Policy = _policy,

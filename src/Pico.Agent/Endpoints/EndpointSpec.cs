@@ -36,6 +36,12 @@ public sealed record EndpointSpec
     /// <summary>Where the service is, for logs and status, such as <c>https://[::1]:8443</c>.</summary>
     public string Target => Allow is not null ? ServiceAddress.Proxy : $"{Scheme}://{(InProcess is null ? Authority : "in-process")}";
 
+    /// <summary>True if HTTP is only the default, at a port that usually speaks something else (<see cref="DatabaseNotice"/>).</summary>
+    internal bool MayLackTcp { get; init; }
+
+    /// <summary><see cref="Target"/> for a file or a flag. It adds no doubtful scheme, so that whoever reads it warns too.</summary>
+    internal string WrittenAddress => MayLackTcp ? Authority : Target;
+
     /// <summary>If set, the endpoint is a proxy to these destinations. It then has no <see cref="Host"/> and no <see cref="Port"/>.</summary>
     internal AllowList? Allow { get; init; }
 

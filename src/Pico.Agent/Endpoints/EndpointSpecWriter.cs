@@ -10,7 +10,7 @@ internal static class EndpointSpecWriter
 
     public static string Write(EndpointSpec spec)
     {
-        var text = new StringBuilder(spec.Id).Append('/').Append(spec.Target);
+        var text = new StringBuilder(spec.Id).Append('/').Append(spec.WrittenAddress);
         var separator = '?';
         if (spec.Tls is { } tls)
         {

@@ -46,7 +46,14 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
     {
         lock (_lock)
         {
+            var before = _specs;
             _specs = _isClosed ? [] : [.. specs];
+            foreach (var spec in _specs)
+            {
+                if (DatabaseNotice.For(spec) is { } notice && !before.Contains(spec))
+                    LogMayLackTcp(logger ?? NullLogger.Instance, notice);
+            }
+
             Rebuild();
         }
 
@@ -129,6 +136,9 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
 
         SignalChange();
     }
+
+    [LoggerMessage(3290, LogLevel.Warning, "{Notice}")]
+    private static partial void LogMayLackTcp(ILogger logger, string notice);
 
     [LoggerMessage(3253, LogLevel.Warning, "Access to {Endpoint} has ended at {Until}, as its setting until says")]
     private static partial void LogExpired(ILogger logger, string endpoint, string until);

@@ -31,7 +31,7 @@ internal static class ClientCertificate
             var (file, key) = ReadFiles(settings.CertificateFile, settings.KeyFile);
             return Parsed.Get(settings.CertificateFile, [.. file, 0, .. key], () =>
             {
-                var chain = PemCertificates.Read(file);
+                var chain = PemCertificates.ReadChain(file, key);
                 var certificate = PemCertificates.WithKey(chain, key);
                 return SentChain.Create(OperatingSystem.IsWindows() ? SchannelKeys.Store(certificate) : certificate, chain);
             });

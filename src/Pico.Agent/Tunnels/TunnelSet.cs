@@ -224,6 +224,6 @@ internal sealed partial class TunnelSet(
     [LoggerMessage(3322, LogLevel.Information, "Tunnel to node {Node} closed ({Error}: {Reason})")]
     private partial void LogEnded(string node, TunnelError error, string reason);
 
-    [LoggerMessage(3323, LogLevel.Warning, "Aborted {Count} streams on the tunnel to node {Node} that did not finish in time")]
+    [LoggerMessage(3323, LogLevel.Warning, "Aborted the streams ({Count}) on the tunnel to node {Node} that did not finish in time")]
     private partial void LogCut(string node, int count);
 }

@@ -37,6 +37,9 @@ internal sealed class CheckReport(TextWriter output)
     /// <summary>The step was not checked, or shows something that keeps nothing from working.</summary>
     public void Note(string step, string text) => Write("note", step, text);
 
+    /// <summary>The step shows what is probably a mistake. It does not fail the check.</summary>
+    public void Warn(string step, string text) => Write("WARNING", step, text);
+
     /// <summary>The step has failed.</summary>
     public void Fail(string step, string text, string remedy)
     {

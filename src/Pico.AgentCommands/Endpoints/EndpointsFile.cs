@@ -187,7 +187,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
         if (specs is null)
             return;
         _endpoints = specs;
-        LogRead(path, specs.Count);
+        LogRead(path, specs.Count, specs.Count == 1 ? "endpoint" : "endpoints");
     }
 
     /// <summary>Takes every ID once; what comes first holds.</summary>
@@ -209,8 +209,8 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
     [LoggerMessage(3004, LogLevel.Error, "The endpoints file has an error; using its valid entries: {Error}")]
     private partial void LogSharedFile(string error);
 
-    [LoggerMessage(3101, LogLevel.Information, "Read {Count} endpoints from {File}")]
-    private partial void LogRead(string file, int count);
+    [LoggerMessage(3101, LogLevel.Information, "Read {Count} {Noun} from {File}")]
+    private partial void LogRead(string file, int count, string noun);
 
     [LoggerMessage(3102, LogLevel.Error, "The endpoints file has an error; until it is mended, only what narrows access applies: {Error}")]
     private partial void LogBroken(string error);

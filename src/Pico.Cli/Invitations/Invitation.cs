@@ -145,7 +145,7 @@ internal sealed record Invitation(
     // A key for each setting, which is easier to review and to edit than a query.
     private static JsonNode MappingOf(EndpointSpec endpoint)
     {
-        var mapping = new JsonObject { ["id"] = endpoint.Id, ["address"] = endpoint.Target };
+        var mapping = new JsonObject { ["id"] = endpoint.Id, ["address"] = endpoint.WrittenAddress };
         foreach (var setting in endpoint.ToString().Split('?', 2) is [_, var query] ? query.Split('&') : [])
         {
             var parts = setting.Split('=', 2);

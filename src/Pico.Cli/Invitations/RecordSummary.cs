@@ -24,9 +24,10 @@ internal static class RecordSummary
         yield return $"These may use its endpoints: {string.Join(", ", clients)}.";
         if (record.Endpoints.Count == 0)
             yield break;
-        var example = named.FirstOrDefault(endpoint => endpoint is { Allow: null, Port: >= FirstUnprivilegedPort });
+        var example = named.FirstOrDefault(endpoint => endpoint is { Allow: null, MayLackTcp: false, Port: >= FirstUnprivilegedPort });
         var forward = example is null ? $"PORT={record.Endpoints[0].Id}" : $"{example.Port}={example.Id}";
         yield return $"Such a pod needs the annotation pico.dev/forward: {forward}";
+        yield return "Workers that serve all customers take pico.dev/forward: 15432=* instead (docs/workers.md).";
     }
 
     /// <summary>One line for each secret that still admits the customer at <paramref name="now"/>, apart from that of <paramref name="newHash"/>.</summary>

@@ -14,6 +14,9 @@ internal sealed class InviteSettings
     private static readonly TimeSpan Longest = TimeSpan.FromDays(3650);
     private static readonly TimeSpan DefaultOverlap = TimeSpan.FromDays(14);
 
+    private static readonly OptionType<Uri> Server =
+        OptionTypes.Parsed(SharedOptions.Server.Name, SharedOptions.Server.Allowed, ReadServer, SharedOptions.Server.Format);
+
     /// <summary>The customer's name.</summary>
     public static OptionType<string> Name { get; } = OptionTypes.Matching("name", CustomerRules.NameRule, text => CustomerRules.IsName(text));
 
@@ -24,7 +27,7 @@ internal sealed class InviteSettings
             OptionTypes.List("endpoint,…", "NAME/ADDRESS[?SETTINGS] such as db/tcp://10.0.0.5:5432", EndpointSpecParser.Parse, spec => spec.ToString()),
             s => s.Endpoints, (s, v) => s.Endpoints = v,
             "The customer's services, as NAME/ADDRESS with the agent's settings; also accepted as arguments. The endpoint ID is CUSTOMER-NAME.")
-        .Add("server", OptionTypes.List(SharedOptions.Server), s => s.Servers, (s, v) => s.Servers = v, "The upstream port, as the customer reaches it.")
+        .Add("server", OptionTypes.List(Server), s => s.Servers, (s, v) => s.Servers = v, "The upstream port, as the customer reaches it.")
         .Add(
             "out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v,
             "The customer's file, which only its owner can read.", defaultText: "CUSTOMER.yaml, or CUSTOMER.token without endpoints")
@@ -156,6 +159,13 @@ internal sealed class InviteSettings
 
     /// <summary>The services under their full IDs, as the customer's file has them.</summary>
     public IReadOnlyList<EndpointSpec> AgentEndpoints => [.. Endpoints.Select(endpoint => endpoint with { Id = $"{Customer}-{endpoint.Id}" })];
+
+    // A port such as 30443 means TLS too. Agents keep their narrower rule, because running ones rely on it.
+    private static Uri? ReadServer(string text)
+    {
+        var meansTls = OptionTypes.WithScheme(text) != text && text.EndsWith("443", StringComparison.Ordinal);
+        return SharedOptions.Server.TryParse(meansTls ? $"wss://{text}" : text, out var url) ? url : null;
+    }
 
     private static bool IsImage(string text) => text.Length > 0 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' or '/' or ':' or '@');
 

@@ -55,6 +55,8 @@ internal static class CheckVerb
         try
         {
             await SendAllAsync(settings, last, either.Token); // 3.
+            foreach (var option in await AskForEmptyKeysAsync(settings, context.Stopping))
+                context.Warn($"at the server, {EmptyKey.Explain(PrintableText.Of(option))}");
             if (last.RefusesClient)
                 return context.Fail($"{proxy} refuses the client. {AdviceOnToken(settings)} Its answer: {last.Text}");
             await context.Out.WriteLineAsync(
@@ -139,6 +141,25 @@ internal static class CheckVerb
         }
 
         return false;
+    }
+
+    private static async Task<IEnumerable<string>> AskForEmptyKeysAsync(CheckSettings settings, CancellationToken stop)
+    {
+        var server = settings.Server;
+        var address = new Uri($"{(server.Scheme == "wss" ? "https" : "http")}://{server.Authority}{server.AbsolutePath.TrimEnd('/')}/pico/v1/tunnel");
+        try
+        {
+            using var client = HttpDoor.Open(address, settings.ServerTls, new SocketsHttpHandler { AllowAutoRedirect = false });
+            client.Timeout = RequestTimeout;
+            if (await new TokenSource(settings.TokenFile).ReadAsync(stop) is { Length: > 0 } token)
+                client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
+            using var response = await client.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, stop);
+            return response.Headers.TryGetValues(EmptyKey.Header, out var lines) ? string.Join(',', lines).Split(',', StringSplitOptions.TrimEntries) : [];
+        }
+        catch (Exception e) when (e is HttpRequestException or TaskCanceledException { InnerException: TimeoutException } || HttpDoor.IsWrongSetting(e))
+        {
+            return []; // a gateway may pass only upgrades, and that fails no check
+        }
     }
 
     private static string AdviceOnToken(CheckSettings settings) =>

@@ -31,7 +31,10 @@ internal static class ControllerVerb
 
     /// <summary>The agent's options, so that annotations can set them.</summary>
     internal static AgentOptionRules AgentOptions { get; } =
-        new(AgentSettings.Definitions.Definitions.Select(d => d.Name).ToHashSet(StringComparer.Ordinal), AgentSettings.Definitions.Check);
+        new(AgentSettings.Definitions.Definitions.Select(d => d.Name).ToHashSet(StringComparer.Ordinal), AgentSettings.Definitions.Check)
+        {
+            FindDoubts = AgentSettings.FindDoubts,
+        };
 
     private static async Task<int> RunAsync(ControllerSettings settings, VerbContext context)
     {

@@ -1,6 +1,7 @@
 using Pico.Cli.Settings;
 using Pico.Cli.Status;
 using Pico.Configuration.Commands;
+using Pico.Options.Files;
 using Pico.Options.Types;
 
 namespace Pico.Cli.Verbs;
@@ -64,7 +65,7 @@ internal static class StatusVerb
         {
             using var client = new AdminClient(settings.Admin);
             if (settings.Watch)
-                await new StatusWatch(client, settings, screen, context.Error, TimeProvider.System).RunAsync(context.Stopping);
+                await WatchAsync(new StatusWatch(client, settings, screen, context.Error, TimeProvider.System), context);
             else
                 await ShowAsync(new StatusReader(client, settings), settings, screen, context.Error, context.Stopping);
             return ExitCode.Clean;
@@ -78,6 +79,16 @@ internal static class StatusVerb
         {
             return context.Fail(e.Message, e.Exit);
         }
+    }
+
+    private static async Task WatchAsync(StatusWatch watch, VerbContext context)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.Stopping);
+        var watching = watch.RunAsync(stop.Token);
+        var hasReaderLeft = context.Out == Console.Out && await Task.WhenAny(watching, StandardStreams.WhenOutputClosesAsync()) != watching;
+        if (hasReaderLeft)
+            await stop.CancelAsync();
+        await watching.ConfigureAwait(hasReaderLeft ? ConfigureAwaitOptions.SuppressThrowing : ConfigureAwaitOptions.None);
     }
 
     private static bool KnowsNoScope(AdminException e) => e.Code == "invalid_query" && e.Message.Contains("parameter 'scope'", StringComparison.Ordinal);

@@ -84,8 +84,10 @@ internal sealed class CommandLineSource(Command command)
 
         foreach (var token in surplus)
         {
+            if (unknown.Length == 0 && _flags.Count > 0 && Habits.IsYamlFile(token) && Secrets.Hide(token) is var file)
+                problems.Add(new(file, Source, $"unexpected argument; for a file of options, write --config {file}"));
             // A word without an address in it may be the value of a switch.
-            if (ListArgument is { } list && unknown.Length == 0 && (token.Contains('/', StringComparison.Ordinal) || token.Contains(':', StringComparison.Ordinal) || token.All(char.IsAsciiDigit)))
+            else if (ListArgument is { } list && unknown.Length == 0 && (token.AsSpan().ContainsAny('/', ':') || token.All(char.IsAsciiDigit)))
                 values[list] = new RawValue([.. values.GetValueOrDefault(list).Items ?? [], token], Source);
             else if (Unexpected(parse, token, isCertain: unknown.Length == 0) is { } problem)
                 problems.Add(problem);

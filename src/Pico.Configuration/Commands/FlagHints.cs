@@ -11,6 +11,8 @@ internal static class FlagHints
     public static string? For(string flag, string? value, IReadOnlyList<string> known)
     {
         var name = flag.TrimStart('-').Replace("gossip", "cluster", StringComparison.Ordinal);
+        if (PikoNames.FindHint(name, option => known.FirstOrDefault(k => k == $"--{option}")) is { } ofPiko)
+            return ofPiko;
         if (OfOtherTools(name, value).FirstOrDefault(hint => known.Contains(hint.Split(' ')[0])) is { } same)
             return same;
         if (name.Length > 1 && Spelling.Nearest("--" + name, known) is { } misspelt)
@@ -35,8 +37,8 @@ internal static class FlagHints
             "c" or "f" or "config-file" or "config.path" => [$"--config {value ?? "FILE"}"],
             "k" or "insecure" or "insecure-skip-tls-verify" => ["--server-tls.insecure"],
             "cacert" => ["--server-tls.ca-file"],
-            "s" or "url" or "host" or "connect.url" => ["--server"],
-            "authtoken" or "connect.token" => ["--token"],
+            "s" or "url" or "host" => ["--server"],
+            "authtoken" => ["--token"],
             "n" => ["--namespace", "--requests"],
             "w" => ["--watch"],
             "H" => ["--header"],

@@ -20,7 +20,7 @@ internal static class Habits
         var start = Enumerable.Range(0, args[0].StartsWith('-') ? args.Length : 1)
             .FirstOrDefault(i => Named(verbs, args[i]) is not null && (i == 0 || !TakesValue(verbs, args[i - 1])), -1);
         if (start < 0)
-            return mainVerb is not null && (args[0].StartsWith('-') || args[0].Contains('/', StringComparison.Ordinal)) ? [mainVerb, .. args] : args;
+            return mainVerb is not null && IsForMainVerb(args[0]) ? [mainVerb, .. args] : args;
 
         var (verb, end) = (Named(verbs, args[start])!, start + 1);
         if (end < args.Length && Named(verb.Below, args[end]) is { } below)
@@ -38,9 +38,17 @@ internal static class Habits
         [("http" or "tcp") and var protocol, var address] => AgentLine("my-endpoint", protocol, address),
         [("http" or "tcp") and var protocol, var id, var address] => AgentLine(id, protocol, address),
         [var port] when ushort.TryParse(port, out _) => AgentLine("my-endpoint", "http", port),
+        [var file] when IsYamlFile(file) => $"agent --config {file}",
         [var endpoint] when endpoint.Contains('/', StringComparison.Ordinal) => $"agent '{endpoint}'",
         _ => null,
     };
+
+    /// <summary>True for a word that names a YAML file, and is no endpoint.</summary>
+    public static bool IsYamlFile(string word) =>
+        Path.GetExtension(word).ToUpperInvariant() is ".YAML" or ".YML"
+        && !word.Contains("://", StringComparison.Ordinal) && !word.Contains('?', StringComparison.Ordinal);
+
+    private static bool IsForMainVerb(string word) => word.StartsWith('-') || word.Contains('/', StringComparison.Ordinal) || IsYamlFile(word);
 
     private static string AgentLine(string id, string protocol, string address) =>
         protocol == "http" ? $"agent {id}/{address}" : $"agent {id}/tcp://{(address.All(char.IsAsciiDigit) ? "localhost:" : "")}{address}";

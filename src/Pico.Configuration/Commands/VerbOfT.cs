@@ -129,13 +129,13 @@ public sealed class Verb<T> : Verb
             UsageReport.WriteWarnings(environment.Error, verb, loaded.Warnings);
         if (problems.Count > 0)
         {
-            UsageReport.Write(environment.Error, verb, problems);
+            UsageReport.Write(environment.Error, verb, problems, args);
             return ExitCode.Usage;
         }
 
         if (printOnly)
         {
-            UsageReport.WriteEffective(environment.Out, loaded.Effective);
+            PrintedConfig.Write(environment.Out, _options.Value, loaded);
             return ExitCode.Clean;
         }
 

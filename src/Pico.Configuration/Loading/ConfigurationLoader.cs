@@ -42,11 +42,14 @@ internal static class ConfigurationLoader
         {
             var name = option.Definition.Name;
             var source = "";
+            string? mistaken = null, doubt = null;
             foreach (var values in (IReadOnlyDictionary<string, RawValue>[])[file, variables, flags])
             {
                 if (!values.TryGetValue(name, out var raw))
                     continue;
-                var wrong = Apply(option, target, raw).ToArray();
+                mistaken = raw.Items.Select(item => MistakenValues.FindError(option.Definition, item, options.Definitions)).OfType<string>().FirstOrDefault();
+                var wrong = mistaken is null ? Apply(option, target, raw).ToArray() : [];
+                doubt = mistaken is null && wrong.Length == 0 ? MistakenValues.FindDoubt(option.Definition, raw.Items[0], options.Definitions) : null;
                 // What is overruled, and may be meant for another verb, to which the name means something else, is no mistake.
                 var isShared = values == variables || (values == file && isSharedFile);
                 if (wrong.Length > 0 && !(isShared && flags.ContainsKey(name) && others.Any(o => o.Name == name && o.Allowed != option.Definition.Allowed)))
@@ -56,11 +59,17 @@ internal static class ConfigurationLoader
 
             // Only the value in force counts: a file may have a placeholder that a variable overrules.
             var value = option.Read(target);
-            if (option.Definition.IsSecret && Secrets.IsPlaceholder(value))
+            if (mistaken is not null)
+                problems.Add(new(name, source, mistaken));
+            else if (option.Definition.IsSecret && Secrets.IsPlaceholder(value))
                 problems.Add(new(name, source, Secrets.PlaceholderProblem));
             // An unset variable of a script or a template leaves such a value, and the port then asks for less, or for no token at all.
-            if (source.Length > 0 && value.Length == 0 && name.Contains(".auth.", StringComparison.Ordinal))
+            if (source.Length > 0 && value.Length == 0 && name.Contains(".auth.", StringComparison.Ordinal) && !problems.Exists(p => p.Key == name))
                 warnings.Add(new(name, source, "is empty, so it restricts nothing; give a value, or leave it out"));
+            if (doubt is not null)
+                warnings.Add(new(name, source, doubt));
+            if (source.Length > 0)
+                warnings.AddRange(options.AskWarnings(target, name).Select(warning => new ConfigurationProblem(name, source, warning)));
             effective.Add(new(name, option.Definition.Show(value), source));
         }
 

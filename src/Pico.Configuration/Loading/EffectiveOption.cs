@@ -9,6 +9,10 @@ public sealed record EffectiveOption(string Name, string Value, string Source)
     /// <summary>True if no source gave a value.</summary>
     public bool IsDefault => Source.Length == 0;
 
-    /// <inheritdoc/>
-    public override string ToString() => IsDefault ? $"{Name}={Value}" : $"{Name}={Value} ({Source})";
+    /// <summary>The option for a log, in which a certificate would fill the screen.</summary>
+    public override string ToString()
+    {
+        var value = Value.Contains("-----BEGIN", StringComparison.Ordinal) ? "(a PEM text)" : Value;
+        return IsDefault ? $"{Name}={value}" : $"{Name}={value} ({Source})";
+    }
 }

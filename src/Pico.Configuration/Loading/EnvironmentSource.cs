@@ -33,7 +33,7 @@ internal static class EnvironmentSource
             else if (variable.StartsWith(OptionDefinition.VariablePrefix, StringComparison.Ordinal) && MisspeltGuard(variable, known, others) is { } guard)
                 problems.Add(ConfigurationProblem.UnknownKey(variable, "environment", guard));
             else
-                warnings.Add(ConfigurationProblem.UnknownVariable(variable, Spelling.Nearest(variable, known.Keys)));
+                warnings.Add(ConfigurationProblem.UnknownVariable(variable, Suggest(variable, known)));
         }
     }
 
@@ -45,8 +45,12 @@ internal static class EnvironmentSource
         Spelling.NearestByLetters(variable, known.Keys.Concat(others.Select(o => o.Variable))) is { } nearest
         && known.TryGetValue(nearest, out var option) && option.IsGuard
         && Spelling.IsSlip(variable[OptionDefinition.VariablePrefix.Length..], nearest[OptionDefinition.VariablePrefix.Length..])
-            ? Spelling.Nearest(variable, known.Keys)
+            ? Suggest(variable, known)
             : null;
+
+    private static string? Suggest(string variable, Dictionary<string, OptionDefinition> known) =>
+        PikoNames.FindHint(variable[OptionDefinition.VariablePrefix.Length..], name => known.Values.FirstOrDefault(o => o.Name == name)?.Variable)
+        ?? Spelling.Nearest(variable, known.Keys);
 
     private static bool IsSetByOthers(string variable) =>
         variable.StartsWith("PICO_TEST_", StringComparison.Ordinal)

@@ -93,6 +93,9 @@ public static partial class YamlDocuments
                 documents.Add(new(part.LinesBefore + line, JsonElement.Parse(value.Json)));
             }
 
+            // YAML takes a no-break space for a part of the key. The documents stay, so that their reader still knows whose they are.
+            if (PastedYaml.MayHaveSuspects(part.Text) && YamlText.FindMistake(part.Text, isTyped: false) is { } pasted)
+                documents.Insert(0, new(part.LinesBefore + 1, JsonElement.Parse("null"), $"line {part.LinesBefore + pasted.Line}: {pasted.Message}"));
             return documents;
         }
         catch (Exception e) when (e is YamlException || YamlText.IsUnexplainedMistake(e))

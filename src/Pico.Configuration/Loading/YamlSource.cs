@@ -128,7 +128,7 @@ internal sealed class YamlSource
             if (key.Start.Line == _secretLine && parser.Current is Scalar rest && IsNull(rest))
                 Refuse(path, key, "a key without a value follows a secret; put quotes around a value with commas");
             else if (!_others.Any(o => IsOrHolds(name, o.Name) || o.IsGroupOf(name)))
-                _problems.Add(ConfigurationProblem.UnknownKey(name, Position(key), Spelling.Nearest(name, Candidates())));
+                _problems.Add(ConfigurationProblem.UnknownKey(name, Position(key), Suggest(name)));
             parser.SkipThisAndNestedEvents();
             return;
         }
@@ -226,6 +226,8 @@ internal sealed class YamlSource
     private void Refuse(string path, ParsingEvent at, string message) => _problems.Add(new(path.Length == 0 ? _file : path, Position(at), message));
 
     private string Position(ParsingEvent at) => $"{_file}:{at.Start.Line}:{at.Start.Column}";
+
+    private string? Suggest(string name) => PikoNames.FindHint(name, option => _known.GetValueOrDefault(option)?.Name) ?? Spelling.Nearest(name, Candidates());
 
     // What a misspelt key may have meant: the options, and the groups that they stand in.
     private IEnumerable<string> Candidates() =>

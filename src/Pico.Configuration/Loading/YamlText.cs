@@ -71,6 +71,7 @@ public static class YamlText
     private static (long Line, string Message)? FindMistakeOfForm(string text, bool isTyped)
     {
         var (line, nodes, outer) = (1L, 0, new Stack<int>());
+        var pasted = PastedYaml.FindSuspects(text);
         try
         {
             var parser = new Parser(new StringReader(text));
@@ -78,6 +79,8 @@ public static class YamlText
             {
                 var current = parser.Current!;
                 line = current.Start.Line;
+                if (current is Scalar { Style: ScalarStyle.Plain, Value: not "" } && pasted.TryGetValue(line, out var character))
+                    return (line, character);
                 // The library lets "- : a" pass as a mapping with a value and no key.
                 if (current is MappingEnd && nodes % 2 != 0)
                     return (line, "a key is missing before a colon, in this line or above");
@@ -115,9 +118,12 @@ public static class YamlText
     private static (long Line, string Message) Explain(string text, long lastRead, long reported, string message)
     {
         var lines = text.ReplaceLineEndings("\n").Split('\n');
+        var pasted = PastedYaml.FindSuspects(text);
         var isOfTab = message.Contains("tab", StringComparison.Ordinal);
         for (var number = Math.Clamp(reported - 1, 1, lastRead); number <= lines.Length && (isOfTab || number <= reported + 1); number++)
         {
+            if (pasted.TryGetValue(number, out var character))
+                return (number, character);
             var line = lines[number - 1].TrimStart(' ');
             if (line.StartsWith('\t') && (isOfTab || line.Trim().Length > 0))
                 return (number, "a tab; indent with spaces");

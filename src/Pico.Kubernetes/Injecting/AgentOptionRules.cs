@@ -8,6 +8,9 @@ public sealed record AgentOptionRules(IReadOnlySet<string> Names, Func<string, s
 {
     private static readonly HashSet<string> OfThePod = new(StringComparer.Ordinal) { "bind-addr", "drain-key", "token" };
 
+    /// <summary>Gives what is probably a mistake in a value that is allowed, from the option's name and that value.</summary>
+    public Func<string, string, IEnumerable<string>> FindDoubts { get; init; } = static (_, _) => [];
+
     /// <summary>True for an option that depends on how the pod is put together, or on files, which are not in it, or that is a secret.</summary>
     internal static bool IsReserved(string name) => OfThePod.Contains(name) || name.EndsWith("-file", StringComparison.Ordinal);
 

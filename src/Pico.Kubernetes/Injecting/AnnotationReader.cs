@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Pico.Kubernetes.Resources;
+using Pico.Options;
 
 namespace Pico.Kubernetes.Injecting;
 
@@ -42,6 +43,8 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
             var name = key[PicoNames.Prefix.Length..];
             if (Apply(ref settings, options, name, value.Trim()) is { } problem)
                 problems.Add($"{key}: {problem}{Advice(key, value, annotations)}");
+            else if (options.TryGetValue(name, out var accepted))
+                problems.AddRange(rules.FindDoubts(name, accepted).Select(doubt => $"{key}: {doubt}"));
         }
 
         return Consistent(settings, problems);
@@ -49,6 +52,7 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
 
     private static string Advice(string key, string value, IDictionary<string, string> annotations) => key switch
     {
+        _ when PastedText.Explain(value).FirstOrDefault() is { } pasted => $" ({pasted})",
         AgentPort.ShortAnnotation => $" (it is the agent's own port: for the service's, write {AnnotationAdvice.RightLine(annotations)})",
         AnnotationAdvice.Endpoint => $" (write {AnnotationAdvice.RightLine(annotations)})",
         PicoNames.Endpoints when !value.Contains('/', StringComparison.Ordinal) => $" (write {AnnotationAdvice.RightLine(annotations)})",

@@ -102,7 +102,7 @@ internal sealed partial class NamespaceReconciler(KubeClient client, ClusterView
         public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Hash}@{At.ToUnixTimeMilliseconds()}");
     }
 
-    [LoggerMessage(6511, LogLevel.Information, "The ConfigMap of namespace {Namespace} has {Count} endpoints")]
+    [LoggerMessage(6511, LogLevel.Information, "Endpoints in the ConfigMap of namespace {Namespace}: {Count}")]
     private partial void LogWritten(string @namespace, int count);
 
     [LoggerMessage(6512, LogLevel.Error, "Namespace {Namespace} has a ConfigMap {Name} that the controller does not own. The controller leaves it unchanged, so agents there get no endpoints")]

@@ -16,6 +16,9 @@ internal abstract class BoundOption<T>(OptionDefinition definition)
     /// <summary>The value that is set, as it would be written.</summary>
     public abstract string Read(T target);
 
+    /// <summary>The same, as <see cref="Apply"/> takes it.</summary>
+    public abstract IReadOnlyList<string> ReadItems(T target);
+
     /// <summary>What it does to a vendor's access that the value differs between the two.</summary>
     public abstract Effect Judge(T before, T after);
 }
@@ -51,6 +54,8 @@ internal sealed class BoundOption<T, TValue>(OptionDefinition definition, Option
 
     public override string Read(T target) => type.Format(get(target));
 
+    public override IReadOnlyList<string> ReadItems(T target) => type.FormatItems(get(target));
+
     public override Effect Judge(T before, T after) => Definition.Effect?.Judge(get(before), get(after)) ?? Effect.Widens;
 }
 
@@ -62,6 +67,8 @@ internal sealed class PartOption<T, TPart>(OptionDefinition definition, BoundOpt
     public override IEnumerable<OptionError> Check(T target, T defaults) => option.Check(part(target), part(defaults));
 
     public override string Read(T target) => option.Read(part(target));
+
+    public override IReadOnlyList<string> ReadItems(T target) => option.ReadItems(part(target));
 
     public override Effect Judge(T before, T after) => option.Judge(part(before), part(after));
 }

@@ -12,6 +12,7 @@ public sealed class OptionSet<T>
     private readonly T _defaults = new();
     private readonly List<BoundOption<T>> _options = [];
     private readonly List<Func<T, IEnumerable<(string Name, string Problem)>>> _rules = [];
+    private readonly List<(string Name, Func<T, string?> Find)> _warnings = [];
 
     /// <summary>The options, in the order in which they are shown.</summary>
     public IEnumerable<OptionDefinition> Definitions => _options.Select(o => o.Definition);
@@ -22,6 +23,8 @@ public sealed class OptionSet<T>
     internal IReadOnlyList<BoundOption<T>> Options => _options;
 
     internal IEnumerable<(string Name, string Problem)> AskRules(T target) => _rules.SelectMany(rule => rule(target));
+
+    internal IEnumerable<string> AskWarnings(T target, string name) => _warnings.Where(w => w.Name == name).Select(w => w.Find(target)).OfType<string>();
 
     /// <summary>
     /// Adds an option; <paramref name="name"/> is words in lower case, joined by dots (groups) and dashes. A secret's value is never shown.
@@ -61,6 +64,8 @@ public sealed class OptionSet<T>
 
         foreach (var rule in part._rules)
             _rules.Add(target => rule(select(target)));
+        foreach (var (name, find) in part._warnings)
+            _warnings.Add((name, target => find(select(target))));
         HasLog |= part.HasLog;
         return this;
     }
@@ -77,6 +82,21 @@ public sealed class OptionSet<T>
     /// <paramref name="name"/>, in words for people, or null.
     /// </summary>
     public OptionSet<T> Rule(string name, Func<T, string?> problem) => Rules(target => problem(target) is { } message ? [(name, message)] : []);
+
+    /// <summary>As <see cref="Rule"/>, for a value that is allowed and yet probably a mistake. The verb still runs.</summary>
+    public OptionSet<T> Warning(string name, Func<T, string?> doubt)
+    {
+        _warnings.Add((name, doubt));
+        return this;
+    }
+
+    /// <summary>The warnings for one allowed value.</summary>
+    public IEnumerable<string> FindWarnings(string name, string value)
+    {
+        var target = new T();
+        _options.Find(o => o.Definition.Name == name)?.Apply(target, [value]);
+        return AskWarnings(target, name);
+    }
 
     /// <summary>Adds rules over the whole, which give the options that are wrong, each with what is wrong in words for people.</summary>
     public OptionSet<T> Rules(Func<T, IEnumerable<(string Name, string Problem)>> problems)

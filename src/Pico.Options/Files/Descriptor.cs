@@ -56,6 +56,20 @@ internal static class Descriptor
         }
     }
 
+    /// <summary>Blocks until the reader of standard output has closed its end, which for a file is never. False if the system cannot tell.</summary>
+    public static bool WaitUntilOutputCloses()
+    {
+        // Without events to wait for, poll reports only an error or a hang-up.
+        var request = new PollRequest { Descriptor = 1 };
+        while (Poll(ref request, 1, Timeout.Infinite) < 0)
+        {
+            if (Marshal.GetLastPInvokeError() != Interrupted)
+                return false;
+        }
+
+        return true;
+    }
+
     [DllImport("libc", EntryPoint = "write", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern nint Write(SafeFileHandle file, ref byte bytes, nint count);
@@ -68,7 +82,7 @@ internal static class Descriptor
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int Open(ref byte path, int flags);
 
-    [DllImport("libc", EntryPoint = "poll")]
+    [DllImport("libc", EntryPoint = "poll", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int Poll(ref PollRequest request, nuint count, int milliseconds);
 

@@ -28,6 +28,18 @@ public static class PemCertificates
         return certificates.Count > 0 ? certificates : throw new FormatException(CredentialKind.Explain(file, "it has no certificate in PEM form"));
     }
 
+    /// <summary>As <see cref="Read"/>, for a file that comes with <paramref name="keyFile"/>. It says so if the two are swapped.</summary>
+    public static X509Certificate2Collection ReadChain(byte[] file, byte[] keyFile)
+    {
+        const string Certificate = "BEGIN CERTIFICATE-----";
+        var text = InputFile.Decode(file);
+        if (text.Contains(Certificate, StringComparison.Ordinal) || !text.Contains("PRIVATE KEY-----", StringComparison.Ordinal))
+            return Read(file);
+        throw new FormatException(InputFile.Decode(keyFile).Contains(Certificate, StringComparison.Ordinal)
+            ? "the certificate and its key are swapped; exchange the two files"
+            : "it has no certificate in PEM form: it is a PEM private key; give the certificate that belongs to it");
+    }
+
     /// <summary>
     /// Names the first block with certificates that <see cref="Read"/> passes over, and how to convert it; null if there is none.
     /// A <c>TRUSTED CERTIFICATE</c> is not read because its additions can also say that it must not be trusted.

@@ -33,6 +33,20 @@ public static class StandardStreams
         return output.CanSeek;
     }
 
+    /// <summary>Completes when the reader of standard output has gone, which the console's writer hides. It takes a thread, and only Linux tells.</summary>
+    public static Task WhenOutputClosesAsync()
+    {
+        var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        new Thread(Wait) { IsBackground = true }.Start();
+        return closed.Task;
+
+        void Wait()
+        {
+            if (OperatingSystem.IsLinux() && Descriptor.WaitUntilOutputCloses())
+                closed.SetResult();
+        }
+    }
+
     /// <summary>Standard error.</summary>
     public static Stream OpenError() => _error ?? Console.OpenStandardError();
 }

@@ -42,6 +42,9 @@ public abstract class OptionType<TValue>
     /// <summary>The value as <see cref="TryParse"/> reads it.</summary>
     public abstract string Format(TValue value);
 
+    /// <summary>The value as <see cref="Parse"/> reads it. That is one item, unless commas cannot separate the items of a list.</summary>
+    public virtual IReadOnlyList<string> FormatItems(TValue value) => [Format(value)];
+
     /// <summary>Reads what a source gave: one item, or several for a list. Gives every item that is not allowed; the value is undefined then.</summary>
     public virtual IReadOnlyList<RefusedValue> Parse(IReadOnlyList<string> items, out TValue? value)
     {

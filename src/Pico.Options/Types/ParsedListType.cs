@@ -27,4 +27,7 @@ internal sealed class ParsedListType<TItem>(
     public override bool IsAllowed(IReadOnlyList<TItem> value) => true;
 
     public override string Format(IReadOnlyList<TItem> value) => string.Join(',', value.Select(format));
+
+    public override IReadOnlyList<string> FormatItems(IReadOnlyList<TItem> value) =>
+        value.Count > 1 && parse([Format(value)], []).Count != value.Count ? [.. value.Select(format)] : [Format(value)];
 }

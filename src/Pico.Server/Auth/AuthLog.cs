@@ -5,8 +5,10 @@ namespace Pico.Server.Auth;
 /// <summary>What the verification of tokens logs. Event IDs 2700 to 2799. Tokens and keys are never logged.</summary>
 internal static partial class AuthLog
 {
-    [LoggerMessage(2700, LogLevel.Information, "{Source}: {Count} keys are in use")]
-    public static partial void KeysLoaded(ILogger logger, string source, int count);
+    public static void KeysLoaded(ILogger logger, string source, int count) => KeysInUse(logger, source, count, count == 1 ? "key is" : "keys are");
+
+    [LoggerMessage(2700, LogLevel.Information, "{Source}: {Count} {Noun} in use")]
+    private static partial void KeysInUse(ILogger logger, string source, int count, string noun);
 
     [LoggerMessage(2701, LogLevel.Error, "{Source} cannot be read; keeping the previous keys: {Reason}")]
     public static partial void KeysNotLoaded(ILogger logger, string source, string reason);

@@ -148,7 +148,7 @@ internal sealed partial class RevokedList : IDisposable
             : null;
     }
 
-    [LoggerMessage(2761, LogLevel.Information, "{Port}: {Count} subjects, token IDs or fingerprints are revoked")]
+    [LoggerMessage(2761, LogLevel.Information, "{Port}: subjects, token IDs or fingerprints that are revoked: {Count}")]
     private static partial void LogLoaded(ILogger logger, string port, int count);
 
     [LoggerMessage(2769, LogLevel.Warning, "{Port}: line {Line} of the revoked list may miss its token: {Doubt}")]

@@ -96,7 +96,7 @@ internal sealed partial class GossipKeys(ClusterOptions options, TimeProvider ti
     private static GossipKey Parse(string text, string where) =>
         GossipKey.TryParse(text, out var key) ? key! : throw new FormatException($"{where} is no gossip key; one has {Rule}");
 
-    [LoggerMessage(2671, LogLevel.Information, "The gossip keys changed; {Count} are now in use.")]
+    [LoggerMessage(2671, LogLevel.Information, "The gossip keys changed. Keys now in use: {Count}.")]
     private partial void LogTaken(int count);
 
     [LoggerMessage(2672, LogLevel.Error, "Cannot reload the gossip keys; keeping the previous ones: {Reason}")]

@@ -114,7 +114,7 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
         }
     }
 
-    [LoggerMessage(2691, LogLevel.Information, "Joined the cluster: {Nodes} other nodes are up.")]
+    [LoggerMessage(2691, LogLevel.Information, "Joined the cluster. Other nodes that are up: {Nodes}.")]
     private partial void LogJoined(int nodes);
 
     [LoggerMessage(2692, LogLevel.Warning, "No other node was found at {Targets} within {Seconds:0.#} s. This node serves alone and keeps looking.")]

@@ -110,6 +110,6 @@ internal sealed partial class Drain(
         }
     }
 
-    [LoggerMessage(2011, LogLevel.Information, "The node is draining: {Connections} client connections are open. A second signal stops it at once.")]
+    [LoggerMessage(2011, LogLevel.Information, "The node is draining. Open client connections: {Connections}. A second signal stops it at once.")]
     private partial void LogDraining(int connections);
 }

@@ -64,7 +64,7 @@ internal sealed partial class Linger(Sessions sessions, NodeLifecycle lifecycle,
         return left - (tenth < LastCall ? tenth : LastCall);
     }
 
-    [LoggerMessage(2013, LogLevel.Information, "The node has left service. It lingers for {Sessions} sessions, at the latest until {Until:u}.")]
+    [LoggerMessage(2013, LogLevel.Information, "The node has left service. It lingers for its sessions ({Sessions}), at the latest until {Until:u}.")]
     private partial void LogLingering(int sessions, DateTime until);
 
     [LoggerMessage(2014, LogLevel.Warning, "The node ends its sessions, because it would not learn that access is withdrawn: {Reason}.")]

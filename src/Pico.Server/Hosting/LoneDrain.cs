@@ -63,6 +63,7 @@ internal sealed partial class LoneDrain(ClientConnections connections, Sessions 
         }
     }
 
-    [LoggerMessage(2012, LogLevel.Information, "No other node takes over. Closing {Count} connections with WebSockets, event streams or TCP streams so that a restart is not delayed.")]
+    [LoggerMessage(2012, LogLevel.Information,
+        "No other node takes over. Closing the connections ({Count}) with WebSockets, event streams or TCP streams so that a restart is not delayed.")]
     private partial void LogCut(int count);
 }

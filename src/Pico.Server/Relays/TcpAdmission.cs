@@ -89,7 +89,8 @@ internal sealed partial class TcpAdmission(
         ProxyError.Unauthorized or ProxyError.EndpointNotPermitted => $"unauthorized: the endpoint '{endpointId}' asks for a token that permits it.",
         ProxyError.AddressNotPermitted => $"address_not_permitted: the endpoint '{endpointId}' does not let {facts.Client} in.",
         ProxyError.InvalidEndpoint => $"'{endpointId}' is no endpoint ID: {EndpointId.Rule}.",
-        ProxyError.ProtocolMismatch => $"The endpoint '{endpointId}' is not TCP: it takes HTTP requests. Only a token that names it in full leads there.",
+        ProxyError.ProtocolMismatch => $"The endpoint '{endpointId}' is not TCP: it takes HTTP requests. Only a token that names it in full leads there. "
+            + "For a database, begin its address at the agent with tcp://.",
         _ => $"Nobody listens on the endpoint '{endpointId}'.",
     };
 

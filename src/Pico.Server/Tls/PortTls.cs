@@ -192,7 +192,7 @@ internal sealed partial class PortTls : IDisposable
     [LoggerMessage(2025, LogLevel.Error, "{Port}: '{File}' no longer contains a CA certificate; all client certificates are refused until it does.")]
     private partial void LogNoAuthority(string port, string file);
 
-    [LoggerMessage(EventId = 2024, Message = "{Port}: refused {Client}: {Reason}. {Count} refusals so far.")]
+    [LoggerMessage(EventId = 2024, Message = "{Port}: refused {Client}: {Reason}. Refusals so far: {Count}.")]
     private partial void LogRefused(LogLevel level, string port, EndPoint? client, string reason, long count);
 
     [LoggerMessage(2026, LogLevel.Warning, "{Port}: {Reason}.")]

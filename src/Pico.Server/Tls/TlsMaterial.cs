@@ -28,7 +28,8 @@ internal sealed record TlsMaterial(SslStreamCertificateContext Certificate, X509
     {
         var before = errors.Count;
         var chain = Try(
-            () => PemCertificates.Read(files.Certificate), "certificate-file", options.CertificateFile, "a file with the port's certificate, and the intermediate ones after it (PEM)");
+            () => PemCertificates.ReadChain(files.Certificate, files.Key), "certificate-file", options.CertificateFile,
+            "a file with the port's certificate, and the intermediate ones after it (PEM)");
         var authorities = files.ClientCa is null ? null : isRunning && files.HasNoAuthority ? [] : Try(
             () => PemCertificates.Read(files.ClientCa), "client-ca-file", options.ClientCaFile, "a file with the certificates of the clients' authorities (PEM)");
         var certificate = chain is null ? null : Try(

@@ -30,6 +30,15 @@ public sealed class HeadlineTests(Browser browser)
         """;
 
     [Fact]
+    public async Task Page_OfAServerWithAnEmptySecret_WarnsOfItsOpenPort()
+    {
+        await using var server = await ServerProcess.StartAsync("--proxy.auth.secret", "");
+        await using var page = await browser.OpenAsync(server.Admin, width: 1300);
+
+        await page.ShowsAsync("#problem-list:has-text('the proxy port asks for no token')", TimeSpan.FromSeconds(60));
+    }
+
+    [Fact]
     public async Task Page_AfterACheck_SaysThatEverythingWorks_AndOtherwiseCountsEveryProblem()
     {
         await using var server = await ServerProcess.StartAsync();

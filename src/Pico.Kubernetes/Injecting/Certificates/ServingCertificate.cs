@@ -26,7 +26,7 @@ internal sealed partial class ServingCertificate(ILogger logger)
         _content = certificate + key;
         try
         {
-            var chain = PemCertificates.Read(Encoding.UTF8.GetBytes(certificate));
+            var chain = PemCertificates.ReadChain(Encoding.UTF8.GetBytes(certificate), Encoding.UTF8.GetBytes(key));
             _current = SentChain.Create(PemCertificates.WithKey(chain, Encoding.UTF8.GetBytes(key)), chain);
             LogTaken(_current.TargetCertificate.Subject, _current.TargetCertificate.NotAfter.ToUniversalTime());
         }

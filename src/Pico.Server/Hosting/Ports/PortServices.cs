@@ -8,6 +8,7 @@ using Pico.Server.Node;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
 using Pico.Server.Proxy.Ports;
+using Pico.Server.Relays.Outcomes;
 using Pico.Server.Tcp;
 using Pico.Server.Tls;
 
@@ -72,13 +73,20 @@ internal static class PortServices
     private static ConnectionDelegate HttpPipeline(IServiceProvider services, PortTls? tls, ConnectionDelegate kestrelHttp1)
     {
         var (sniffer, plain) = (services.GetRequiredService<ConnectionSniffer>(), services.GetRequiredService<PlainHttpAtTls>());
+        var (outcomes, time) = (services.GetRequiredService<TcpOutcomes>(), services.GetRequiredService<TimeProvider>());
         if (tls is null)
             return SniffAsync;
         List<SslApplicationProtocol> protocols = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
         var secure = WithTls(services, tls, _ => protocols, SniffAsync);
         return connection => PortOf(connection).Options.Tls ? plain.OnConnectionAsync(connection, ServerPort.Endpoint, secure) : SniffAsync(connection);
 
-        Task SniffAsync(ConnectionContext connection) => sniffer.OnConnectionAsync(connection, kestrelHttp1);
+        Task SniffAsync(ConnectionContext connection)
+        {
+            var endpointId = PortOf(connection).Options.EndpointId;
+            if (outcomes.IsHttpInDoubt(endpointId))
+                connection.Features.Set(new FirstBytesWatch(() => outcomes.RecordNotHttp(endpointId), time));
+            return sniffer.OnConnectionAsync(connection, kestrelHttp1);
+        }
     }
 
     // Kestrel offers its TLS only as a step of a listener. This listener just builds the step, and never listens.

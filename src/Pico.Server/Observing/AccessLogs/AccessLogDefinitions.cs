@@ -1,4 +1,5 @@
 using Pico.Options.Definitions;
+using Pico.Options.Files;
 using Pico.Options.Types;
 
 namespace Pico.Server.Observing.AccessLogs;
@@ -7,6 +8,7 @@ namespace Pico.Server.Observing.AccessLogs;
 internal static class AccessLogDefinitions
 {
     public static OptionSet<AccessLogOptions> All { get; } = new OptionSet<AccessLogOptions>()
+        .Warning("proxy.access-log.output", o => LogFileName.FindDoubt(o.Output, toSwitchOff: "set proxy.access-log.enabled to false"))
         .Add(
             "proxy.access-log.enabled", OptionTypes.Switch, o => o.IsEnabled, (o, v) => o.IsEnabled = v,
             "Log each finished request and TCP connection. pico access-log switches this at run time.")

@@ -22,8 +22,8 @@ internal static class ExportClient
 
         if (variables["OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE"] is { Length: > 0 } certificateFile)
         {
-            var chain = PemCertificates.Read(InputFile.ReadBytes(certificateFile));
             var key = InputFile.ReadBytes(variables["OTEL_EXPORTER_OTLP_CLIENT_KEY"] is { Length: > 0 } keyFile ? keyFile : certificateFile);
+            var chain = PemCertificates.ReadChain(InputFile.ReadBytes(certificateFile), key);
             SentChain.Show(tls, SentChain.Create(PemCertificates.WithKey(chain, key), chain));
         }
 

@@ -19,7 +19,7 @@ namespace Pico.Server.Proxy.Connections;
 /// Gives each connection of the proxy port to what it speaks, by its first bytes:
 /// <code>
 ///   accepted ─1▶ peek ─2▶ HTTP/2 preface ──▶ in-memory HTTP/2 listener (Kestrel)
-///                     ─3▶ TLS handshake ───▶ 400, closed (this port has no TLS)
+///                     ─3▶ TLS, or no HTTP ─▶ 400, closed
 ///                     ─4▶ SOCKS, CONNECT ──▶ the door, if the port has it
 ///                     ─5▶ anything else ───▶ lean HTTP/1.1 ──not for it──▶ Kestrel's HTTP/1.1
 /// </code>
@@ -36,6 +36,7 @@ internal sealed partial class ConnectionSniffer(
         connection.Features.Set(own);
 
         var kind = await PeekAsync(connection, door); // 1
+        connection.Features.Get<FirstBytesWatch>()?.Record(kind);
         if (kind != FirstBytesKind.Door)
             connection.Features.Get<ConnectionWork>()?.NoteHttp();
         switch (kind)
@@ -45,9 +46,15 @@ internal sealed partial class ConnectionSniffer(
                 break;
             case FirstBytesKind.Tls: // 3
                 LogTls(connection.ConnectionId, connection.RemoteEndPoint);
-                connection.Features.Get<TlsAttempt>()?.WasMade = true;
-                ProblemResponse.WriteHttp11(connection.Transport.Output, ProxyError.BadRequest, headOnly: false, close: true, time.GetUtcNow());
-                await connection.Transport.Output.FlushAsync(CancellationToken.None); // a client that has ended its side still reads
+                await RefuseAsync(connection);
+                break;
+            case FirstBytesKind.NotHttp: // 3
+                LogNotHttp(connection.ConnectionId, connection.RemoteEndPoint);
+                // A database's client cannot read a response, but forward logs the reason of a reset.
+                if (connection.Features.Get<StreamConnection>() is { } stream)
+                    stream.Reset("the endpoint speaks HTTP, but its client does not. For a database, begin its address at the agent with tcp://");
+                else
+                    await RefuseAsync(connection);
                 break;
             case FirstBytesKind.Door: // 4
                 await door!.ServeAsync(connection);
@@ -76,6 +83,12 @@ internal sealed partial class ConnectionSniffer(
         var reader = new WsTargetReader(connection.Transport.Input);
         connection.Transport = new DuplexPipe(reader, connection.Transport.Output);
         connection.Features.Set(reader);
+    }
+
+    private async Task RefuseAsync(ConnectionContext connection)
+    {
+        ProblemResponse.WriteHttp11(connection.Transport.Output, ProxyError.BadRequest, headOnly: false, close: true, time.GetUtcNow());
+        await connection.Transport.Output.FlushAsync(CancellationToken.None); // a client that has ended its side still reads
     }
 
     private async Task ServeHttp2Async(ConnectionContext connection)
@@ -134,6 +147,9 @@ internal sealed partial class ConnectionSniffer(
 
     [LoggerMessage(2101, LogLevel.Debug, "Connection {ConnectionId} from {RemoteEndPoint} begins with a TLS handshake, but this port has no TLS.")]
     private partial void LogTls(string connectionId, EndPoint? remoteEndPoint);
+
+    [LoggerMessage(2197, LogLevel.Debug, "Connection {ConnectionId} from {RemoteEndPoint} begins with bytes that are not HTTP.")]
+    private partial void LogNotHttp(string connectionId, EndPoint? remoteEndPoint);
 
     [LoggerMessage(2102, LogLevel.Debug, "Connection {ConnectionId} from {RemoteEndPoint} sent no request in time.")]
     private partial void LogTimeout(string connectionId, EndPoint? remoteEndPoint);

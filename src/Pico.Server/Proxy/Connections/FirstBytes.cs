@@ -1,5 +1,6 @@
 using System.Buffers;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
+using Pico.Server.Proxy.Wire;
 using Pico.Tunnel.Proxying;
 
 namespace Pico.Server.Proxy.Connections;
@@ -18,6 +19,9 @@ internal enum FirstBytesKind
 
     /// <summary>SOCKS or HTTP CONNECT, on the port that has the door.</summary>
     Door,
+
+    /// <summary>Bytes that cannot begin an HTTP request, such as those of a database's client.</summary>
+    NotHttp,
 
     /// <summary>Anything else: HTTP/1.1, or an error that its parser explains.</summary>
     Http1,
@@ -63,6 +67,20 @@ internal static class FirstBytes
         }
 
         // A TLS record of type handshake (22), any 3.x version (RFC 8446 5.1). No HTTP method begins with this byte.
-        return first[0] == 0x16 ? FirstBytesKind.Tls : FirstBytesKind.Http1;
+        if (first[0] == 0x16)
+            return FirstBytesKind.Tls;
+        return MayBeginRequest(first) || IsForParser(start) ? FirstBytesKind.Http1 : FirstBytesKind.NotHttp;
     }
+
+    // A request begins with a method and a space. SSH's greeting looks the same, but no empty line ever follows it.
+    private static bool MayBeginRequest(ReadOnlySpan<byte> first)
+    {
+        var line = first.TrimStart("\r\n"u8);
+        var end = line.IndexOfAnyExcept(HttpChars.Token);
+        return (end < 0 || (end > 0 && line[end] == ' ')) && !line.StartsWith("SSH-2.0-"u8);
+    }
+
+    // The parser refuses a malformed head at once too, and also counts and logs it.
+    private static bool IsForParser(in ReadOnlySequence<byte> start) =>
+        start.FirstSpan.IndexOf("\r\n\r\n"u8) >= 0 || start.FirstSpan.IndexOf(" HTTP/1."u8) >= 0;
 }

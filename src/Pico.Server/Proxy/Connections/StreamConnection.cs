@@ -50,6 +50,9 @@ internal sealed class StreamConnection : DefaultConnectionContext, IMemoryPoolFe
         await serving;
     }
 
+    /// <summary>Resets the stream of a client that speaks the wrong protocol. Its forwarder logs <paramref name="reason"/>.</summary>
+    public void Reset(string reason) => _stream.AbortWith(StreamError.ProtocolError, reason);
+
     /// <inheritdoc/>
     public override void Abort(ConnectionAbortedException? abortReason)
     {

@@ -11,6 +11,7 @@ using Pico.Server.Proxy;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Relays;
+using Pico.Server.Relays.Outcomes;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Tunnel;
@@ -33,7 +34,8 @@ internal sealed record HttpCaller(TcpCaller Caller, EndpointUpstreams Endpoint, 
 /// </code>
 /// </summary>
 internal sealed partial class HttpEntrance(
-    RouteTable routes, ClientAccess access, OpenConnections open, RequestObserver observer, TimeProvider time, ILogger<HttpEntrance> logger)
+    RouteTable routes, ClientAccess access, OpenConnections open, RequestObserver observer, TcpOutcomes outcomes, TimeProvider time,
+    ILogger<HttpEntrance> logger)
 {
     /// <summary>How long a client of <c>forward</c> has to take its last response, after the node has ended its connection.</summary>
     private static readonly TimeSpan LastBytes = TimeSpan.FromMinutes(5);
@@ -87,9 +89,8 @@ internal sealed partial class HttpEntrance(
         var (caller, endpoint, client, countBytes) = connection.Features.GetRequiredFeature<HttpCaller>();
         connection.RemoteEndPoint = caller.SureAddress is { } address ? new IPEndPoint(address, caller.Peer?.Port ?? 0) : null;
         var pass = new DoorPass(endpoint.EndpointId, caller.Token!) { IsOfForward = caller.Entrance == TcpEntrance.Forward };
-        var tls = new TlsAttempt();
+        FirstBytesWatch? first = null;
         connection.Features.Set(pass);
-        connection.Features.Set(tls);
         var (watch, work) = (caller.Observe(observer), connection.Features.GetRequiredFeature<ConnectionWork>());
         using var permission = access.Streams.NeedsWatch(caller.Token)
             ? access.Streams.Watch(cause => work.Cut("The permission was withdrawn.", cause))
@@ -103,8 +104,10 @@ internal sealed partial class HttpEntrance(
             using var listed = open.Add(endpoint.EndpointId, caller, countBytes!);
             _ = CloseBeforeExpiryAsync(connection, pass, over.Token);
             _ = CloseWhenUnservedAsync(connection, endpoint, over.Token);
+            first = new(outcomes.IsHttpInDoubt(endpoint.EndpointId) ? () => outcomes.RecordNotHttp(endpoint.EndpointId) : null, time);
+            connection.Features.Set(first);
             await next(connection); // 4
-            if (tls.WasMade && _tlsLines.TryTake(time))
+            if (first.Kind == FirstBytesKind.Tls && _tlsLines.TryTake(time))
                 LogTls(caller.Address, endpoint.EndpointId);
         }
         finally
@@ -115,7 +118,7 @@ internal sealed partial class HttpEntrance(
             watch?.AddIn(bytes.In);
             watch?.AddOut(bytes.Out);
             watch?.Explain(cause);
-            var error = tls.WasMade ? ProxyError.ProtocolMismatch : cause == EndCause.None ? ProxyError.None : ProxyError.ClientGone;
+            var error = first is { IsRefused: true } ? ProxyError.ProtocolMismatch : cause == EndCause.None ? ProxyError.None : ProxyError.ClientGone;
             watch?.End(endpoint.EndpointId, status: 0, error);
         }
     }

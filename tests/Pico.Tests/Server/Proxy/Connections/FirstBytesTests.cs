@@ -23,9 +23,38 @@ public sealed class FirstBytesTests
     [InlineData("PR ")]
     [InlineData("PRI * HTTP/2.0\r\n\r\nGET ")]
     [InlineData("\r\n")]
-    [InlineData("\u0017")]
+    [InlineData("\r\nM-SEARCH * HT")]
+    [InlineData("GET\t/ HTTP/1.1\r\n")]
     public void AnythingElse_IsHttp1(string start) =>
         Assert.Equal(FirstBytesKind.Http1, FirstBytes.Decide(new ReadOnlySequence<byte>(Encoding.ASCII.GetBytes(start))));
+
+    [Theory]
+    [InlineData("\u0017")]
+    [InlineData("\0\0\0\b\u0004\u00D2\u0016/")] // PostgreSQL
+    [InlineData("*1\r\n$4\r\nPING\r\n")] // Redis
+    [InlineData("A\u0001\0\0\n\0\0\0")] // MongoDB
+    [InlineData("\u0012\u0001\0/")] // SQL Server
+    [InlineData("AMQP\0\0\t\u0001")]
+    [InlineData("SSH-2.0-OpenSSH_9.2p1 Debian\r\n")]
+    public void StartOfAnotherProtocol_IsNotHttp(string start) =>
+        Assert.Equal(FirstBytesKind.NotHttp, FirstBytes.Decide(new ReadOnlySequence<byte>(Encoding.Latin1.GetBytes(start))));
+
+    [Theory]
+    [InlineData(false, false, 0)]
+    [InlineData(false, true, 1)]
+    [InlineData(true, false, 1)]
+    [InlineData(true, true, 1)]
+    public void Watch_ReportsAClientThatIsSilentOrSendsOtherBytes_Once(bool isLate, bool isOther, int expected)
+    {
+        var (time, reports) = (new TestClock(), 0);
+        var watch = new FirstBytesWatch(() => reports++, time);
+
+        time.Advance(isLate ? FirstBytesWatch.Patience : FirstBytesWatch.Patience / 2);
+        watch.Record(isOther ? FirstBytesKind.NotHttp : FirstBytesKind.Http1);
+        time.Advance(TimeSpan.FromHours(1));
+
+        Assert.Equal(expected, reports);
+    }
 
     [Fact]
     public void Handshake_IsTls() => Assert.Equal(FirstBytesKind.Tls, FirstBytes.Decide(new ReadOnlySequence<byte>([0x16])));

@@ -1,0 +1,34 @@
+namespace Pico.Agent.Endpoints;
+
+/// <summary>An address without a scheme means HTTP. At a database's usual port, its author has probably forgotten <c>tcp://</c>.</summary>
+internal static class DatabaseNotice
+{
+    /// <summary>The warning for such an endpoint; null for any other.</summary>
+    public static string? For(EndpointSpec spec) => spec.MayLackTcp
+        ? $"{spec.Id}: {spec.Authority} is served as HTTP, but {spec.Port} is the usual port of {FindService(spec.Port)}. "
+            + $"Write tcp://{spec.Authority}, or http://{spec.Authority} if it does speak HTTP."
+        : null;
+
+    /// <summary>The service that usually has <paramref name="port"/>, and speaks no HTTP. Ports that web servers often use too are left out.</summary>
+    public static string? FindService(int port) => port switch
+    {
+        22 => "SSH",
+        389 or 636 => "LDAP",
+        1433 => "SQL Server",
+        1521 => "Oracle",
+        1883 or 8883 => "MQTT",
+        3306 => "MySQL",
+        3389 => "RDP",
+        5432 or 5433 => "PostgreSQL",
+        5439 => "Redshift",
+        5671 or 5672 => "AMQP",
+        6379 or 6380 => "Redis",
+        6432 => "PgBouncer",
+        9042 => "Cassandra",
+        9092 => "Kafka",
+        11211 => "Memcached",
+        26257 => "CockroachDB",
+        27017 => "MongoDB",
+        _ => null,
+    };
+}

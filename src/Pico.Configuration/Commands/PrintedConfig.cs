@@ -1,0 +1,47 @@
+using Pico.Configuration.Loading;
+using Pico.Options.Definitions;
+
+namespace Pico.Configuration.Commands;
+
+/// <summary>The output of <c>--print-config</c>: a file from which <c>--config</c> reads the same options, apart from the hidden secrets.</summary>
+internal static class PrintedConfig
+{
+    /// <summary>Writes each option with its source. One that is not set stands in a comment, because no value would mean the same.</summary>
+    public static void Write<T>(TextWriter output, OptionSet<T> options, LoadedOptions<T> loaded)
+        where T : class, new()
+    {
+        WriteGroup(output, options.Options.Zip(loaded.Effective, Describe), depth: 0);
+
+        (string[] Path, string Line) Describe(BoundOption<T> option, EffectiveOption effective)
+        {
+            var (path, items) = (effective.Name.Split('.'), option.ReadItems(loaded.Value));
+            var isUnset = effective.IsDefault && (effective.Value is "" || option.Apply(new T(), items).Count > 0);
+            var value = items.Count == 1 ? Quote(effective.Value) : $"[{string.Join(", ", items.Select(option.Definition.Show).Select(Quote))}]";
+            return (path, $"{(isUnset ? "# " : "")}{path[^1]}: {value}  # {(effective.IsDefault ? "default" : effective.Source)}");
+        }
+    }
+
+    // YAML allows a key only once, also if a group's options are not defined next to each other.
+    private static void WriteGroup(TextWriter output, IEnumerable<(string[] Path, string Line)> options, int depth)
+    {
+        foreach (var group in options.GroupBy(option => (Name: option.Path[depth], IsValue: option.Path.Length == depth + 1)))
+        {
+            output.WriteLine(new string(' ', depth * 2) + (group.Key.IsValue ? group.First().Line : $"{group.Key.Name}:"));
+            if (!group.Key.IsValue)
+                WriteGroup(output, group, depth + 1);
+        }
+    }
+
+    // Between single quotes, YAML reads a line break as a space.
+    private static string Quote(string value) =>
+        value.Any(NeedsEscape) ? $"\"{string.Concat(value.Select(Escape))}\"" : $"'{value.Replace("'", "''", StringComparison.Ordinal)}'";
+
+    private static bool NeedsEscape(char c) => char.IsControl(c) || c is '\u2028' or '\u2029';
+
+    private static string Escape(char c) => c switch
+    {
+        '\n' => @"\n",
+        '"' or '\\' => $@"\{c}",
+        _ => NeedsEscape(c) ? $@"\u{(int)c:X4}" : $"{c}",
+    };
+}

@@ -1,0 +1,43 @@
+namespace Pico.Configuration.Loading;
+
+/// <summary>Pico's options for those of Piko, a similar tunnel whose examples people copy. They serve only as hints.</summary>
+internal static class PikoNames
+{
+    /// <summary>Those of the <paramref name="known"/> options that do the job of <paramref name="name"/>; null if there are none.</summary>
+    /// <param name="name">A flag without its dashes, a key of the file, or a variable without its prefix.</param>
+    /// <param name="known">Gives an option as the hint is to spell it, or null if the verb does not have it.</param>
+    public static string? FindHint(string name, Func<string, string?> known)
+    {
+        var options = Translate(name.ToLowerInvariant().Replace('_', '-').Replace('.', '-'));
+        return string.Join(" or ", options.Select(known).OfType<string>()) is [_, ..] hint ? hint : null;
+    }
+
+    private static string[] Translate(string name) => name switch
+    {
+        "server-url" or "connect-url" => ["server"],
+        "connect" => ["server", "token"],
+        "auth-api-key" or "connect-token" => ["token"],
+        "auth" => ["token", "upstream.auth.secret"],
+        "connect-timeout" => ["server-connect-timeout"],
+        "connect-tls-root-cas" => ["server-tls.ca-file"],
+        "connect-tls-insecure-skip-verify" => ["server-tls.insecure"],
+        "listeners" => ["endpoints"],
+        "cluster-node-id" or "cluster-node-id-prefix" => ["node-id"],
+        _ => name.Split('-', 3) switch
+        {
+            ["auth", "token", var key] => [$"upstream.auth.{TranslateKey(key)}"],
+            [var port, "auth", var key] => [$"{port}.auth.{TranslateKey(key)}"],
+            [var port, "tls", "cert"] => [$"{port}.tls.certificate-file"],
+            [var port, "tls", "key"] => [$"{port}.tls.key-file"],
+            _ => [],
+        },
+    };
+
+    private static string TranslateKey(string key) => key switch
+    {
+        "hmac-secret-key" => "secret",
+        "rsa-public-key" or "ecdsa-public-key" => "public-key",
+        "jwks-endpoint" => "jwks-url",
+        _ => key,
+    };
+}

@@ -1,0 +1,22 @@
+namespace Pico.Options.Files;
+
+/// <summary>A log's option takes any word but <c>stdout</c> for a file, also one that was meant as a keyword.</summary>
+public static class LogFileName
+{
+    /// <summary>The warning for such a word; null for any other. <paramref name="toSwitchOff"/> says how this log is switched off.</summary>
+    public static string? FindDoubt(string name, string toSwitchOff)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        var advice = string.Concat(name.Select(Narrow)).Trim().TrimEnd('.').ToLowerInvariant() switch
+        {
+            _ when name == LogOutput.StandardOutput => null,
+            "off" or "none" or "false" or "no" or "disabled" or "null" or "0" => $"To switch the log off, {toSwitchOff}",
+            "on" or "true" or "yes" or "enabled" or "1" or "-" or "console" or "stderr" or "stdout" => "For standard output, write stdout",
+            _ => null,
+        };
+        return advice is null ? null : $"the log goes to a file named '{name}'. {advice}. If you mean that file, write ./{name}";
+    }
+
+    // East Asian keyboards type full-width letters.
+    private static char Narrow(char letter) => letter is >= '\uFF01' and <= '\uFF5E' ? (char)(letter - '\uFF01' + '!') : letter;
+}

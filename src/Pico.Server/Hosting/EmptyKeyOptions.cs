@@ -1,0 +1,42 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Pico.Model;
+using Pico.Options.Customers;
+
+namespace Pico.Server.Hosting;
+
+/// <summary>Finds the empty options that leave a port open, and tells <c>pico check</c> of them.</summary>
+internal static class EmptyKeyOptions
+{
+    /// <summary>Those of <see cref="ServerOptions.GivenEmpty"/> that would have held keys, where the port has no others.</summary>
+    public static IReadOnlyList<string> Find(ServerOptions options) => [.. options.GivenEmpty.Where(name => LeavesPortOpen(name, options))];
+
+    /// <summary>
+    /// A step of the upstream port, since <c>pico check</c> does not know the admin port. It names the <paramref name="options"/> in the answer 426,
+    /// which only an admitted agent gets that asks for no upgrade. A customer is not told.
+    /// </summary>
+    public static IApplicationBuilder UseEmptyKeys(this IApplicationBuilder upstream, IReadOnlyList<string> options) =>
+        options.Count == 0 ? upstream : upstream.Use(next => context =>
+        {
+            context.Response.OnStarting(() => TellAsync(context, options));
+            return next(context);
+        });
+
+    private static Task TellAsync(HttpContext context, IReadOnlyList<string> options)
+    {
+        var isCustomer = context.Request.Headers.Any(header => $"{header.Value}".Contains(CustomerSecret.Prefix, StringComparison.OrdinalIgnoreCase));
+        if (context.Response.StatusCode == StatusCodes.Status426UpgradeRequired && !isCustomer)
+            context.Response.Headers[EmptyKey.Header] = options.ToArray();
+        return Task.CompletedTask;
+    }
+
+    private static bool LeavesPortOpen(string name, ServerOptions options) => name.Split('.') switch
+    {
+        ["cluster", "key" or "key-files"] => !options.Cluster.HasKey,
+        [_, _, not ("secret" or "secret-files" or "public-key" or "public-key-files" or "issuers")] => false,
+        ["proxy", "auth", _] => !options.Proxy.Auth.IsEnabled,
+        ["upstream", "auth", _] => !options.Upstream.Auth.IsEnabled && options.Upstream.Issuers.Count == 0,
+        ["admin", "auth", _] => !options.Admin.Auth.IsEnabled,
+        _ => false,
+    };
+}
