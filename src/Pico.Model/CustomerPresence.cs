@@ -37,8 +37,11 @@ public sealed record CustomerPresence(string Name, IReadOnlyList<PresentAgent> A
     public bool IsUnresponsive(string endpointId) => AreUnresponsive(AllAgents().Where(agent => agent.Endpoints.Any(served => served.Id == endpointId)));
 
     /// <summary>Why the endpoint's service does not answer; null unless it failed at every agent that has the endpoint.</summary>
-    public string? ServiceErrorOf(string endpointId) =>
-        ServiceChange.Merge(Registrations().Where(each => each.Endpoint.Id == endpointId).Select(static each => (each.Agent, each.Endpoint.Service)))?.Error;
+    public string? ServiceErrorOf(string endpointId) => ServiceOf(endpointId)?.Error;
+
+    /// <summary>The change that holds for the endpoint's service (<see cref="ServiceChange.Merge"/>).</summary>
+    public ServiceChange? ServiceOf(string endpointId) =>
+        ServiceChange.Merge(Registrations().Where(each => each.Endpoint.Id == endpointId).Select(static each => (each.Agent, each.Endpoint.Service)));
 
     /// <summary>True if both say the same.</summary>
     public bool Equals(CustomerPresence? other) =>
@@ -127,6 +130,9 @@ public sealed record ServedEndpoint(string Id, string Protocol, ServiceChange? S
 /// <param name="Error">What failed, as a sentence; null if the service answers again.</param>
 public sealed record ServiceChange(DateTimeOffset At, string? Error)
 {
+    /// <summary>True if the agent keeps trying the service. Otherwise only the next client shows whether the error is over.</summary>
+    public bool IsRetried { get; init; }
+
     /// <summary>
     /// The change that holds for a service, given what each tunnel saw. Each agent's latest report holds, and one agent that reaches the service is enough.
     /// Null if some agent has never failed to reach it, or there is no agent.

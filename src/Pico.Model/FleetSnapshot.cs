@@ -61,8 +61,8 @@ public sealed class FleetSnapshot
     public CustomerPresence PresenceOf(string name) => CustomerPresence.Merge(name, [.. _presence[name]]);
 
     /// <summary>Why the service of a customer's endpoint does not answer; null unless it failed at every agent.</summary>
-    public string? ServiceErrorOf(string customer, string endpointId) =>
-        _failedServices.Contains(endpointId) ? PresenceOf(customer).ServiceErrorOf(endpointId) : null;
+    public ServiceChange? ServiceFailureOf(string customer, string endpointId) =>
+        _failedServices.Contains(endpointId) && PresenceOf(customer).ServiceOf(endpointId) is { Error: not null } failure ? failure : null;
 
     /// <summary>What a customer's tunnels have carried at all nodes.</summary>
     public CustomerTraffic TrafficOf(string name)

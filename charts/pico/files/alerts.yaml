@@ -195,11 +195,12 @@ groups:
           description: 'For several minutes, more than 5 % of them have failed, or a client with a token was refused. The client sees only a reset.'
           cause: >-
             With `not_admitted`, the record's `clients` lack the pod's ServiceAccount, or the endpoint does not admit the client's token.
-            With `unknown_endpoint`, a client asks for a mistyped or deleted ID, and `pico status` names both.
+            With `unknown_endpoint`, a client asks for a mistyped or deleted ID.
             With `address`, the endpoint's `access` does not admit the address of a client without a token.
             With `unreachable`, there is no agent, or it cannot connect to the service. With `limit`, a [limit](sizing.md#limits) refuses them.
           remedy: >-
             Run `pico status endpoint ID`, which names a refused account. Add that to the record, or stop its pods.
+            For `unknown_endpoint`, run `pico status`, which names the client and the ID.
             If a port's `access` keeps out the internet's scanners, silence only the cause `address`.
           runbook_url: 'runbook.md#picoconnectionsfail'
       - alert: PicoConnectionsCut

@@ -75,7 +75,7 @@ public sealed class StatusPageTests(Browser browser)
 
         await server.Process.DisposeAsync();
 
-        await ShowsChangeAsync(page, "#problems-head[data-state=failing]:has-text('No connection to the server')");
+        await ShowsChangeAsync(page, "#problems-head[data-state=failing]:has-text('No status from the server')");
         Assert.DoesNotMatch("Everything works|all ready|all healthy", await page.Page.InnerTextAsync("body"));
         await page.AssertIsAccessibleAsync("without its server");
         await server.RestartAsync();

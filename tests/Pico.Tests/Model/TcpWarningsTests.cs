@@ -16,10 +16,19 @@ public sealed class TcpWarningsTests
         Assert.Equal(sentence, Assert.Single(TcpWarnings.Of([new("db", cause, client, count, Now)])).Reason);
 
     [Fact]
+    public void Refusals_ForAnIdThatExistsByNow_AreNotBlamedOnATypo()
+    {
+        var refusals = new UnknownEndpointRefusals("jobs/sync", [new("typo", 1)], 1, Now).With(new("jobs/sync", [new("late", 5000)], 5000, Now));
+
+        Assert.StartsWith("1 connection was refused: it asks for typo,", refusals.Without(id => id == "late").Explain(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Troubles_OfManyNodesAndClients_AreOneWarningOfEachKind_ThatNamesTheLargest()
     {
         TcpTrouble[] troubles =
         [
+            new("db", TcpWarnings.NotHttp, "", 1, Now),
             new("db", TcpWarnings.NodeLost, "", 2, Now),
             new("db", TcpWarnings.NodeLost, "", 3, Now.AddMinutes(-1)),
             .. Enumerable.Range(1, 5).Select(count => new TcpTrouble("db", TcpWarnings.Unlisted, $"jobs/{count}", count, Now)),

@@ -67,11 +67,16 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
 
     private Finding JudgeUntried()
     {
-        if (server.InCluster?.ServiceError is { } serviceError)
+        if (server.InCluster is { ServiceError: { } serviceError, IsServiceErrorStale: false })
             return Finding.Broken(Name, $"its last connection failed. {serviceError}", $"See that the service runs, at that address. {AdviseToken()}");
         if (_endpoint.State == EndpointState.Unavailable)
             return Finding.Broken("tunnel", $"none can be used: {_endpoint.Reason ?? "all are left out"}", $"See the agent and its log. {AdviseToken()}");
-        var trouble = (server.InCluster ?? _endpoint).Reason is { } reason ? $". Its clients' last error: {reason}" : "";
+        var trouble = (server.InCluster ?? _endpoint) switch
+        {
+            { ServiceError: { } error, FailingSince: var since } => $". It failed at {ConsoleText.Time(since)}, and may be back. {error}",
+            { Reason: { } reason } => $". Its clients' last error: {reason}",
+            _ => "",
+        };
         return Finding.Doubtful(Name, $"not tried: {_endpoint.Id} needs a client's token{trouble}", AdviseToken());
     }
 

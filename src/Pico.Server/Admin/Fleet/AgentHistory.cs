@@ -116,7 +116,7 @@ internal sealed class AgentHistory(
 
     /// <summary>The last change of the service behind an upstream of this node; null if it never failed.</summary>
     public ServiceChange? ServiceOf(Upstream upstream) => _services.TryGetValue(upstream, out var change) ? change
-        : upstream is LocalUpstream { UnreachableAt: { } at } local ? new ServiceChange(at, ExplainService(CannotConnect, local.UnreachableDetail))
+        : upstream is LocalUpstream { UnreachableAt: { } at } local ? new(at, ExplainService(CannotConnect, local.UnreachableDetail)) { IsRetried = true }
         : null;
 
     // The agent's own words have the service's address and the system's error.
@@ -249,9 +249,9 @@ internal sealed class AgentHistory(
 
     private void RecordService(Upstream upstream, string? error)
     {
-        if (upstream is not LocalUpstream)
+        if (upstream is not LocalUpstream local)
             return;
-        _services.AddOrUpdate(upstream, new ServiceChange(time.GetUtcNow(), error));
+        _services.AddOrUpdate(upstream, new ServiceChange(time.GetUtcNow(), error) { IsRetried = local.UnreachableAt is not null });
         changes.Raise();
     }
 

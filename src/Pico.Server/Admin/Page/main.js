@@ -65,7 +65,7 @@ function followStatus() {
   const query = endpoints.query(search());
   const isFiltered = Boolean(query.search || query.state || query.protocol);
   const fail = (problem) => {
-    showOutdated("The server gives no status");
+    showOutdated();
     refuse(problem);
   };
   restart("status", pathOf("status", { ...query, ...scope() }), null, {
@@ -131,7 +131,8 @@ function showStatus(status, isFiltered) {
 }
 
 // Without a fresh status the page must not say that anything is well. The lists stay, in grey, because they are the last that is known.
-function showOutdated(headline) {
+function showOutdated() {
+  const headline = "No status from the server";
   const note = shownAt ? `What you see below is from ${clock(shownAt)}, and may no longer be true.` : "";
   document.body.classList.add("outdated");
   problems.showUnknown(headline, note);
@@ -156,7 +157,7 @@ function showConnection(state) {
   if (state === "live")
     find("sign-out").hidden = !token.get();
   else
-    showOutdated("No connection to the server");
+    showOutdated();
 }
 
 function showProblem(text) {

@@ -69,9 +69,10 @@ internal sealed class EndpointReporter(NodeIdentity node, TimeProvider time)
             Id = view.Id,
             Protocol = view.Protocol,
             State = view.State,
-            Reason = view.Outage?.Explain() ?? ErrorOf(view) ?? view.ServiceError,
-            ServiceError = view.ServiceError,
-            FailingSince = worst?.FailingSince ?? time.GetUtcNow() - figures.FailingFor,
+            Reason = view.Outage?.Explain() ?? ErrorOf(view) ?? view.ServiceFailure?.Error,
+            ServiceError = view.ServiceFailure?.Error,
+            IsServiceErrorStale = IsServiceErrorStale(view),
+            FailingSince = worst?.FailingSince ?? time.GetUtcNow() - figures.FailingFor ?? view.ServiceFailure?.At,
             RequestsPerSecond = Math.Round(view.RequestsPerSecond, 2),
             ErrorsPerSecond = Math.Round(view.ErrorsPerSecond, 2),
             MedianMilliseconds = view.Others.Select(static other => other.MedianMilliseconds).Append(Milliseconds(durations?.Median)).Max(),
@@ -108,8 +109,14 @@ internal sealed class EndpointReporter(NodeIdentity node, TimeProvider time)
     private static EndpointView Widen(in EndpointView view, ClusterView cluster)
     {
         var customer = cluster.CustomerOf(view.Id);
-        var serviceError = customer is null || view.Endpoint is null ? null : cluster.Snapshot.ServiceErrorOf(customer, view.Id);
-        return view with { Others = [.. cluster.FiguresOf(view.Id)], Customer = customer, ServiceError = serviceError };
+        var failure = customer is null || view.Endpoint is null ? null : cluster.Snapshot.ServiceFailureOf(customer, view.Id);
+        return view with { Others = [.. cluster.FiguresOf(view.Id)], Customer = customer, ServiceFailure = failure };
+    }
+
+    private bool IsServiceErrorStale(in EndpointView view)
+    {
+        var clientsFail = (view.Worst?.State ?? view.StateHere) >= EndpointState.Failing;
+        return !clientsFail && view.ServiceFailure is { IsRetried: false } failure && time.GetUtcNow() - failure.At >= Memory;
     }
 
     private TrafficFigures FiguresOf(EndpointTraffic? traffic) => traffic?.Read(time.GetTimestamp(), time.TimestampFrequency) ?? default;

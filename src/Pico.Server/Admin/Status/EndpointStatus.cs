@@ -21,6 +21,9 @@ public sealed record EndpointStatus
     /// <summary>Why no agent of its customer reaches the service, until a connection succeeds. Null otherwise, and without <c>scope=cluster</c>.</summary>
     public string? ServiceError { get; init; }
 
+    /// <summary>True if nothing has confirmed <see cref="ServiceError"/> for a minute, so that the service may be back.</summary>
+    public bool IsServiceErrorStale { get; init; }
+
     /// <summary>Since when every request is an error; null if the last one was none.</summary>
     public DateTimeOffset? FailingSince { get; init; }
 

@@ -21,7 +21,7 @@ internal readonly record struct EndpointView(string Id, EndpointUpstreams? Endpo
     public string? Customer { get; init; }
 
     /// <summary>See <see cref="EndpointStatus.ServiceError"/>.</summary>
-    public string? ServiceError { get; init; }
+    public ServiceChange? ServiceFailure { get; init; }
 
     /// <summary>Its upstreams.</summary>
     public ReadOnlySpan<Upstream> Upstreams => Endpoint is null ? [] : Endpoint.Upstreams;
@@ -35,7 +35,7 @@ internal readonly record struct EndpointView(string Id, EndpointUpstreams? Endpo
     /// <summary>Its worst state at any node. An endpoint whose service is unreachable fails also while it has no clients.</summary>
     public EndpointState State => (Worst?.State ?? StateHere) switch
     {
-        < EndpointState.Failing when ServiceError is not null => EndpointState.Failing,
+        < EndpointState.Failing when ServiceFailure is not null => EndpointState.Failing,
         var byTraffic => byTraffic,
     };
 

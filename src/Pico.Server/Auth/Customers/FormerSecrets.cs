@@ -29,12 +29,16 @@ internal sealed class FormerSecrets
 
     /// <summary>Remembers the secrets of the <paramref name="changed"/> records that <paramref name="after"/> no longer has.</summary>
     public void Record(IEnumerable<CustomerRecord> changed, CustomerList after, DateTimeOffset now) => _holders = changed
-        .SelectMany(record => record.Credentials, (record, credential) => (Hash: credential.Sha256, Holder: new FormerHolder(record.Name, DeletedAt: null)))
+        .SelectMany(record => KeysOf(record, after), (record, key) => (Hash: key, Holder: new FormerHolder(record.Name, DeletedAt: null)))
         .Concat(_holders.Where(known => !IsExpired(known.Value, now)).Select(static known => (Hash: known.Key, Holder: known.Value)))
         .Where(former => after.HoldersOf(former.Hash).Count == 0)
         .DistinctBy(static former => former.Hash)
         .Take(Capacity)
         .ToDictionary(static former => former.Hash, former => MarkIfDeleted(former.Holder, after, now), StringComparer.Ordinal);
+
+    // A deleted record is also kept under its name, which is shorter than any hash, because it may leave no secret behind.
+    private static IEnumerable<string> KeysOf(CustomerRecord record, CustomerList after) =>
+        record.Credentials.Select(static credential => credential.Sha256).Concat(after.Find(record.Name) is null ? [record.Name] : []);
 
     private static bool IsExpired(FormerHolder holder, DateTimeOffset now) => now - holder.DeletedAt > DeletedRetention;
 

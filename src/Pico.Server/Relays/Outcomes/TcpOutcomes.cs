@@ -34,10 +34,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
 
     /// <summary>The clients that have lately asked for endpoints that still do not exist.</summary>
     public IReadOnlyList<UnknownEndpointRefusals> UnknownEndpoints =>
-    [
-        .. _unknown.All.Select(refusals => refusals with { EndpointIds = [.. refusals.EndpointIds.Where(id => Find(id) is null)] })
-            .Where(static refusals => refusals.EndpointIds.Count > 0),
-    ];
+        [.. _unknown.All.Select(refusals => refusals.Without(id => Find(id) is not null)).Where(static refusals => refusals.Endpoints.Count > 0)];
 
     /// <summary>Removes from the status what happened to the endpoints of <paramref name="records"/> before those records existed.</summary>
     public void Forget(IReadOnlyList<CustomerRecord> records)
@@ -55,8 +52,9 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
     /// <param name="isHidden">It was told that there is no such endpoint. If there is one, the client must not know of it.</param>
     public void RecordOpen(string endpointId, ProxyError error, VerifiedToken? token, bool isHidden = false)
     {
-        var isUnadmitted = isHidden
-            || error is ProxyError.EndpointNotPermitted or ProxyError.Unauthorized or ProxyError.TokenExpired or ProxyError.ProtocolMismatch;
+        // Only a token that names an HTTP endpoint in full leads there. Any other mismatch is about an admitted client's destination.
+        var lacksFullName = error == ProxyError.ProtocolMismatch && SpeaksHttp(endpointId) && token?.Endpoints.Name(endpointId) != true;
+        var isUnadmitted = isHidden || lacksFullName || error is ProxyError.EndpointNotPermitted or ProxyError.Unauthorized or ProxyError.TokenExpired;
         // A stranger who guesses an ID must not raise an alert.
         if (token is null && (isUnadmitted || SpeaksHttp(endpointId)))
             return;
@@ -71,7 +69,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
         }
 
         isUnadmitted |= error == ProxyError.AddressNotPermitted;
-        if (isUnadmitted || error == ProxyError.RateLimited)
+        if (isUnadmitted || error is ProxyError.RateLimited or ProxyError.ProtocolMismatch)
             traffic?.CountRefused(time.GetTimestamp(), time.TimestampFrequency);
         else
             traffic?.Count(time.GetTimestamp(), time.TimestampFrequency, elapsed: -1, error == ProxyError.Overloaded ? ProxyErrors.Status(error) : 0, error);

@@ -23,7 +23,7 @@ internal sealed class UnknownEndpointClients(TimeProvider time)
     public void Add(string client, string endpointId)
     {
         var now = time.GetUtcNow();
-        var refusal = new UnknownEndpointRefusals(client, [endpointId], Count: 1, now);
+        var refusal = new UnknownEndpointRefusals(client, [new(endpointId, Count: 1)], Count: 1, now);
         lock (_adding)
             _entries.Set(client, new Entry(_entries.Find(client) is { } known && IsRecent(known) ? refusal.With(known.Refusals) : refusal, now));
     }

@@ -33,6 +33,8 @@ public sealed class AccountStatusTests
         Assert.Matches(NotTried, await CheckAsync(scene, "wiki-net"));
         Assert.Matches("^0 (?s:.*)ok +service +accepted", await CheckAsync(scene, "acme-net", "sync"));
         Assert.Matches("^0 (?s:.*)ok +service +GET / got 200", await CheckAsync(scene, "wiki-net", "sync"));
+        await using var forward = await ForwardAsync(scene, "sync");
+        await RefusalAsync(forward, OpenOf("acme-net") with { Destination = "db:1" }); // its account is admitted all the same
         Assert.Empty(await ProblemsAsync(scene, _ => true));
         Assert.Matches(@"^0 (?s:.*)\? +service +not tried: .* address", await CheckAsync(scene, "fenced-net", "sync"));
         Assert.Matches("^1 (?s:.*)FAILED +permission .*lists jobs/other", await CheckAsync(scene, "acme-net", "other"));
@@ -55,6 +57,28 @@ public sealed class AccountStatusTests
 
         Assert.Matches($"state: +failing(?s:.*){error}", await StatusAsync(scene, "endpoint", "acme-net"));
         Assert.Matches($"^1 (?s:.*)FAILED +service .*{error}", await CheckAsync(scene, "acme-net"));
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Service_ThatFailedOnceLongAgo_IsInDoubt_AndNotFailed()
+    {
+        await using var scene = await StartAsync();
+        await using var agent = await TestAgent.ConnectAsync(scene.Server.Server.UpstreamAddress, token: scene.Customers.Add("acme", "{name: net}"));
+        scene.Customers.Change("acme", record => record with { Clients = ["jobs/sync"] });
+        agent.Handler.AutoAccept = false;
+        agent.Handler.Serve = stream =>
+        {
+            stream.Refuse(StreamError.ServiceUnreachable, "Connection refused");
+            return Task.CompletedTask;
+        };
+        Assert.Null(await agent.RegisterAsync("acme-net"));
+        Assert.StartsWith("1 ", await CheckAsync(scene, "acme-net", "sync"), StringComparison.Ordinal);
+        Assert.StartsWith("1 ", await CheckAsync(scene, "acme-net"), StringComparison.Ordinal);
+
+        scene.Date.Advance(TimeSpan.FromHours(1));
+        await scene.Server.StatusAsync(status => status.Endpoints is [{ State: < EndpointState.Failing }]);
+
+        Assert.Matches(@"^0 (?s:.*)\? +service +not tried.*may be back.*Connection refused", await CheckAsync(scene, "acme-net"));
     }
 
     [Fact(Timeout = 180_000)]
@@ -113,7 +137,7 @@ public sealed class AccountStatusTests
         Assert.Empty(report.Troubles!);
         Assert.Equal(
             [("jobs/other", 1L, 1), ("jobs/sync", 100_000L, UnknownEndpointRefusals.MaxIds)],
-            report.UnknownEndpoints!.Select(each => (each.Client, each.Count, each.EndpointIds.Count)).Order());
+            report.UnknownEndpoints!.Select(each => (each.Client, each.Count, each.Endpoints.Count)).Order());
         await ProblemsAsync(scene, problems => problems.Count == 2);
     }
 
