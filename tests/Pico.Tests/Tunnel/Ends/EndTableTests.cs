@@ -7,6 +7,9 @@ namespace Pico.Tests.Tunnel.Ends;
 
 public sealed class EndTableTests
 {
+    // A stalled upload ends one HTTP request, which passes no relay.
+    private static readonly EndCause[] NotOfConnections = [EndCause.None, EndCause.UploadStalled];
+
     [Fact]
     public void EveryReason_HasARow() => Assert.All(Enum.GetValues<EndReason>(), reason => Assert.NotNull(EndTable.Find(reason)));
 
@@ -14,7 +17,7 @@ public sealed class EndTableTests
     public void EveryCode_HasARow_WhoeverSeesIt() => Assert.All(AllFacts(), facts => Assert.NotNull(EndTable.FindByCode(facts)));
 
     [Fact]
-    public void EveryCauseOfANode_HasARow_AndKeepsItsNameInTheAccessLog() => Assert.All(Enum.GetValues<EndCause>().Except([EndCause.None]), cause =>
+    public void EveryCauseOfANode_HasARow_AndKeepsItsNameInTheAccessLog() => Assert.All(Enum.GetValues<EndCause>().Except(NotOfConnections), cause =>
     {
         var reason = Assert.NotNull(LoggedEnds.DecisionOf(cause));
         Assert.NotEqual(EndReason.Fault, reason);
