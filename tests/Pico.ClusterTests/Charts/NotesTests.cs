@@ -74,7 +74,7 @@ public sealed class NotesTests
     [InlineData("images: {agent: {tag: 0.3.0}}", "images: {agent: {tag: 0.30.0}}", "pico.dev/forward cannot start")]
     public async Task Notes_WarnOfValues_WithWhichSidecarsCannotWork(string values, string remedy, string warning)
     {
-        using var folder = new IntegrationTests.Fixtures.TempFolder();
+        using var folder = new TempFolder();
 
         Assert.Contains(warning, Helm.Unwrapped(await Helm.NotesAsync(values)), StringComparison.Ordinal);
         Assert.DoesNotContain(warning, Helm.Unwrapped(await Helm.NotesAsync(remedy, "--values", folder.Write("first.yaml", values))), StringComparison.Ordinal);
