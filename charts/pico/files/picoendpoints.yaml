@@ -353,7 +353,7 @@ spec:
                 forwarded:
                   description: >-
                     With address, the service gets X-Forwarded-For, but no forwarded host, port or protocol.
-                    Use it for a program that compares those with a replaced Host or Origin.
+                    Use it for a program that compares those with a replaced Host or Origin. Sidecars before 0.7.0 do not serve such an endpoint.
                   type: string
                   enum: [address]
                 sessionPersistence:

@@ -18,6 +18,8 @@ namespace Pico.Server.Proxy.Connections;
 /// </summary>
 internal static class ProxyPort
 {
+    private static readonly TimeSpan LongestTail = TimeSpan.FromMinutes(5);
+
     /// <summary>Reads the PROXY protocol, if it is switched on. Comes before TLS.</summary>
     public static void UseProxyProtocol(this ListenOptions listening)
     {
@@ -74,11 +76,13 @@ internal static class ProxyPort
     {
         var options = listening.ApplicationServices.GetRequiredService<ProxyOptions>();
         var time = listening.ApplicationServices.GetRequiredService<TimeProvider>();
+        // A pool may never read its idle connections, so this wait needs a limit.
+        var patience = options.IdleTimeout > TimeSpan.Zero && options.IdleTimeout < LongestTail ? options.IdleTimeout : LongestTail;
         listening.Use(next => async connection =>
         {
             await next(connection);
             if (Http2FaultLog.HasEndedIdle(connection))
-                await new ClientTail(connection, options.IdleTimeout, time).ClosedByClientAsync();
+                await new ClientTail(connection, patience, time).ClosedByClientAsync();
         });
     }
 }

@@ -20,7 +20,8 @@ internal sealed partial class Http2FaultLog(TimeProvider time, ILogger<Http2Faul
 
     /// <summary>What ends connections though nobody broke the protocol.</summary>
     private static readonly FrozenSet<string> Ordinary = FrozenSet.Create(
-        "connection_reset", "io_error", KeepAliveTimeout, "request_headers_timeout", "aborted_by_app", "app_shutdown_timeout", "write_canceled", "server_timeout");
+        "connection_reset", "io_error", KeepAliveTimeout, "request_headers_timeout", "aborted_by_app", "app_shutdown_timeout", "write_canceled",
+        "server_timeout");
 
     private LogThrottle _throttle;
 

@@ -10,7 +10,7 @@ internal sealed class ConnectionUploads(UploadWatcher watcher)
         "An upload was reset: the service did not read it, and it held up another endpoint's request on the same HTTP/2 connection.";
 
     private readonly Lock _lock = new();
-    private readonly HashSet<Upload> _open = []; // under _lock
+    private readonly Dictionary<int, Upload> _open = []; // by stream; under _lock
     private bool _isQueued;
     private bool _hasArrival;
 
@@ -34,7 +34,7 @@ internal sealed class ConnectionUploads(UploadWatcher watcher)
         else
             features.Set<IHttpExtendedConnectFeature>(new UploadConnect(connect, upload));
         lock (connection._lock)
-            connection._open.Add(upload);
+            connection._open.Add(upload.StreamId, upload);
         connection.RequestPoll();
         return upload;
     }
@@ -43,11 +43,21 @@ internal sealed class ConnectionUploads(UploadWatcher watcher)
     public void Remove(Upload upload)
     {
         lock (_lock)
-            _open.Remove(upload);
+            _open.Remove(upload.StreamId);
     }
 
-    /// <summary>Records that bytes have come for a request that waited for them.</summary>
-    public void RecordArrival() => Volatile.Write(ref _hasArrival, true);
+    /// <summary>Records a DATA frame of the client.</summary>
+    public void RecordData(int streamId, int bytes)
+    {
+        if (bytes == 0) // such a frame needs no window
+            return;
+        Volatile.Write(ref _hasArrival, true);
+        Upload? upload;
+        lock (_lock)
+            upload = _open.GetValueOrDefault(streamId);
+        upload?.Receive(bytes);
+        RequestPoll();
+    }
 
     /// <summary>Puts the connection into the watcher's next poll. Further calls before that poll cost one comparison.</summary>
     public void RequestPoll()
@@ -64,7 +74,7 @@ internal sealed class ConnectionUploads(UploadWatcher watcher)
             _arrivalAt = now;
         Upload[] open;
         lock (_lock)
-            open = [.. _open];
+            open = [.. _open.Values];
 
         var (uploads, samples) = (new List<Upload>(open.Length), new List<UploadSample>(open.Length));
         foreach (var upload in open)

@@ -15,8 +15,13 @@ internal static class StallRules
     /// <summary>The same for all requests of a connection. Any client can make the node hold this much, so it is small.</summary>
     public const int ConnectionWindow = 4 * StreamWindow;
 
-    /// <summary>Kestrel reopens a window only when more than half of it was read. So this many stalled bytes close it for good.</summary>
-    private const int ConnectionBudget = ConnectionWindow / 2;
+    /// <summary>
+    /// Kestrel reopens a window only when more than half of it was read, so stalled bytes must stay below that. The margin is for uncounted first frames.
+    /// </summary>
+    private const int ConnectionBudget = (ConnectionWindow / 2) - (StreamWindow / 4);
+
+    /// <summary>A request that holds no more is never reset. A connection's 256 requests cannot close its window with so little.</summary>
+    private const int FewBytes = 4 * 1024;
 
     /// <summary>For so long after a reset, the same endpoint's uploads get only <see cref="ShortPatience"/>.</summary>
     public static readonly TimeSpan RepeatPeriod = TimeSpan.FromSeconds(10);
@@ -35,7 +40,7 @@ internal static class StallRules
 
     /// <summary>The indexes of the <paramref name="uploads"/> that keep their connection's window closed.</summary>
     /// <param name="uploads">All uploads of one connection.</param>
-    /// <param name="silence">For how long no bytes have come for a request that waited. While some come, the window is open.</param>
+    /// <param name="silence">For how long no bytes of any upload have come. While some come, the window is open.</param>
     /// <param name="lastReset">The endpoint whose uploads were last reset for this window, if that was within <see cref="RepeatPeriod"/>.</param>
     public static List<int> ChooseForWindow(UploadSample[] uploads, TimeSpan silence, string? lastReset = null)
     {
@@ -51,41 +56,41 @@ internal static class StallRules
     /// </summary>
     public static List<(int Connection, int Upload)> ChooseForMemory(UploadSample[][] connections, long limit)
     {
-        var unread = Array.ConvertAll(connections, uploads => uploads.Sum(upload => upload.Unread));
-        var held = unread.Sum(Held);
-        if (held <= limit / 4)
+        var all = connections.SelectMany(uploads => uploads);
+        var held = all.Sum(upload => upload.Unread);
+        var stalled = all.Where(IsStalled).Sum(upload => upload.Unread);
+        var isFull = held > limit / 2;
+        var excess = isFull ? held - (limit / 2) : stalled - (limit / 4);
+        if (excess <= 0)
             return [];
 
-        var ofEndpoint = connections.SelectMany(uploads => uploads)
-            .AggregateBy(upload => upload.EndpointId, 0L, (sum, upload) => sum + upload.Unread).ToDictionary();
-        // A connection's other uploads take the window that one has freed. So an endpoint's uploads are reset a connection at a time.
-        var candidates = connections
-            .SelectMany((uploads, connection) => LongestFirst(uploads).Select(index => (Connection: connection, Index: index, Sample: uploads[index])))
-            .GroupBy(candidate => (candidate.Connection, candidate.Sample.EndpointId))
-            .OrderByDescending(group => ofEndpoint[group.Key.EndpointId]).ThenByDescending(group => group.First().Sample.Still)
-            .SelectMany(group => group);
+        var endpoints = connections
+            .SelectMany((uploads, connection) => uploads.Select((upload, index) => (Place: (connection, index), Upload: upload)))
+            .Where(candidate => candidate.Upload.Unread > FewBytes && (isFull || IsStalled(candidate.Upload)))
+            .OrderByDescending(candidate => candidate.Upload.Still)
+            .GroupBy(candidate => candidate.Upload.EndpointId)
+            .OrderByDescending(endpoint => endpoint.Sum(candidate => candidate.Upload.Unread));
         var chosen = new List<(int, int)>();
-        foreach (var (connection, index, upload) in candidates)
+        foreach (var (place, upload) in endpoints.SelectMany(endpoint => endpoint))
         {
-            // A small request that waits for its service's restart does not pay for another endpoint's uploads.
-            var isStalled = upload.Still >= Patience && ofEndpoint[upload.EndpointId] >= StreamWindow;
-            if (held <= (isStalled ? limit / 4 : limit / 2))
-                continue;
-            held -= Held(unread[connection]) - Held(unread[connection] - upload.Unread);
-            unread[connection] -= upload.Unread;
-            chosen.Add((connection, index));
+            if (excess <= 0)
+                break;
+            excess -= upload.Unread;
+            chosen.Add(place);
         }
 
         return chosen;
+
+        static bool IsStalled(UploadSample upload) => upload.Still >= Patience;
     }
 
     private static List<int> ChooseAfter(TimeSpan patience, UploadSample[] uploads, TimeSpan silence)
     {
         var leastWait = patience < LeastWait ? patience : LeastWait;
-        if (silence < leastWait || uploads.Where(upload => upload.Still >= patience).Sum(upload => upload.Unread) < ConnectionBudget)
+        if (silence < leastWait || uploads.Sum(upload => upload.Unread) < ConnectionBudget)
             return [];
 
-        var reading = uploads.Where(upload => upload.Unread > 0 && upload.Still < patience).Select(upload => upload.EndpointId).ToHashSet();
+        var reading = uploads.Where(upload => upload.Unread > FewBytes && upload.Still < patience).Select(upload => upload.EndpointId).ToHashSet();
         foreach (var waiting in uploads.Where(upload => upload.WaitsForClient && upload.Still >= leastWait).GroupBy(upload => upload.EndpointId))
         {
             var isHeldUp = waiting.Any(upload => !upload.MayBeIdle && upload.Still >= patience);
@@ -97,19 +102,21 @@ internal static class StallRules
         return [];
     }
 
-    /// <summary>Chooses as few as let <paramref name="waitingEndpoint"/> go on, and none if its own uploads would still hold it up.</summary>
+    /// <summary>Chooses from the endpoints that hold most, and nothing if <paramref name="waitingEndpoint"/> would still hold itself up.</summary>
     private static List<int> FreeWindow(UploadSample[] uploads, int[] stalled, string waitingEndpoint)
     {
         var held = stalled.Sum(i => uploads[i].Unread);
         var others = stalled.GroupBy(i => uploads[i].EndpointId).Where(endpoint => endpoint.Key != waitingEndpoint)
-            .OrderByDescending(endpoint => endpoint.Sum(i => uploads[i].Unread)).SelectMany(endpoint => endpoint);
+            .OrderByDescending(endpoint => endpoint.Sum(i => uploads[i].Unread));
         var chosen = new List<int>();
-        foreach (var index in others)
+        foreach (var endpoint in others)
         {
             if (held < ConnectionBudget)
                 break;
-            held -= uploads[index].Unread;
-            chosen.Add(index);
+            var large = endpoint.Where(i => uploads[i].Unread > FewBytes).ToArray();
+            held -= large.Sum(i => uploads[i].Unread);
+            // An upload that stays will fill its own window, so there is room for one at most.
+            chosen.AddRange(large.SkipLast(held + StreamWindow < ConnectionBudget ? 1 : 0));
         }
 
         return held < ConnectionBudget ? chosen : [];
@@ -117,6 +124,4 @@ internal static class StallRules
 
     private static IEnumerable<int> LongestFirst(UploadSample[] uploads) =>
         Enumerable.Range(0, uploads.Length).Where(i => uploads[i].Unread > 0).OrderByDescending(i => uploads[i].Still);
-
-    private static long Held(long unreadOfConnection) => Math.Min(unreadOfConnection, ConnectionWindow);
 }

@@ -1,5 +1,7 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Pico.Tunnel;
 using Pico.Tunnel.Streams;
 
@@ -14,13 +16,15 @@ namespace Pico.Server.Proxy.General.Uploads;
 /// <param name="body">Kestrel's reader of the body; null for a WebSocket.</param>
 internal sealed class Upload(ConnectionUploads connection, HttpContext context, string endpointId, PipeReader? body) : IDisposable
 {
+    /// <summary>A read that has waited so long after the last frame has surely got all of it, also on a busy node.</summary>
+    private static readonly TimeSpan TimeToWake = TimeSpan.FromSeconds(3);
+
     private readonly Lock _lock = new();
     private readonly bool _isStream = body is null || context.Request.ContentType?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true;
 
     // Under _lock.
     private Step _step;
-    private long _remaining = context.Request.ContentLength ?? long.MaxValue;
-    private long _lastRead;
+    private long _unread;
     private bool _hasBegun;
     private bool _hasMoved = true;
     private bool _isEnded;
@@ -43,6 +47,19 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
     /// <summary>The stream that carries only this request, if there is one. It shows progress in smaller steps than the reads do.</summary>
     public TunnelStream? Destination { get; set; }
 
+    /// <summary>The number of its HTTP/2 stream.</summary>
+    public int StreamId { get; } = context.Features.GetRequiredFeature<IHttp2StreamIdFeature>().StreamId;
+
+    /// <summary>Records that so many <paramref name="bytes"/> have come from the client.</summary>
+    public void Receive(int bytes)
+    {
+        lock (_lock)
+        {
+            _unread = Math.Min(_unread + bytes, StallRules.StreamWindow);
+            _hasMoved |= _step == Step.Reading;
+        }
+    }
+
     /// <summary>To be called before each read.</summary>
     public void BeginRead()
     {
@@ -51,16 +68,13 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
     }
 
     /// <summary>Records a read of so many <paramref name="bytes"/>.</summary>
-    public void EndRead(long bytes, bool isLast, bool hasWaited)
+    public void EndRead(long bytes)
     {
         lock (_lock)
         {
-            if (bytes > 0 && hasWaited)
-                connection.RecordArrival();
-            (_step, _hasMoved, _lastRead) = (Step.Sending, true, bytes);
+            // The first frames can come before the request is watched.
+            (_step, _hasMoved, _unread) = (Step.Sending, true, Math.Max(_unread, bytes));
             _hasBegun |= bytes > 0;
-            if (isLast)
-                _remaining = bytes;
         }
 
         connection.RequestPoll();
@@ -70,21 +84,25 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
     public void Advance(long bytes)
     {
         lock (_lock)
-            (_step, _hasMoved, _remaining, _lastRead) = (Step.Unattended, true, _remaining - bytes, _lastRead - bytes);
+            (_step, _hasMoved, _unread) = (Step.Unattended, true, _unread - bytes);
     }
 
-    /// <summary>Its state at the poll of <paramref name="now"/>. Null if it is over.</summary>
+    /// <summary>Its state at the poll of <paramref name="now"/>. Null if it is over, or neither holds bytes nor waits for any.</summary>
     public UploadSample? Sample(TimeSpan now)
     {
         var sent = Destination?.CountSent() ?? 0;
         lock (_lock)
         {
-            if (_isEnded || _remaining == 0)
+            var isDone = _hasBegun && _step == Step.Unattended && _unread == 0;
+            if (_isEnded || isDone)
                 return null;
-            var unread = CountUnread();
+            if (!_hasMoved && _step == Step.Unattended && !_hasBegun)
+                _unread = Math.Max(_unread, Peek());
+            else if (!_hasMoved && _step == Step.Reading && now - _movedAt > TimeToWake)
+                _unread = 0; // what is left was padding
             if (_hasMoved || sent != _sent)
                 (_hasMoved, _sent, _movedAt) = (false, sent, now);
-            return new(endpointId, unread, now - _movedAt) { WaitsForClient = _step == Step.Reading, MayBeIdle = _isStream && (_hasBegun || body is null) };
+            return new(endpointId, _unread, now - _movedAt) { WaitsForClient = _step == Step.Reading, MayBeIdle = _isStream && (_hasBegun || body is null) };
         }
     }
 
@@ -116,14 +134,6 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
         End();
         connection.Remove(this);
     }
-
-    private long CountUnread() => _step switch
-    {
-        Step.Reading => 0,
-        Step.Unattended => _hasMoved ? _lastRead : Peek(),
-        // Kestrel does not tell what has come since the last read. A client that is held back soon fills its window.
-        _ => _hasMoved ? _lastRead : Math.Min(_remaining, StallRules.StreamWindow),
-    };
 
     // The lock keeps the reader from beginning a read meanwhile.
     private long Peek()

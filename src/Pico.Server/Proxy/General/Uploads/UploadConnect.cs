@@ -22,10 +22,9 @@ internal sealed class UploadConnect(IHttpExtendedConnectFeature connect, Upload 
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
             upload.BeginRead();
-            var reading = client.ReadAsync(buffer, cancellationToken);
-            var hasWaited = !reading.IsCompleted;
-            var bytes = await reading;
-            upload.EndRead(bytes, isLast: bytes == 0 && !buffer.IsEmpty, hasWaited);
+            var bytes = await client.ReadAsync(buffer, cancellationToken);
+            upload.EndRead(bytes);
+            upload.Advance(bytes);
             return bytes;
         }
 

@@ -21,10 +21,8 @@ internal sealed class UploadReader(PipeReader body, Upload upload) : PipeReader,
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         upload.BeginRead();
-        var reading = body.ReadAsync(cancellationToken);
-        var hasWaited = !reading.IsCompleted;
-        var read = await reading;
-        Record(read, hasWaited);
+        var read = await body.ReadAsync(cancellationToken);
+        Record(read);
         return read;
     }
 
@@ -34,7 +32,7 @@ internal sealed class UploadReader(PipeReader body, Upload upload) : PipeReader,
         upload.BeginRead();
         if (!body.TryRead(out result))
             return false;
-        Record(result, hasWaited: false);
+        Record(result);
         return true;
     }
 
@@ -55,9 +53,9 @@ internal sealed class UploadReader(PipeReader body, Upload upload) : PipeReader,
     /// <inheritdoc/>
     public override void Complete(Exception? exception = null) => body.Complete(exception);
 
-    private void Record(in ReadResult read, bool hasWaited)
+    private void Record(in ReadResult read)
     {
         _buffer = read.Buffer;
-        upload.EndRead(_buffer.Length, read.IsCompleted, hasWaited);
+        upload.EndRead(_buffer.Length);
     }
 }

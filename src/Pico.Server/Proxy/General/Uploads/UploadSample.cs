@@ -2,7 +2,7 @@ namespace Pico.Server.Proxy.General.Uploads;
 
 /// <summary>The state of one request's body at a poll.</summary>
 /// <param name="EndpointId">The request's endpoint.</param>
-/// <param name="Unread">How many of its bytes the node may hold for the service.</param>
+/// <param name="Unread">How many of its bytes the node holds for the service.</param>
 /// <param name="Still">For how long it has not moved.</param>
 internal readonly record struct UploadSample(string EndpointId, long Unread, TimeSpan Still)
 {

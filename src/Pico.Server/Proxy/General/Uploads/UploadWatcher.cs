@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
+using Pico.Server.Node;
 using Pico.Tunnel;
 using Pico.Tunnel.Buffers;
 
@@ -21,14 +22,16 @@ internal sealed class UploadWatcher(TimeProvider time, ILogger<UploadWatcher> lo
     private static readonly TimeSpan LongestInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
-    private List<ConnectionUploads> _queued = []; // under _lock
+    private HashSet<ConnectionUploads> _queued = []; // under _lock
     private bool _isPolling; // under _lock
     private TimeSpan _now; // the sum of all intervals
 
     /// <summary>Connection middleware in front of Kestrel's HTTP/2.</summary>
     public Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next)
     {
-        connection.Features.Set(new ConnectionUploads(this));
+        var uploads = new ConnectionUploads(this);
+        connection.Features.Set(uploads);
+        connection.Transport = new DuplexPipe(new DataCounter(connection.Transport.Input, uploads.RecordData), connection.Transport.Output);
         return next(connection);
     }
 
@@ -61,11 +64,27 @@ internal sealed class UploadWatcher(TimeProvider time, ILogger<UploadWatcher> lo
 
     private void Poll()
     {
-        List<ConnectionUploads> connections;
-        lock (_lock)
-            (connections, _queued) = (_queued, []);
+        HashSet<ConnectionUploads>? connections = null;
+        try
+        {
+            lock (_lock)
+                (connections, _queued) = (_queued, []);
+            ResetStalled(connections);
+        }
+        catch (OutOfMemoryException)
+        {
+            // The resets are needed most now, so the next poll tries these connections again.
+            lock (_lock)
+            {
+                connections?.UnionWith(_queued);
+                _queued = connections ?? _queued;
+            }
+        }
+    }
 
-        var polled = connections.ConvertAll(connection => connection.Poll(_now));
+    private void ResetStalled(HashSet<ConnectionUploads> connections)
+    {
+        var polled = connections.Select(connection => connection.Poll(_now)).ToList();
         foreach (var (connection, index) in StallRules.ChooseForMemory([.. polled.Select(connection => connection.Samples)], MemoryReserve.Limit))
             polled[connection].Uploads[index].Reset(ForMemory);
     }

@@ -60,6 +60,30 @@ public sealed class SlowPeerTests : IDisposable
         _gateway.CancelPendingRequests();
     }
 
+    [Fact(Timeout = 180_000)]
+    public async Task Streams_ThatStallWithLittleUnread_StayBesideAWaitingPost()
+    {
+        await using var server = await TestServer.StartAsync();
+        await using var busy = await AddAgentAsync(server, "busy", EndpointProtocol.Http, ReadNothingAsync);
+        await using var hooks = await AddAgentAsync(server, "hooks", EndpointProtocol.Http, ReadNothingAsync);
+
+        // This is a little more than a stream of the tunnel takes. None of these bodies has a length.
+        Task[] requests = [.. Enumerable.Range(0, 4).Select(_ => SendAndPauseAsync("busy", 300_000)), SendAndPauseAsync("hooks", 1)];
+        await Task.Delay(TimeSpan.FromSeconds(10), PacedClock.Shared, Cancel);
+
+        Assert.DoesNotContain(requests, request => request.IsCompleted);
+        _gateway.CancelPendingRequests();
+
+        static Task ReadNothingAsync(TunnelStream stream) => new TaskCompletionSource().Task;
+
+        Task SendAndPauseAsync(string endpoint, int length) => PostAsync(server, endpoint, HttpVersion.Version20, new StreamedContent(async body =>
+        {
+            await body.WriteAsync(Large.AsMemory(0, length));
+            await body.FlushAsync();
+            await new TaskCompletionSource().Task;
+        }));
+    }
+
     [Theory(Timeout = 180_000)]
     [InlineData("1.1")]
     [InlineData("2.0")]
@@ -116,12 +140,21 @@ public sealed class SlowPeerTests : IDisposable
         return agent;
     }
 
-    private async Task<HttpStatusCode> PostAsync(TestServer server, string endpoint, int length, Version version)
+    private Task<HttpStatusCode> PostAsync(TestServer server, string endpoint, int length, Version version) =>
+        PostAsync(server, endpoint, version, new StreamedContent(async body =>
+        {
+            // A gateway sends a request's head at once. HttpClient would keep it until the body has a window.
+            await body.FlushAsync();
+            await body.WriteAsync(Large.AsMemory(0, length));
+        })
+        { Headers = { ContentLength = length } });
+
+    private async Task<HttpStatusCode> PostAsync(TestServer server, string endpoint, Version version, HttpContent content)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{server.Server.ProxyAddress}/")
         {
             Headers = { { "x-pico-endpoint", endpoint } },
-            Content = new ByteArrayContent(Large, 0, length),
+            Content = content,
             Version = version,
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
         };

@@ -53,12 +53,12 @@ public sealed class StallRulesTests
 
     [Theory]
     [InlineData(47, 999, 47)]
-    [InlineData(200, 5, 47)]
+    [InlineData(90, 5, 47)]
     [InlineData(95, 0, 95)]
     [InlineData(200, 0, 95)]
     public void Memory_OfTheChart_KeepsSoManyFullConnections_AndAModestEndpoint(int count, int stalled, int kept)
     {
-        UploadSample[] full = [.. Enumerable.Repeat(Unread("busy", stalled), 32)];
+        UploadSample[] full = [.. Enumerable.Repeat(Unread("busy", stalled), 4)];
         UploadSample[][] connections = [[.. Enumerable.Repeat(Unread("modest", stalled), 4)], .. Enumerable.Repeat(full, count)];
 
         var chosen = StallRules.ChooseForMemory(connections, 768 * MiB);
@@ -66,6 +66,18 @@ public sealed class StallRulesTests
         Assert.DoesNotContain(chosen, upload => upload.Connection == 0);
         Assert.Equal((count - kept) * full.Length, chosen.Count);
     }
+
+    [Fact]
+    public void Memory_ThatOneEndpointsMovingUploadsHold_CostsNoOtherItsPausedUpload()
+    {
+        UploadSample[][] connections = [[Unread("modest", 99)], .. Enumerable.Repeat<UploadSample[]>([Unread("busy", 0)], 300)];
+
+        Assert.Empty(StallRules.ChooseForMemory(connections, 768 * MiB));
+    }
+
+    [Fact]
+    public void Request_ThatHoldsAFewBytes_IsNotResetWithTheOthers() =>
+        Assert.Equal([1], Choose(Unread("busy", 99) with { Unread = 20 }, Unread("busy", 9), Unread("busy", 8), Waiting("hooks", 5)));
 
     private static List<int> Choose(params UploadSample[] uploads) => StallRules.ChooseForWindow(uploads, silence: TimeSpan.FromMinutes(1));
 
