@@ -21,9 +21,12 @@ internal sealed class DataCounter(PipeReader input, Action<int, int> onData) : P
     private const int TypeAt = 3;
     private const int StreamAt = 5;
     private const byte Data = 0;
+    private const int BytesPerTurn = 128 * 1024;
+    private const int LongQueue = 64;
 
     private readonly byte[] _header = new byte[HeaderLength];
     private int _headerFilled;
+    private long _bytesInTurn;
     private int _toSkip = PrefaceLength;
     private ReadOnlySequence<byte> _buffer;
 
@@ -31,6 +34,14 @@ internal sealed class DataCounter(PipeReader input, Action<int, int> onData) : P
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
+        if (_bytesInTurn >= BytesPerTurn)
+        {
+            _bytesInTurn = 0;
+            // Requests begin, end and are reset on the thread pool. While that is behind, reading on here would fill the memory unchecked.
+            if (ThreadPool.PendingWorkItemCount > LongQueue)
+                await Task.Yield();
+        }
+
         var read = await input.ReadAsync(cancellationToken);
         _buffer = read.Buffer;
         return read;
@@ -66,6 +77,7 @@ internal sealed class DataCounter(PipeReader input, Action<int, int> onData) : P
 
     private void Scan(ReadOnlySpan<byte> bytes)
     {
+        _bytesInTurn += bytes.Length;
         while (bytes.Length > _toSkip)
         {
             var part = bytes.Slice(_toSkip, Math.Min(bytes.Length - _toSkip, HeaderLength - _headerFilled));

@@ -27,7 +27,7 @@ internal static class StallRules
     public static readonly TimeSpan RepeatPeriod = TimeSpan.FromSeconds(10);
 
     /// <summary>How long an upload may stand still while it surely holds up others.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
 
     /// <summary>The same if that is in doubt: the other request may be idle, or the service reads other uploads and may only be slow.</summary>
     private static readonly TimeSpan LongPatience = TimeSpan.FromSeconds(30);
@@ -52,21 +52,21 @@ internal static class StallRules
 
     /// <summary>
     /// The uploads that take too much of the heap's <paramref name="limit"/>, beginning with the endpoint that holds most. Stalled ones may fill
-    /// a quarter of it. Those that move may fill half: soon after that, the node would refuse every new client.
+    /// a quarter of it. Those that move may fill a third. Their connections and requests can need as much again.
     /// </summary>
     public static List<(int Connection, int Upload)> ChooseForMemory(UploadSample[][] connections, long limit)
     {
         var all = connections.SelectMany(uploads => uploads);
         var held = all.Sum(upload => upload.Unread);
-        var stalled = all.Where(IsStalled).Sum(upload => upload.Unread);
-        var isFull = held > limit / 2;
-        var excess = isFull ? held - (limit / 2) : stalled - (limit / 4);
+        var stalled = all.Where(upload => IsStalled(upload, Patience)).Sum(upload => upload.Unread);
+        var isFull = held > limit / 3;
+        var excess = isFull ? held - (limit / 3) : stalled - (limit / 4);
         if (excess <= 0)
             return [];
 
         var endpoints = connections
             .SelectMany((uploads, connection) => uploads.Select((upload, index) => (Place: (connection, index), Upload: upload)))
-            .Where(candidate => candidate.Upload.Unread > FewBytes && (isFull || IsStalled(candidate.Upload)))
+            .Where(candidate => candidate.Upload.Unread > FewBytes && (isFull || IsStalled(candidate.Upload, Patience)))
             .OrderByDescending(candidate => candidate.Upload.Still)
             .GroupBy(candidate => candidate.Upload.EndpointId)
             .OrderByDescending(endpoint => endpoint.Sum(candidate => candidate.Upload.Unread));
@@ -80,8 +80,6 @@ internal static class StallRules
         }
 
         return chosen;
-
-        static bool IsStalled(UploadSample upload) => upload.Still >= Patience;
     }
 
     private static List<int> ChooseAfter(TimeSpan patience, UploadSample[] uploads, TimeSpan silence)
@@ -90,10 +88,10 @@ internal static class StallRules
         if (silence < leastWait || uploads.Sum(upload => upload.Unread) < ConnectionBudget)
             return [];
 
-        var reading = uploads.Where(upload => upload.Unread > FewBytes && upload.Still < patience).Select(upload => upload.EndpointId).ToHashSet();
+        var reading = uploads.Where(upload => upload.Unread > FewBytes && !IsStalled(upload, patience)).Select(upload => upload.EndpointId).ToHashSet();
         foreach (var waiting in uploads.Where(upload => upload.WaitsForClient && upload.Still >= leastWait).GroupBy(upload => upload.EndpointId))
         {
-            var isHeldUp = waiting.Any(upload => !upload.MayBeIdle && upload.Still >= patience);
+            var isHeldUp = waiting.Any(upload => !upload.MayBeIdle && upload.Still >= patience / 2);
             var stalled = LongestFirst(uploads).Where(i => uploads[i].Still >= LongPatience || (isHeldUp && !reading.Contains(uploads[i].EndpointId)));
             if (FreeWindow(uploads, [.. stalled], waiting.Key) is { Count: > 0 } chosen)
                 return chosen;
@@ -121,6 +119,10 @@ internal static class StallRules
 
         return held < ConnectionBudget ? chosen : [];
     }
+
+    // A service that has read on after a pause will probably do so again.
+    private static bool IsStalled(UploadSample upload, TimeSpan patience) =>
+        upload.Still >= patience && (upload.LongestPause < LeastWait || upload.Still >= 4 * upload.LongestPause);
 
     private static IEnumerable<int> LongestFirst(UploadSample[] uploads) =>
         Enumerable.Range(0, uploads.Length).Where(i => uploads[i].Unread > 0).OrderByDescending(i => uploads[i].Still);

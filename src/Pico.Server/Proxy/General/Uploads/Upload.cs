@@ -31,6 +31,8 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
     private string? _whyReset;
     private long _sent;
     private TimeSpan _movedAt;
+    private TimeSpan _pause; // in sending, at the last poll
+    private TimeSpan _longestPause;
 
     private enum Step
     {
@@ -101,8 +103,18 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
             else if (!_hasMoved && _step == Step.Reading && now - _movedAt > TimeToWake)
                 _unread = 0; // what is left was padding
             if (_hasMoved || sent != _sent)
+            {
                 (_hasMoved, _sent, _movedAt) = (false, sent, now);
-            return new(endpointId, _unread, now - _movedAt) { WaitsForClient = _step == Step.Reading, MayBeIdle = _isStream && (_hasBegun || body is null) };
+                _longestPause = _pause > _longestPause ? _pause : _longestPause;
+            }
+
+            _pause = _hasBegun && _step != Step.Reading ? now - _movedAt : TimeSpan.Zero;
+            return new(endpointId, _unread, now - _movedAt)
+            {
+                LongestPause = _longestPause,
+                WaitsForClient = _step == Step.Reading,
+                MayBeIdle = _isStream && (_hasBegun || body is null),
+            };
         }
     }
 

@@ -6,6 +6,9 @@ namespace Pico.Server.Proxy.General.Uploads;
 /// <param name="Still">For how long it has not moved.</param>
 internal readonly record struct UploadSample(string EndpointId, long Unread, TimeSpan Still)
 {
+    /// <summary>The longest time after which its service has read on. Behind the kernel's buffers, a slow service seems to read in bursts.</summary>
+    public TimeSpan LongestPause { get; init; }
+
     /// <summary>True if the service has all that has come, and the node waits for the client.</summary>
     public bool WaitsForClient { get; init; }
 

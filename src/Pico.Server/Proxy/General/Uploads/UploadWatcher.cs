@@ -21,6 +21,7 @@ internal sealed class UploadWatcher(TimeProvider time, ILogger<UploadWatcher> lo
     /// <summary>The most that one interval counts for. If the whole process stood still, that is no service's fault.</summary>
     private static readonly TimeSpan LongestInterval = TimeSpan.FromSeconds(1);
 
+    private readonly MemoryReserve _reserve = new(time);
     private readonly Lock _lock = new();
     private HashSet<ConnectionUploads> _queued = []; // under _lock
     private bool _isPolling; // under _lock
@@ -85,7 +86,12 @@ internal sealed class UploadWatcher(TimeProvider time, ILogger<UploadWatcher> lo
     private void ResetStalled(HashSet<ConnectionUploads> connections)
     {
         var polled = connections.Select(connection => connection.Poll(_now)).ToList();
-        foreach (var (connection, index) in StallRules.ChooseForMemory([.. polled.Select(connection => connection.Samples)], MemoryReserve.Limit))
+        UploadSample[][] samples = [.. polled.Select(connection => connection.Samples)];
+        // While the node refuses new clients for lack of memory, uploads get only a quarter of their budgets.
+        var chosen = StallRules.ChooseForMemory(samples, MemoryReserve.Limit / 4);
+        if (chosen.Count > 0 && !_reserve.IsReached())
+            chosen = StallRules.ChooseForMemory(samples, MemoryReserve.Limit);
+        foreach (var (connection, index) in chosen)
             polled[connection].Uploads[index].Reset(ForMemory);
     }
 

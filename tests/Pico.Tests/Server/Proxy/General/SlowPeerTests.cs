@@ -69,7 +69,7 @@ public sealed class SlowPeerTests : IDisposable
 
         // This is a little more than a stream of the tunnel takes. None of these bodies has a length.
         Task[] requests = [.. Enumerable.Range(0, 4).Select(_ => SendAndPauseAsync("busy", 300_000)), SendAndPauseAsync("hooks", 1)];
-        await Task.Delay(TimeSpan.FromSeconds(10), PacedClock.Shared, Cancel);
+        await Task.Delay(TimeSpan.FromSeconds(12), PacedClock.Shared, Cancel);
 
         Assert.DoesNotContain(requests, request => request.IsCompleted);
         _gateway.CancelPendingRequests();

@@ -8,7 +8,7 @@ public sealed class StallRulesTests
 
     [Fact]
     public void Window_HeldAgainstAnotherEndpoint_IsFreedOfTheLongestStalled() =>
-        Assert.Equal([1, 3, 2], Choose(Unread("busy", 5), Unread("busy", 9), Unread("busy", 6), Unread("busy", 7), Waiting("hooks", 5)));
+        Assert.Equal([1, 3, 2], Choose(Unread("busy", 8), Unread("busy", 19), Unread("busy", 9), Unread("busy", 12), Waiting("hooks", 5)));
 
     [Fact]
     public void Window_HeldBySeveralEndpoints_IsFreedOfTheOneThatHoldsMost() =>
@@ -26,9 +26,9 @@ public sealed class StallRulesTests
     }
 
     [Theory]
-    [InlineData(4, 99, false, 0)]
-    [InlineData(29, 4, false, 0)]
-    [InlineData(5, 5, false, 1)]
+    [InlineData(7, 99, false, 0)]
+    [InlineData(29, 3, false, 0)]
+    [InlineData(8, 4, false, 1)]
     [InlineData(29, 99, true, 0)]
     [InlineData(30, 1, true, 1)]
     [InlineData(99, 0, false, 0)]
@@ -46,6 +46,17 @@ public sealed class StallRulesTests
     }
 
     [Theory]
+    [InlineData(6, 23, 0)]
+    [InlineData(6, 24, 1)]
+    [InlineData(20, 30, 1)]
+    public void Uploads_GetMoreTime_IfTheirServiceHasReadOnAfterAPause(int pause, int stalled, int resets)
+    {
+        var slow = Unread("busy", stalled) with { LongestPause = TimeSpan.FromSeconds(pause) };
+
+        Assert.Equal(resets, Choose(slow, slow, Waiting("hooks", 99)).Count);
+    }
+
+    [Theory]
     [InlineData(29, 0)]
     [InlineData(30, 1)]
     public void Uploads_GetMoreTime_WhileTheirServiceReadsAnother(int stalled, int resets) =>
@@ -53,9 +64,9 @@ public sealed class StallRulesTests
 
     [Theory]
     [InlineData(47, 999, 47)]
-    [InlineData(90, 5, 47)]
-    [InlineData(95, 0, 95)]
-    [InlineData(200, 0, 95)]
+    [InlineData(60, 8, 47)]
+    [InlineData(63, 0, 63)]
+    [InlineData(200, 0, 63)]
     public void Memory_OfTheChart_KeepsSoManyFullConnections_AndAModestEndpoint(int count, int stalled, int kept)
     {
         UploadSample[] full = [.. Enumerable.Repeat(Unread("busy", stalled), 4)];
@@ -70,7 +81,7 @@ public sealed class StallRulesTests
     [Fact]
     public void Memory_ThatOneEndpointsMovingUploadsHold_CostsNoOtherItsPausedUpload()
     {
-        UploadSample[][] connections = [[Unread("modest", 99)], .. Enumerable.Repeat<UploadSample[]>([Unread("busy", 0)], 300)];
+        UploadSample[][] connections = [[Unread("modest", 99)], .. Enumerable.Repeat<UploadSample[]>([Unread("busy", 0)], 250)];
 
         Assert.Empty(StallRules.ChooseForMemory(connections, 768 * MiB));
     }
