@@ -19,7 +19,7 @@ internal sealed class PostgresService : IAsyncDisposable
     public int Port { get; }
 
     /// <summary>Makes an empty database cluster and serves it.</summary>
-    public static async Task<PostgresService> StartAsync()
+    public static async Task<PostgresService> StartAsync(bool hasTls = false)
     {
         var binaries = Directory.Exists("/usr/lib/postgresql")
             ? Directory.GetDirectories("/usr/lib/postgresql").Order(StringComparer.Ordinal).LastOrDefault()
@@ -29,8 +29,11 @@ internal sealed class PostgresService : IAsyncDisposable
 
         var folder = new TempFolder();
         var port = Ports.Free();
+        string[] tls = hasTls && await Certificates.MakeAsync(folder, "localhost") is var (certificate, key)
+            ? ["-c", "ssl=on", "-c", $"ssl_cert_file={certificate}", "-c", $"ssl_key_file={key}"]
+            : [];
         if (Environment.IsPrivilegedProcess)
-            (await Command.RunAsync(new("chown", "coreutils"), Account, folder.Path)).Succeeded();
+            (await Command.RunAsync(new("chown", "coreutils"), "-R", Account, folder.Path)).Succeeded();
         var data = folder.File("data");
         var (tool, first) = As($"{binaries}/bin/initdb");
         (await Command.RunAsync(tool, [.. first, "-D", data, "-U", Account, "-A", "trust", "--no-sync", "-E", "UTF8", "--locale=C"])).Succeeded();
@@ -38,7 +41,7 @@ internal sealed class PostgresService : IAsyncDisposable
         (tool, first) = As($"{binaries}/bin/postgres");
         var process = BackgroundProcess.Start(tool.Require(), [
             .. first, "-D", data, "-p", $"{port}", "-c", "listen_addresses=127.0.0.1", "-c", $"unix_socket_directories={folder.Path}",
-            "-c", "fsync=off", "-c", "shared_buffers=16MB"]);
+            "-c", "fsync=off", "-c", "shared_buffers=16MB", .. tls]);
         await process.WaitUntilAsync("PostgreSQL is up", () => process.Log.Contains("ready to accept connections", StringComparison.Ordinal));
         return new(folder, process, port);
     }

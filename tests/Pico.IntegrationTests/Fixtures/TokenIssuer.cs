@@ -19,8 +19,9 @@ internal sealed class TokenIssuer(string keyId) : IDisposable
     public string Mint(TimeSpan lifetime, string endpoint) => Sign(lifetime, $$""" "pico":{"endpoints":["{{endpoint}}"]}""");
 
     /// <summary>A token as the kubelet gives it to the pods of a ServiceAccount.</summary>
-    public string MintForAccount(string @namespace, string account, string audience = "pico") => Sign(
-        TimeSpan.FromHours(1), $$$""" "aud":"{{{audience}}}","kubernetes.io":{"namespace":"{{{@namespace}}}","serviceaccount":{"name":"{{{account}}}"}}""");
+    public string MintForAccount(string @namespace, string account, string audience = "pico", TimeSpan? lifetime = null) => Sign(
+        lifetime ?? TimeSpan.FromHours(1),
+        $$$""" "aud":"{{{audience}}}","kubernetes.io":{"namespace":"{{{@namespace}}}","serviceaccount":{"name":"{{{account}}}"}}""");
 
     public void Dispose() => _key.Dispose();
 
