@@ -40,6 +40,10 @@ jobs:
     needs: version
     uses: ./.github/workflows/check.yml
 
+  audit:
+    needs: version
+    uses: ./.github/workflows/audit.yml
+
   linux:
     needs: check
     runs-on: ubuntu-latest
@@ -96,14 +100,14 @@ jobs:
         with: {name: "${{ matrix.runtime }}", path: "*.tar.gz", overwrite: true}
 
   publish:
-    needs: [linux, others]
+    needs: [audit, linux, others]
     runs-on: ubuntu-latest
     timeout-minutes: 30
     permissions: {contents: write, id-token: write}
     steps:
       - uses: actions/download-artifact@v8
         with: {merge-multiple: true}
-      - uses: sigstore/cosign-installer@v3
+      - uses: sigstore/cosign-installer@v4.1.2
       - name: Push and sign the images and the chart
         env:
           USER_NAME: ${{ secrets.REGISTRY_USER }}

@@ -31,11 +31,26 @@ public sealed class ReleaseWorkflowTests
         Assert.Equal(runtime, (string?)lockFile["dependencies"]![0]!["Microsoft.DotNet.ILCompiler"]!["resolved"]);
     }
 
-    private static IEnumerable<YamlMappingNode> SdkSteps(string file)
+    [Fact]
+    public void Publishing_WaitsForTheAudit_WhichAlsoRunsOnASchedule()
+    {
+        var jobs = Load(Path.Combine(GitHub, "workflows", "release.yml"))["jobs"];
+        var audit = Load(Path.Combine(Repository.Root, jobs["audit"]["uses"].ToString()));
+
+        Assert.Contains("audit", ((YamlSequenceNode)jobs["publish"]["needs"]).Select(job => job.ToString()));
+        Assert.NotEmpty((YamlSequenceNode)audit["on"]["schedule"]);
+    }
+
+    private static YamlNode Load(string file)
     {
         var yaml = new YamlStream();
         yaml.Load(new StringReader(File.ReadAllText(file)));
-        return yaml.Documents[0].AllNodes.OfType<YamlMappingNode>()
+        return yaml.Documents[0].RootNode;
+    }
+
+    private static IEnumerable<YamlMappingNode> SdkSteps(string file)
+    {
+        return Load(file).AllNodes.OfType<YamlMappingNode>()
             .Where(step => step.Children.TryGetValue("uses", out var action) && action.ToString().StartsWith("actions/setup-dotnet@", StringComparison.Ordinal));
     }
 }

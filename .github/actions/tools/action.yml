@@ -4,6 +4,9 @@ description: Installs the .NET SDK, and on Linux micromamba. The Makefile instal
 runs:
   using: composite
   steps:
+    # In the usual folder, global.json would choose a newer SDK that the runner already has.
+    - run: echo "DOTNET_INSTALL_DIR=$RUNNER_TEMP/dotnet" >>"$GITHUB_ENV"
+      shell: bash
     - uses: actions/setup-dotnet@v5
       # One exact SDK, so that a release can be built again. Directory.Build.targets chooses the runtime that the programs hold.
       with: {dotnet-version: 10.0.401}
