@@ -139,17 +139,20 @@ publish-server:
 release:
 	@release/build "$(VERSION)" $(ARCHITECTURES)
 
-## kit: the chart, the images and this machine's programs, into artifacts/kit; needs only Docker (or ENGINE=podman) and Helm. REGISTRY=… also pushes the images
+## kit: the chart, the images, a customer's archive and this machine's programs, into artifacts/kit; needs only Docker (or ENGINE=podman) and Helm
+# REGISTRY=… also pushes the images. ARCHITECTURES=… builds for others than the engine's; the first gives pico-server.tar and pico-agent.tar, and is pushed.
 ENGINE ?= $(if $(shell command -v docker; true),docker,podman)
 # A REGISTRY that only stands in the environment must not publish anything.
+from_command_line = $(if $(filter command,$(origin $(1))),$($(1)))
 kit:
-	@release/kit "$(VERSION)" "$(ENGINE)" "$(if $(filter command,$(origin REGISTRY)),$(REGISTRY))"
+	@release/kit "$(VERSION)" "$(ENGINE)" "$(call from_command_line,REGISTRY)" "$(call from_command_line,ARCHITECTURES)"
 
 ## images: the Dockerfiles of server, agent and a sample service, with the tag dev, for this machine's architecture (BUILDER names another tool)
-BUILDER ?= $(ENGINE) build
+BUILDER ?= $(ENGINE) build --pull
+IMAGE_ARGUMENTS = --build-arg VERSION=$(VERSION) --build-arg REVISION=$(shell git rev-parse HEAD) --build-arg DAY=$(shell date +%Y-%m-%d)
 images:
-	@$(BUILDER) --file Dockerfile.server --build-arg VERSION=$(VERSION) --tag pico-server:dev .
-	@$(BUILDER) --file Dockerfile.agent --build-arg VERSION=$(VERSION) --tag pico-agent:dev .
+	@$(BUILDER) --file Dockerfile.server $(IMAGE_ARGUMENTS) --tag pico-server:dev .
+	@$(BUILDER) --file Dockerfile.agent $(IMAGE_ARGUMENTS) --tag pico-agent:dev .
 	@$(BUILDER) --file tests/Pico.TestService/Dockerfile --tag pico-test-service:dev .
 
 ## test-images: the cluster tests' images, into artifacts/test-images; Pico's own are those of the release in PICO_TEST_ARTIFACTS, else of a new one

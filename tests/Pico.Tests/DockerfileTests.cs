@@ -17,13 +17,23 @@ public sealed class DockerfileTests
         Assert.Equal(
             projects.Select(name => $"COPY src/{name}/{name}.csproj src/{name}/packages.lock.json src/{name}/"),
             lines[..restore].Where(line => line.Contains(".csproj", StringComparison.Ordinal)).Order(StringComparer.Ordinal));
-        Assert.All(projects, name => Assert.Contains(lines[restore..], line => line == "COPY src src" || line == $"COPY src/{name} src/{name}"));
+    }
+
+    /// <summary>A Dockerfile cannot include another. With the same stage, they also share its layers.</summary>
+    [Fact]
+    public void Dockerfiles_OfServerAndAgent_CompileInTheSameStage()
+    {
+        static string[] SourceStage(string dockerfile) =>
+        [
+            .. File.ReadLines(Path.Combine(Repository.Root, dockerfile)).SkipWhile(line => line.StartsWith('#')).TakeWhile(line => line != "COPY . ."),
+        ];
+
+        Assert.Equal(SourceStage("Dockerfile.server"), SourceStage("Dockerfile.agent"));
     }
 
     [Theory]
     [InlineData("Dockerfile.server")]
     [InlineData("Dockerfile.agent")]
-    [InlineData("Dockerfile.programs")]
     [InlineData("tests/Pico.TestService/Dockerfile")]
     public void Dockerfile_CopiesOnlyWhatExistsAndReachesTheBuilder(string dockerfile)
     {
@@ -31,7 +41,8 @@ public sealed class DockerfileTests
         var sources = File.ReadLines(Path.Combine(Repository.Root, dockerfile))
             .Select(line => line.Split(' '))
             .Where(words => words[0] == "COPY" && !words[1].StartsWith("--from", StringComparison.Ordinal))
-            .SelectMany(words => words[1..^1]);
+            .SelectMany(words => words[1..^1])
+            .Where(source => source != ".");
 
         Assert.All(sources, source =>
         {

@@ -51,7 +51,12 @@ public sealed class CloneTests
         {
             var image = await RunAsync(clone, $"tar -xOf artifacts/kit/{name}.tar manifest.json | grep -o '{name}:[^\"]*'");
             Assert.Contains(image.Trim(), rendered, StringComparison.Ordinal);
+            Assert.Contains("pkg:deb/debian/openssl@", await RunAsync(clone, $"cat artifacts/kit/{name}.tar.cdx.json"), StringComparison.Ordinal);
         }
+
+        await RunAsync(clone, "cd artifacts/kit; tar -xzf pico-agent-*-linux-x64.tar.gz pico-agent customers.md");
+        var glibc = await RunAsync(clone, "readelf --version-info artifacts/kit/pico-agent | grep -oP 'GLIBC_\\K[0-9.]+' | sort -V | tail -n 1");
+        Assert.True(Version.Parse(glibc) <= new Version(2, 28), $"The customer's agent needs glibc {glibc}");
 
         await AssertDemoAsync(clone, $"artifacts/kit/bin/pico demo {AnyPorts}");
         Assert.Equal(await RunAsync(clone, "artifacts/kit/bin/pico --version"), await RunAsync(clone, "artifacts/kit/bin/pico-agent --version"));

@@ -26,6 +26,19 @@ public sealed class ReleaseTests
         });
     }
 
+    [Theory]
+    [InlineData("pico-server")]
+    [InlineData("pico-agent")]
+    public async Task Image_HoldsAnSbom_WithTheComponentsOfTheOneBesideIt(string name)
+    {
+        using var folder = ReleaseFolder.Copy($"{name}-*-linux-{ReleaseFolder.Architecture}.oci.tar*");
+
+        var held = await RunAsync(
+            folder, $"tar -xOf *.tar $(tar -xOf *.tar manifest.json | jq -r .[0].Layers[0]) | tar -xzO ./usr/share/doc/pico/{name}.cdx.json | jq .components");
+
+        Assert.Equal(await RunAsync(folder, "jq .components *.cdx.json"), held);
+    }
+
     /// <summary>Trivy needs the component, and other scanners need the qualifier.</summary>
     [Fact]
     public async Task Sbom_WithPackagesOfTheDistribution_NamesThatDistribution()
