@@ -1,5 +1,3 @@
-using Pico.IntegrationTests.Fixtures;
-using Pico.Tests;
 using static Pico.IntegrationTests.Installing.Installed;
 
 namespace Pico.IntegrationTests.Installing;

@@ -1,6 +1,5 @@
 using Pico.AgentCommands.Installing;
 using Pico.Configuration.Commands;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Agent.Controls;
 
