@@ -22,6 +22,7 @@ public sealed class KitTests
     [Theory]
     [InlineData(1950, "make kit", "podman machine set --memory 4096")]
     [InlineData(3800, "make kit ARCHITECTURES=riscv64", "x64 and arm64, but not riscv64")]
+    [InlineData(3800, "make kit REGISTRY=https://registry.example.com", "is not a name such as")]
     public async Task Kit_ThatCannotSucceed_SaysWhatToSet_BeforeItBuilds(int mebibytes, string command, string advice)
     {
         var output = await RunUntilTheCompilerAsync("Darwin", "arm64", mebibytes, command);
