@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Soak;
@@ -6,20 +7,21 @@ namespace Pico.Benchmarks.Soak;
 /// <summary>What a process holds at rest.</summary>
 /// <param name="Name">The program.</param>
 /// <param name="Memory">In MiB: a node's live heap, or the anonymous resident memory of an agent or the sidecar. Both follow a full collection.</param>
+/// <param name="Native">In MiB: what it has from <c>malloc</c>, such as the state of TLS.</param>
 /// <param name="Peak">Its highest resident memory so far, in MiB.</param>
 /// <param name="Descriptors">Its open descriptors.</param>
 /// <param name="Threads">Its threads.</param>
-/// <param name="Series">The series of its metrics.</param>
-internal sealed record Holdings(string Name, double Memory, double Peak, int Descriptors, int Threads, int Series)
+/// <param name="Series">The series of its metrics, without those of deleted customers.</param>
+internal sealed record Holdings(string Name, double Memory, double Native, double Peak, int Descriptors, int Threads, int Series)
 {
     /// <inheritdoc/>
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
-        $"{Name,-10} {Memory,6:0.0} MiB, peak {Peak,4:0} MiB, {Descriptors,4} descriptors, {Threads,2} threads, {Series,5} series");
+        $"{Name,-10} {Memory,6:0.0} MiB, native {Native,4:0.0}, peak {Peak,3:0}, {Descriptors,4} descriptors, {Threads,2} threads, {Series,5} series");
 }
 
 /// <summary>Measures the processes that run all year.</summary>
-internal sealed class HoldingsReader(SoakContext context, YearPlan plan, SoakNode node, SoakProgram sidecar, StandingAgents agents)
+internal sealed partial class HoldingsReader(SoakContext context, SoakNode node, SoakProgram sidecar, StandingAgents agents)
 {
     private const double Mebibyte = 1 << 20;
 
@@ -35,6 +37,23 @@ internal sealed class HoldingsReader(SoakContext context, YearPlan plan, SoakNod
             all.Add(Read(agent, await agents.ReadMetricsAsync(agent)));
         return all;
     }
+
+    /// <summary>The resident part of glibc's arenas. Each but the first is an aligned range of 64 MiB, whose unused end is a mapping without access.</summary>
+    private static long ReadMallocBytes(int processId)
+    {
+        const ulong ArenaSize = 64 << 20;
+        var mappings = Mapping().Matches(File.ReadAllText($"/proc/{processId}/smaps"));
+        return mappings.Zip(mappings.Skip(1)).Where(pair => IsArena(pair.First, pair.Second))
+            .Sum(pair => 1024 * long.Parse(pair.First.Groups["resident"].Value, CultureInfo.InvariantCulture));
+
+        static bool IsArena(Match used, Match next) => used.Value.Contains("[heap]", StringComparison.Ordinal)
+            || (Address(used, "start") % ArenaSize == 0 && Address(next, "end") == Address(used, "start") + ArenaSize);
+
+        static ulong Address(Match mapping, string group) => Convert.ToUInt64(mapping.Groups[group].Value, 16);
+    }
+
+    [GeneratedRegex(@"^(?<start>[0-9a-f]+)-(?<end>[0-9a-f]+) .*?^Rss: +(?<resident>\d+)", RegexOptions.Multiline | RegexOptions.Singleline)]
+    private static partial Regex Mapping();
 
     private async Task<Holdings> ReadNodeAsync()
     {
@@ -58,9 +77,9 @@ internal sealed class HoldingsReader(SoakContext context, YearPlan plan, SoakNod
         var usage = ProcessUsage.Read(program.ProcessId);
         if (usage.PeakResidentBytes > program.MemoryLimit)
             throw new BenchmarkException($"{program.Name} has had {usage.PeakResidentBytes >> 20} MiB, and its limit is {program.MemoryLimit >> 20} MiB.");
-        var series = metrics.Split('\n').Count(line =>
-            line is [not '#', ..] && (plan.WaitsForExpiries || !line.Contains($"\"{TrialCustomers.Prefix}", StringComparison.Ordinal)));
-        return new(program.Name, usage.AnonymousBytes / Mebibyte, usage.PeakResidentBytes / Mebibyte, Count("fd"), Count("task"), series);
+        var series = metrics.Split('\n').Count(line => line is [not '#', ..] && TrialCustomers.FindNumber(line) is null);
+        var native = ReadMallocBytes(program.ProcessId) / Mebibyte;
+        return new(program.Name, usage.AnonymousBytes / Mebibyte, native, usage.PeakResidentBytes / Mebibyte, Count("fd"), Count("task"), series);
 
         int Count(string folder) => Directory.GetFileSystemEntries($"/proc/{program.ProcessId}/{folder}").Length;
     }

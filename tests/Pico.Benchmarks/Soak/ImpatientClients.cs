@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using System.Text.Json.Nodes;
 
 namespace Pico.Benchmarks.Soak;
@@ -22,10 +20,10 @@ internal sealed class ImpatientClients(SoakContext context, SoakCluster cluster,
         {
             var address = await sidecar.GetAddressAsync(StandingAgents.Hung, cancellationToken);
             for (var i = 0; i < OfSidecar; i++)
-                streams.Add(await ConnectAsync(address, cancellationToken));
+                streams.Add(await CheckedConnection.ConnectAsync(address, cancellationToken));
             for (var i = 0; i < OfDoor; i++)
             {
-                var connection = await ConnectAsync(cluster.Oldest.Proxy, cancellationToken);
+                var connection = await CheckedConnection.ConnectAsync(cluster.Oldest.Proxy, cancellationToken);
                 streams.Add(await proxyClients.EnterDoorAsync(connection, StandingAgents.JobHung, job: i, cancellationToken));
             }
 
@@ -45,15 +43,6 @@ internal sealed class ImpatientClients(SoakContext context, SoakCluster cluster,
     {
         await WaitForConnectionsAsync(StandingAgents.Hung, 0);
         await WaitForConnectionsAsync(StandingAgents.JobHung, 0);
-    }
-
-    private static async Task<NetworkStream> ConnectAsync(IPEndPoint address, CancellationToken cancellationToken)
-    {
-        // The client's kernel would answer keep-alives for a minute after the close. TCP_LINGER2 shortens that to a second.
-        const int TcpLevel = 6, Linger2 = 8;
-        var stream = await CheckedConnection.ConnectAsync(address, cancellationToken);
-        stream.Socket.SetRawSocketOption(TcpLevel, Linger2, BitConverter.GetBytes(1));
-        return stream;
     }
 
     private Task WaitForConnectionsAsync(string endpoint, int clients)

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 
 namespace Pico.Benchmarks.Soak;
 
@@ -30,6 +31,9 @@ internal sealed class ListedLosses(SoakContext context)
         _ends[kind] = context.Time.GetTimestamp();
     }
 
+    /// <summary>True if such an event has lasted at any time since a timestamp.</summary>
+    public bool HasHappenedSince(NodeEvent kind, long timestamp) => _ends.GetValueOrDefault(kind) >= timestamp;
+
     /// <summary>Runs a step, and repeats it if it was lost during one of <paramref name="causes"/>. Any other loss fails the run.</summary>
     public Task RunStepAsync(string what, string endpoint, NodeEvent[] causes, Func<CancellationToken, Task> step) =>
         context.RunStepAsync($"{what} to {endpoint}", async cancellationToken =>
@@ -42,11 +46,18 @@ internal sealed class ListedLosses(SoakContext context)
                     await step(cancellationToken);
                     return;
                 }
-                catch (Exception failure) when (SoakContext.IsLoss(failure) && causes.Any(cause => _ends.GetValueOrDefault(cause) >= start))
+                catch (Exception failure) when (IsListed(failure) && causes.Any(cause => HasHappenedSince(cause, start)))
                 {
                     _counts.AddOrUpdate(endpoint, 1, (_, count) => count + 1);
                     await Task.Delay(TimeSpan.FromMilliseconds(250), context.Time, cancellationToken);
                 }
             }
         });
+
+    private static bool IsListed(Exception failure) => failure switch
+    {
+        EndOfStreamException => false, // a cut must never look like an orderly end
+        HttpRequestException { StatusCode: { } status } => status is HttpStatusCode.BadGateway,
+        _ => SoakContext.IsLoss(failure),
+    };
 }

@@ -17,8 +17,12 @@ internal sealed class PostgresConnection(string endpoint, Stream stream) : Check
     /// <inheritdoc/>
     public override Task CheckAsync(int size, CancellationToken cancellationToken)
     {
-        var word = Guid.NewGuid().ToString("N");
-        return ExpectAsync($"select repeat('{word}', {size / word.Length})", string.Concat(Enumerable.Repeat(word, size / word.Length)), cancellationToken);
+        // Each 32 bytes end with their number, in eight digits, so that bytes from a wrong position show.
+        const int First = 10_000_000;
+        var (word, count) = (Guid.NewGuid().ToString("N")[..24], size / 32);
+        var expected = string.Concat(Enumerable.Range(First, count).Select(number => $"{word}{number}"));
+        var sql = $"select string_agg('{word}' || n, '' order by n) from generate_series({First}, {First + count - 1}) n";
+        return ExpectAsync(sql, expected, cancellationToken);
     }
 
     /// <summary>Runs statements, and throws unless their last row is the one value <paramref name="expected"/>; null stands for no row.</summary>

@@ -73,7 +73,7 @@ internal sealed class ProxyClients(SoakContext context, SoakCluster cluster)
             using var response = await cluster.Http.SendAsync(request, cancellationToken);
             var body = await response.Content.ReadAsByteArrayAsync(cancellationToken);
             if (!response.IsSuccessStatusCode)
-                throw new HttpRequestException($"{(int)response.StatusCode} {Encoding.UTF8.GetString(body)}");
+                throw new HttpRequestException($"{(int)response.StatusCode} {Encoding.UTF8.GetString(body)}", inner: null, response.StatusCode);
             var expected = _files.GetOrAdd(file.Path, path => File.ReadAllBytes($"{context.Target.Workspace.Temporary}/files{path}"));
             if (!body.AsSpan().SequenceEqual(expected))
                 throw new BenchmarkException($"Byte {body.AsSpan().CommonPrefixLength(expected)} of {file.Path} from {endpoint} is wrong.");

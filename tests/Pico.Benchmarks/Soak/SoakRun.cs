@@ -25,6 +25,9 @@ internal sealed class SoakRun : IDisposable
     /// <summary>The clock is not faster than in life, and a node forgets a departed endpoint only after ten minutes.</summary>
     private static readonly TimeSpan LongestExpiry = TimeSpan.FromMinutes(12);
 
+    /// <summary>A node drops a job's token so long after it was made: its lifetime, the clock skew, and the cache's delay.</summary>
+    private static readonly TimeSpan TokenExpiry = TimeSpan.FromSeconds(55);
+
     private readonly SoakContext _context;
     private readonly YearPlan _plan;
     private readonly SoakServices _services;
@@ -36,7 +39,9 @@ internal sealed class SoakRun : IDisposable
     private readonly ProxyClients _clients;
     private readonly ImpatientClients _impatient;
     private readonly HoldingsReader _holdings;
+    private readonly StatusCheck _status;
     private readonly long _start;
+    private Task _tokensExpired = Task.CompletedTask;
     private int _rows;
 
     /// <summary>Prepares a run.</summary>
@@ -52,7 +57,8 @@ internal sealed class SoakRun : IDisposable
         _trials = new(context, records, _sidecar);
         _clients = new(context, _cluster);
         _impatient = new(context, _cluster, _sidecar, _clients);
-        _holdings = new(context, plan, _cluster.Oldest, _sidecar.Program, _agents);
+        _status = new(context, _cluster);
+        _holdings = new(context, _cluster.Oldest, _sidecar.Program, _agents);
     }
 
     /// <summary>Runs to the end, and gives the figures in Markdown. Throws at the first failure.</summary>
@@ -100,16 +106,23 @@ internal sealed class SoakRun : IDisposable
             Say($"Period {period + 1} of {_plan.Periods} begins.");
             var events = PlayPeriodAsync(period);
             await _context.RunTogetherAsync(
-                events, RepeatDuringAsync(events, _clients.DownloadAsync), RepeatDuringAsync(events, () => InsertAsync(transaction)));
+                events,
+                RepeatDuringAsync(events, _clients.DownloadAsync),
+                RepeatDuringAsync(events, () => InsertAsync(transaction)),
+                RepeatDuringAsync(events, _status.CheckSteadyAgentsAsync));
+            Say("Its events are over.");
             await _pool.CheckAsync(); // 4
+            await _tokensExpired;
             await _impatient.WaitUntilReleasedAsync();
-            await _context.PollAsync(() => StatusCheck.FindFalseWarningAsync(_cluster));
+            await _context.PollAsync(_status.FindFalseWarningAsync);
             measured.Add(await _holdings.ReadAsync());
             Say(string.Join("\n       ", measured[^1]));
         }
 
         var played = _context.Time.GetElapsedTime(_start);
         var verdict = await WaitUntilLevelAsync(new(measured[(_plan.Periods / 2) - 1], measured[^1]));
+        if (_plan.WaitsForExpiries)
+            await _context.PollAsync(FindDeletedSeriesAsync, LongestExpiry);
         await _pool.CheckAsync();
         await QueryAsync(transaction, "commit; select count(*) from ledger", $"{_rows}");
         Say($"The run has passed. The agent with tokens has opened {await _agents.CountRenewedTunnelsAsync()} tunnels, and the transaction has {_rows} rows.");
@@ -131,13 +144,16 @@ internal sealed class SoakRun : IDisposable
         await _context.RunTogetherAsync( // 2
             _pool.RenewAsync(Share(_plan.SidecarTokens).Length - CalmSidecarTokens),
             _agents.RenewAsync(Share(_plan.AgentTokens).Length - CalmAgentTokens),
-            _clients.RunJobsAsync(Share(_plan.Jobs)),
+            RunJobsAsync(),
             _trials.UseAndDeleteAsync(),
             ForEachAsync(_plan.AgentRestarts, number => _agents.RestartAsync(number, _sidecar)),
             ReplaceNodesAsync());
 
         await ForEachAsync(_plan.Certificates, _cluster.RenewCertificatesAsync); // 3
-        await _context.RunTogetherAsync(_pool.RenewAsync(CalmSidecarTokens), _agents.RenewAsync(CalmAgentTokens));
+        await _context.RunTogetherAsync(_pool.RenewAsync(CalmSidecarTokens - 1), _agents.RenewAsync(CalmAgentTokens));
+        // The sidecar is slower to move a session that has been idle since its last move. So all are used before the last token.
+        await _pool.CheckAsync();
+        await _pool.RenewAsync(1);
 
         int[] Share(int total) => _plan.Share(total, period);
 
@@ -145,6 +161,13 @@ internal sealed class SoakRun : IDisposable
         {
             foreach (var number in Share(total))
                 await play(number);
+        }
+
+        async Task RunJobsAsync()
+        {
+            await _clients.RunJobsAsync(Share(_plan.Jobs));
+            if (_plan.WaitsForExpiries)
+                _tokensExpired = _context.DelayAsync(TokenExpiry);
         }
 
         async Task ReplaceNodesAsync()
@@ -155,16 +178,22 @@ internal sealed class SoakRun : IDisposable
         }
     }
 
-    /// <summary>What only waits for its expiry is no growth, so the last measurement is repeated. A leak stays however long that takes.</summary>
+    /// <summary>Idle threads, streams and buffers go within a minute, so the last measurement is repeated for that long.</summary>
     private async Task<SoakVerdict> WaitUntilLevelAsync(SoakVerdict verdict)
     {
         if (verdict.FindGrowth() is not { } growth)
             return verdict;
-        Say($"{growth} The run waits for what expires.");
-        await _context.PollAsync(MeasureAsync, _plan.WaitsForExpiries ? LongestExpiry : SoakContext.StepTimeout);
+        Say($"{growth} The run measures again.");
+        await _context.PollAsync(MeasureAsync, TimeSpan.FromMinutes(1));
         return verdict;
 
         async Task<string?> MeasureAsync() => (verdict = verdict with { End = await _holdings.ReadAsync() }).FindGrowth();
+    }
+
+    private async Task<string?> FindDeletedSeriesAsync()
+    {
+        var kept = (await _cluster.Oldest.ReadAsync("/metrics")).Split('\n').Where(line => TrialCustomers.FindNumber(line) < _plan.Customers / 2).ToList();
+        return kept.Count == 0 ? null : $"The oldest node has {kept.Count} series of customers who were deleted in the first half, such as {kept[0]}.";
     }
 
     private async Task InsertAsync(PostgresConnection transaction)

@@ -68,7 +68,7 @@ internal sealed class SoakSidecar(SoakContext context, SoakCluster cluster)
             {
                 await connection.BeginAsync(cancellationToken);
             }
-            catch (IOException failure)
+            catch (IOException failure) when (failure is not EndOfStreamException)
             {
                 // A client sees only a reset, and the sidecar's GET has the reason.
                 using var reason = await cluster.Http.GetAsync(UrlOf(endpoint), cancellationToken);

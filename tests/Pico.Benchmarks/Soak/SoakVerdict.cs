@@ -12,6 +12,7 @@ internal sealed record SoakVerdict(IReadOnlyList<Holdings> Middle, IReadOnlyList
     private static readonly Quantity[] Quantities =
     [
         new("memory in MiB", held => held.Memory, middle => Math.Max(2, middle / 10)),
+        new("malloc in MiB", held => held.Native, middle => Math.Max(4, middle / 4)),
         new("descriptors", held => held.Descriptors, _ => 8),
         new("threads", held => held.Threads, _ => 3),
         new("series", held => held.Series, _ => 20),

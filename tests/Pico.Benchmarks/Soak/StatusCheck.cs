@@ -1,19 +1,23 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Pico.Server.Admin.Fleet;
 
 namespace Pico.Benchmarks.Soak;
 
-/// <summary>Looks for false warnings in the status, while all nodes and agents are well.</summary>
-internal static class StatusCheck
+/// <summary>Looks for false warnings in the status.</summary>
+internal sealed partial class StatusCheck(SoakContext context, SoakCluster cluster)
 {
-    /// <summary>Describes the problems that a node reports without a reason; null if there are none.</summary>
-    public static async Task<string?> FindFalseWarningAsync(SoakCluster cluster)
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    /// <summary>Describes the problems that a node reports although all nodes and agents are well; null if there are none.</summary>
+    public async Task<string?> FindFalseWarningAsync()
     {
         foreach (var node in cluster.Nodes)
         {
             var summary = JsonNode.Parse(await node.ReadAsync("/status?scope=cluster"))!["cluster"].Deserialize<ClusterSummary>(JsonSerializerOptions.Web)!;
-            var wrong = summary.Problems.Where(problem => !IsListedCut(problem, cluster.Losses))
+            var wrong = summary.Problems.Where(problem => problem is not { State: "warning", Reason: { } reason } || !IsListedCut(reason))
                 .Select(problem => $"{problem.Kind} {problem.Name} ({problem.State}): {problem.Reason}")
                 .ToList();
             if (wrong.Count > 0)
@@ -23,11 +27,41 @@ internal static class StatusCheck
         return null;
     }
 
-    // The end of a node cuts the door's connections, also those whose clients have given up and so report no loss.
-    private static bool IsListedCut(ClusterProblem problem, ListedLosses losses)
+    /// <summary>Waits a moment, and throws unless the workers' agents show as well. No roll or renewal may change that, but a crash may.</summary>
+    public async Task CheckSteadyAgentsAsync()
     {
-        string[] endpoints = [StandingAgents.JobEcho, StandingAgents.JobHung, .. losses.Counts.Keys];
-        return problem is { State: "warning", Reason: { } reason } && reason.Split(". ").All(sentence =>
-            sentence.Contains("cut when a server", StringComparison.Ordinal) && sentence.Split(' ').Intersect(endpoints).Any());
+        var start = context.Time.GetTimestamp();
+        await context.DelayAsync(Interval);
+        var customer = JsonNode.Parse(await cluster.Oldest.ReadAsync("/status/customers?search=acme"))!["items"]!.AsArray().Single()!;
+        var endpoint = JsonNode.Parse(await cluster.Oldest.ReadAsync($"/status/endpoints/{StandingAgents.RenewingEcho}?scope=cluster"))!;
+        if (cluster.Losses.HasHappenedSince(NodeEvent.Crash, start))
+            return;
+        Check(customer, "connected", [StandingAgents.Database, StandingAgents.Echo]);
+        Check(endpoint, "healthy", [StandingAgents.RenewingEcho]);
+    }
+
+    [GeneratedRegex(@"^(?<count>\d+) connections? to (?<endpoint>\S+) \w+ cut when a server(?<stopped> stopped)?")]
+    private static partial Regex Cut();
+
+    private void Check(JsonNode item, string goodState, string[] endpoints)
+    {
+        var state = (string?)item["state"];
+        var isStateTrue = state == goodState || (state == "degraded" && endpoints.Any(cluster.Losses.Counts.ContainsKey));
+        if (!isStateTrue || item["warnings"]?.AsArray().All(warning => IsListedCut((string)warning!["reason"]!)) == false)
+            throw new BenchmarkException($"The status has a false warning: {item.ToJsonString()}");
+    }
+
+    // A warning names three kinds of cuts, and only counts further ones.
+    private bool IsListedCut(string reason) =>
+        reason.Split(". ").All(sentence => sentence.StartsWith("And ", StringComparison.Ordinal) || IsListedCut(Cut().Match(sentence)));
+
+    private bool IsListedCut(Match cut)
+    {
+        // The end of a node cuts the door's connections, also those whose clients have given up and so report no loss.
+        var endpoint = cut.Groups["endpoint"].Value;
+        if (endpoint is StandingAgents.JobEcho or StandingAgents.JobHung)
+            return true;
+        var isLost = cut.Success && !cut.Groups["stopped"].Success;
+        return isLost && int.Parse(cut.Groups["count"].Value, CultureInfo.InvariantCulture) <= cluster.Losses.Counts.GetValueOrDefault(endpoint);
     }
 }

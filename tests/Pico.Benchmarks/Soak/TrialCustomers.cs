@@ -1,11 +1,12 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+
 namespace Pico.Benchmarks.Soak;
 
 /// <summary>Customers who are invited, run an agent, serve a connection, and are deleted. No name is used twice.</summary>
-internal sealed class TrialCustomers(SoakContext context, CustomerRecords records, SoakSidecar sidecar)
+internal sealed partial class TrialCustomers(SoakContext context, CustomerRecords records, SoakSidecar sidecar)
 {
-    /// <summary>How their names begin.</summary>
-    public const string Prefix = "trial";
-
+    private const string Prefix = "trial";
     private const int AtOnce = 10;
 
     /// <summary>The time in which a new endpoint reaches all nodes.</summary>
@@ -13,6 +14,10 @@ internal sealed class TrialCustomers(SoakContext context, CustomerRecords record
 
     private readonly SoakProgram[] _agents = [.. Enumerable.Range(0, AtOnce).Select(slot => context.Own(new SoakProgram(context, $"agent-{Prefix}-{slot}")))];
     private string[] _invited = [];
+
+    /// <summary>The number of the customer that a line of metrics is about; null if it is about none of these.</summary>
+    public static int? FindNumber(string line) =>
+        Label().Match(line) is { Success: true } match ? int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture) : null;
 
     /// <summary>Invites those of one period, and names them in the sidecar's token.</summary>
     public async Task InviteAsync(int[] numbers, string service)
@@ -39,6 +44,9 @@ internal sealed class TrialCustomers(SoakContext context, CustomerRecords record
             await context.RunTogetherAsync(_agents.Zip(connections, FinishAsync));
         }
     }
+
+    [GeneratedRegex($"\"{Prefix}([0-9]+)")]
+    private static partial Regex Label();
 
     private async Task FinishAsync(SoakProgram agent, CheckedConnection connection)
     {

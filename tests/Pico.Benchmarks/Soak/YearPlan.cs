@@ -6,7 +6,7 @@ internal sealed record YearPlan
     /// <summary>A vendor's year.</summary>
     public static YearPlan Whole { get; } = new();
 
-    /// <summary>Each kind of event, in under two minutes. One of them is the wait for the keep-alive that finds a departed client.</summary>
+    /// <summary>A few events, in about a minute. No database hangs, since Pico needs nearly three minutes to find that its clients are gone.</summary>
     public static YearPlan Quick { get; } = new()
     {
         Periods = 2,
@@ -15,10 +15,10 @@ internal sealed record YearPlan
         Jobs = 1000,
         Customers = 20,
         Rolls = 2,
-        Crashes = 1,
+        Crashes = 2,
         Certificates = 2,
         AgentRestarts = 6,
-        Hangs = 1,
+        Hangs = 0,
         WaitsForExpiries = false,
     };
 
@@ -52,7 +52,7 @@ internal sealed record YearPlan
     /// <summary>How often clients give up on databases that hang.</summary>
     public int Hangs { get; private init; } = 6;
 
-    /// <summary>A node keeps the series of a deleted customer for some minutes. A run that does not wait so long leaves them out of its count.</summary>
+    /// <summary>True if the run waits until a node has dropped the jobs' tokens, and the series of deleted customers.</summary>
     public bool WaitsForExpiries { get; private init; } = true;
 
     /// <summary>The numbers of those of <paramref name="total"/> events that fall into a period. Both count from 0.</summary>

@@ -9,7 +9,7 @@ namespace Pico.Benchmarks.Verbs;
 /// <summary>A vendor's year without a restart: <c>make soak</c>.</summary>
 internal static class SoakVerb
 {
-    private static readonly Option<bool> Quick = new("--quick") { Description = "Play a few events of each kind, in under two minutes." };
+    private static readonly Option<bool> Quick = new("--quick") { Description = "Play a few events, in about a minute. This finds only large leaks." };
     private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write its section of docs/benchmarks.md." };
 
     public static Command Create()
