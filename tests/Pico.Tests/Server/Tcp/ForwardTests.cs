@@ -107,7 +107,7 @@ public sealed class ForwardTests
         Assert.Equal(StreamError.Cancelled, await seen.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken));
     }
 
-    [Fact]
+    [Fact(Timeout = 120_000)]
     public async Task Open_SilentLongerThanAllowed_IsReset()
     {
         await using var server = await TestServer.StartAsync(o => o.Proxy.StreamIdleTimeout = TimeSpan.FromMilliseconds(200));
