@@ -3,7 +3,6 @@ using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Fixtures;
 

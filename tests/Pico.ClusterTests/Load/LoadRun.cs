@@ -1,6 +1,5 @@
 using System.Net.Http.Json;
 using Pico.ClusterTests.Fixtures;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Load;
 

@@ -1,4 +1,3 @@
-using Pico.ClusterTests.Fixtures;
 using Pico.IntegrationTests.Fixtures;
 using static Pico.ClusterTests.Remote.RemoteScene;
 

@@ -3,7 +3,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.ClusterTests.Fixtures;
-using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
 using static Pico.ClusterTests.Remote.RemoteScene;
 

@@ -1,5 +1,4 @@
 using Pico.ClusterTests.Fixtures;
-using Pico.IntegrationTests.Fixtures;
 using static Pico.ClusterTests.Remote.RemoteScene;
 
 namespace Pico.ClusterTests.Remote;

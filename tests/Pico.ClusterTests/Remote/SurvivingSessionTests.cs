@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
-using Pico.IntegrationTests.Fixtures;
 using static Pico.ClusterTests.Remote.RemoteScene;
 
 namespace Pico.ClusterTests.Remote;

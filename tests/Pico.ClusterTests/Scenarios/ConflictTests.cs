@@ -22,7 +22,7 @@ public sealed class ConflictTests(PicoRelease pico)
         await owner.UntilAllServeAsync(id, Patience);
         // A second later by the API server's clock, which counts whole seconds.
         var created = (await owner.Kubectl.FindAsync(owner.Name, "pep/orders"))!["metadata"]!["creationTimestamp"]!.GetValue<DateTime>();
-        await IntegrationTests.Fixtures.Eventually.TrueAsync("the next second", Patience, () => TimeProvider.System.GetUtcNow().UtcDateTime > created.AddSeconds(2));
+        await Eventually.TrueAsync("the next second", Patience, () => TimeProvider.System.GetUtcNow().UtcDateTime > created.AddSeconds(2));
 
         await rival.ApplyAsync(Manifests.Endpoint("orders", id, "second"));
         var refused = await rival.Kubectl.UntilAsync("the rival is refused", rival.Name, "pep/orders", Patience, pep => Conditions.IsFalse(pep, "Accepted", "Conflict"));

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Microsoft.Playwright;
-using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Page;
 
 namespace Pico.IntegrationTests.Apps;

@@ -1,4 +1,3 @@
-using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Released;
 
 namespace Pico.IntegrationTests.Door;

@@ -1,5 +1,4 @@
 using System.Net.Sockets;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Failures;
 

@@ -4,7 +4,6 @@ using System.Text;
 using Microsoft.Extensions.Logging;
 using Pico.Agent;
 using Pico.Agent.ClientPorts;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Agent;
 

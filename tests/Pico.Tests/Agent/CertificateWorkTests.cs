@@ -6,7 +6,6 @@ using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Server.Tls;
 using Pico.Tests.Certificates;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Agent;
 

@@ -7,7 +7,6 @@ using Pico.Agent.Forwarding;
 using Pico.Agent.Local;
 using Pico.Options.Addresses;
 using Pico.Tests.Cli;
-using Pico.Tests.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Agent;

@@ -2,7 +2,6 @@ using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.AgentCommands.Endpoints;
 using Pico.Tests.Cli;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Agent;
 

@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using Pico.Agent.Net;
 using Pico.AgentCommands.Checking;
 using Pico.Tests.Certificates;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Agent;
 

@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Endpoints;
-using Pico.Tests.Server;
 using Pico.Tests.Server.Hosting.Ports;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;

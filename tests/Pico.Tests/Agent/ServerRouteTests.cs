@@ -5,7 +5,6 @@ using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Options.Net;
 using Pico.Tests.Certificates;
-using Pico.Tests.Server;
 using Pico.Tests.Server.Hosting.Ports;
 using Pico.Tunnel;
 

@@ -3,7 +3,6 @@ using System.Text;
 using Pico.Agent;
 using Pico.Agent.Dialing;
 using Pico.AgentCommands.Status;
-using Pico.Tests.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Agent;

@@ -3,7 +3,6 @@ using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
-using Pico.Tests.Server;
 using Pico.Tests.Server.Hosting.Ports;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;

@@ -1,5 +1,3 @@
-using Pico.Tests.Server;
-
 namespace Pico.Tests.Cli;
 
 public sealed class CheckCustomersTests

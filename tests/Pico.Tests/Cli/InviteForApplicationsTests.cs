@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using Pico.Configuration.Loading;
 using Pico.Model.Customers;
 using Pico.Options.Customers;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Cli;
 

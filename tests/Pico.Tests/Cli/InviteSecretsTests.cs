@@ -9,7 +9,6 @@ using Pico.Model.Customers;
 using Pico.Options.Customers;
 using Pico.Tests.Agent;
 using Pico.Tests.Agent.Controls;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Cli;
 

@@ -3,7 +3,6 @@ using Pico.Agent.Endpoints;
 using Pico.Configuration.Loading;
 using Pico.Model.Customers;
 using Pico.Options.Customers;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Cli;
 

@@ -2,7 +2,6 @@ using System.Text.Json;
 using Pico.AgentCommands;
 using Pico.AgentCommands.Endpoints;
 using Pico.Configuration.Loading;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Cli;
 

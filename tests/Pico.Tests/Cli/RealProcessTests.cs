@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
-using Pico.Tests.Server;
 using TestService = Pico.Tests.Agent.TestService;
 
 namespace Pico.Tests.Cli;

@@ -1,7 +1,6 @@
 using System.Buffers.Text;
 using System.Text;
 using System.Text.Json;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Cli;
 

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Pico.Server.Auth;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Cli;
 

@@ -1,6 +1,5 @@
 using Pico.Configuration.Loading;
 using Pico.Tests.Inputs;
-using Pico.Tests.Server;
 using YamlDotNet.RepresentationModel;
 
 namespace Pico.Tests.Configuration;

@@ -1,7 +1,6 @@
 using Pico.Configuration.Loading;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Configuration;
 

@@ -1,6 +1,5 @@
 using Pico.Options;
 using Pico.Tests.Inputs;
-using Pico.Tests.Server;
 using Pico.Tests.Server.Hosting.Ports;
 
 namespace Pico.Tests.Configuration;

@@ -4,7 +4,6 @@ using Microsoft.IdentityModel.Tokens;
 using Pico.Options.Files;
 using Pico.Server.Auth;
 using Pico.Tests.Agent;
-using Pico.Tests.Server;
 using Pico.Tests.Server.Auth;
 
 namespace Pico.Tests.Inputs;

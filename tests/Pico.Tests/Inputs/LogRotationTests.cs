@@ -1,5 +1,4 @@
 using Pico.Options.Files;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Inputs;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Pico.Server.Auth.Minting;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Inputs;
 

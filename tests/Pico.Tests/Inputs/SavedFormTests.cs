@@ -5,7 +5,6 @@ using Pico.AgentCommands.Endpoints;
 using Pico.Kubernetes.Reconciling;
 using Pico.Server.Auth;
 using Pico.Tests.Agent;
-using Pico.Tests.Server;
 using Pico.Tests.Server.Auth;
 using Pico.Tests.Server.Auth.Issuers;
 

@@ -1,6 +1,5 @@
 using Pico.AgentCommands;
 using Pico.Cli.Verbs;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Inputs;
 

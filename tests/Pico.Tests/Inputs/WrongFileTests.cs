@@ -1,4 +1,3 @@
-using Pico.Tests.Server;
 using Pico.Tests.Server.Auth;
 
 namespace Pico.Tests.Inputs;

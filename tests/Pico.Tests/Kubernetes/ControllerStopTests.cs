@@ -5,7 +5,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Cli.Verbs;
 using Pico.Kubernetes;
 using Pico.Tests.Agent;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Kubernetes;
 

@@ -5,7 +5,6 @@ using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Tests.Agent;
 using Pico.Tests.Certificates;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Kubernetes;
 

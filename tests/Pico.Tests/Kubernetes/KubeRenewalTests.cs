@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Tests.Agent;
 using Pico.Tests.Certificates;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Kubernetes;
 

@@ -3,7 +3,6 @@ using k8s.Models;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Watching;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Kubernetes;
 

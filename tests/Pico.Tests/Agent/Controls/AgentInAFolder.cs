@@ -1,7 +1,6 @@
 using Pico.AgentCommands;
 using Pico.AgentCommands.Installing;
 using Pico.AgentCommands.Status;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Agent.Controls;
 

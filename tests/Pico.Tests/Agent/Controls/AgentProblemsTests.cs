@@ -5,7 +5,6 @@ using Pico.Agent.Local;
 using Pico.AgentCommands;
 using Pico.AgentCommands.Endpoints;
 using Pico.Options.Files;
-using Pico.Tests.Server;
 using Pico.Tunnel;
 using static Pico.Tests.Agent.Controls.LoggedAgent;
 

@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using System.Text;
 using Pico.Agent;
 using Pico.AgentCommands;
-using Pico.Tests.Server;
 using static Pico.Tests.Agent.Controls.LoggedAgent;
 
 namespace Pico.Tests.Agent.Controls;

@@ -4,7 +4,6 @@ using Pico.AgentCommands.Checking;
 using Pico.AgentCommands.Installing;
 using Pico.Configuration.Commands;
 using Pico.Options.Customers;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Agent.Controls;
 

@@ -1,7 +1,6 @@
 using Pico.AgentCommands;
 using Pico.AgentCommands.Installing;
 using Pico.Configuration.Loading;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Agent.Controls;
 

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.Json;
 using Pico.Agent;
 using Pico.Agent.Forwarding;
-using Pico.Tests.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Agent.Controls.LoggedAgent;

@@ -1,6 +1,5 @@
 using Pico.AgentCommands.Installing;
 using Pico.Options.Customers;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Agent.Controls;
 

@@ -1,7 +1,6 @@
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands;
 using Pico.Options.Definitions;
-using Pico.Tests.Server;
 using static Pico.Options.Definitions.Effect;
 
 namespace Pico.Tests.Agent.Controls;

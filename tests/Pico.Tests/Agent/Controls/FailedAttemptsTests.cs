@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json;
 using Pico.Agent.Forwarding;
-using Pico.Tests.Server;
 using static Pico.Tests.Agent.Controls.LoggedAgent;
 
 namespace Pico.Tests.Agent.Controls;

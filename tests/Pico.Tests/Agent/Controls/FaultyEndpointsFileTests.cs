@@ -1,5 +1,4 @@
 using Pico.AgentCommands.Endpoints;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Agent.Controls;
 

@@ -7,7 +7,6 @@ using Pico.Configuration.Commands;
 using Pico.Options.Customers;
 using Pico.Options.Definitions;
 using Pico.Options.Files;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Agent.Controls;
 

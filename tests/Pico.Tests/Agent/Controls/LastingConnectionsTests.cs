@@ -2,7 +2,6 @@ using System.Net;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Forwarding;
-using Pico.Tests.Server;
 using static Pico.Tests.Agent.Controls.LoggedAgent;
 
 namespace Pico.Tests.Agent.Controls;

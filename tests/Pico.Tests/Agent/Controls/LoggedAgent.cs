@@ -2,7 +2,6 @@ using System.Net;
 using System.Text.Json;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
-using Pico.Tests.Server;
 using Pico.Tests.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;

@@ -4,7 +4,6 @@ using Pico.Agent.Dialing;
 using Pico.AgentCommands;
 using Pico.Configuration.Loading;
 using Pico.Options;
-using Pico.Tests.Server;
 using Pico.Tunnel.Streams;
 using static Pico.Tests.Agent.Controls.LoggedAgent;
 

@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using System.Text;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Endpoints;
-using Pico.Tests.Server;
 using Pico.Tunnel;
 using static Pico.Tests.Agent.Controls.LoggedAgent;
 

@@ -4,7 +4,6 @@ using Pico.Agent.Net;
 using Pico.AgentCommands;
 using Pico.AgentCommands.Installing;
 using Pico.AgentCommands.Installing.Systemd;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Agent.Controls;
 

@@ -1,7 +1,6 @@
 using System.Text;
 using Pico.AgentCommands.Installing.Windows;
 using Pico.Options.Net;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Agent.Controls;
 

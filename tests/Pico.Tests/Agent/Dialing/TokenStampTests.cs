@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Dialing;
 using Pico.Options.Files;
-using Pico.Tests.Server;
 
 namespace Pico.Tests.Agent.Dialing;
 
