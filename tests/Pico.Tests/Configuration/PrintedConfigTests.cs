@@ -121,7 +121,7 @@ public sealed class PrintedConfigTests : IDisposable
     {
         using StringWriter output = new(), error = new();
         var executable = program == "pico" ? PicoVerbs.CreateProgram() : AgentVerbs.CreateProgram();
-        var exitCode = await executable.RunAsync([.. command.Split(' '), .. flags, "--print-config"], variables, output, error, TimeProvider.System);
+        var exitCode = await executable.RunAsync([.. command.Split(' '), .. flags, "--print-config"], variables, output, error, PacedClock.Shared);
         return (exitCode, $"{output}", $"{error}");
     }
 }

@@ -61,7 +61,7 @@ public sealed class OrdinaryMistakeTests : IDisposable
         using var output = new StringWriter();
 
         await AgentVerbs.CreateProgram().RunAsync(
-            ["check", $"db/{address}", "--server", $"{node.Url}"], new Dictionary<string, string>(), output, output, TimeProvider.System);
+            ["check", $"db/{address}", "--server", $"{node.Url}"], new Dictionary<string, string>(), output, output, PacedClock.Shared);
 
         Assert.Equal(warns, $"{output}".Contains("Write tcp://127.0.0.105:", StringComparison.Ordinal));
     }

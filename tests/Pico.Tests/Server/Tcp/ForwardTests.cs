@@ -107,7 +107,7 @@ public sealed class ForwardTests
         Assert.Equal(StreamError.Cancelled, await seen.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken));
     }
 
-    [Fact(Timeout = 120_000)]
+    [Fact]
     public async Task Open_SilentLongerThanAllowed_IsReset()
     {
         await using var server = await TestServer.StartAsync(o => o.Proxy.StreamIdleTimeout = TimeSpan.FromMilliseconds(200));
@@ -116,7 +116,7 @@ public sealed class ForwardTests
         await using var client = await Forward(server);
 
         var stream = await Open(client, "db");
-        var broken = await Assert.ThrowsAsync<StreamException>(() => ReadToEnd(stream));
+        var broken = await Assert.ThrowsAsync<StreamException>(() => ReadToEnd(stream).WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared));
 
         Assert.Equal(StreamError.IdleTimeout, broken.Error);
     }
