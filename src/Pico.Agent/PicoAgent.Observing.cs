@@ -12,7 +12,7 @@ public sealed partial class PicoAgent
     /// <summary>Makes a reader of the metrics, for an application that publishes them itself.</summary>
     internal AgentMetrics CreateMetrics() => new(_options, _table, _tunnels, _traffic, () => _readiness.IsReady, _time);
 
-    // Signals are the application's own business.
+    // Unlike LogDraining, this mentions no second signal, because the host application handles signals.
     [LoggerMessage(3400, LogLevel.Information, "Draining: open streams have {Seconds} s to finish")]
     private partial void LogApplicationDraining(double seconds);
 }

@@ -4,23 +4,23 @@ using System.Text;
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>
-/// The <c>ports-file</c>, in which addresses outlive their forwarder. One thread at a time, which may block.
+/// The <c>ports-file</c>, which keeps addresses across the forwarder's restarts. Not thread-safe, and calls may block.
 /// <code>
 ///   1 A change appends one line, so its cost does not grow with the table.
-///   2 The first line spends values of the counter in advance. So a file that has lost its end never makes the counter go back.
-///   3 When those are used up, or the file is not as it was left, a new file takes its place. That also bounds its size.
+///   2 The first line reserves counter values in advance, so a truncated file never makes the counter go back.
+///   3 When the reservation is used up, or the file has an unexpected length, the file is rewritten. That also bounds its size.
 /// </code>
-/// It is not flushed to the disk: the pools that hold its addresses run on this machine, and end with it.
+/// Writes are not flushed to disk, because a machine crash also ends the connection pools that use the addresses.
 /// </summary>
 /// <remarks>Reading and writing throw <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>.</remarks>
-/// <param name="path">Where it is.</param>
+/// <param name="path">The file's path.</param>
 /// <param name="port">The port of <c>PORT=*</c>.</param>
 internal sealed class AddressFile(string path, int port)
 {
-    /// <summary>How many values of the counter are spent in advance. A restart wastes at most so many.</summary>
+    /// <summary>How many counter values are reserved at a time. A restart wastes at most this many.</summary>
     public const int Reservation = 1024;
 
-    /// <summary>Twice what a full table with the longest targets can leave.</summary>
+    /// <summary>Twice the largest file that a full table with the longest targets can produce.</summary>
     private const long MaxBytes = 10 * 1024 * 1024;
 
     // How Linux and Windows say that a file is locked.
@@ -28,15 +28,15 @@ internal sealed class AddressFile(string path, int port)
     private const int SharingViolation = unchecked((int)0x80070020);
 
     private readonly AddressLines _lines = new(port);
-    private long _length = -1; // of the file as it was left
-    private int _reserved; // the counter's used values, as its first line has them
+    private long _length = -1; // the file's length after the last write; -1 if unknown
+    private int _reserved; // the counter's Used value in the file's first line
 
-    /// <summary>Where it is.</summary>
     public string Path => path;
 
     /// <summary>
     /// Keeps other forwarders away until the result is disposed of, since two would give out the same addresses.
-    /// Throws <see cref="AgentConfigurationException"/> if one has the file. Null where no lock can be made, and so nothing can be written.
+    /// Throws <see cref="AgentConfigurationException"/> if another forwarder holds the lock.
+    /// Returns null if the lock file cannot be created, in which case nothing can be written either.
     /// </summary>
     public IDisposable? Lock()
     {
@@ -54,7 +54,7 @@ internal sealed class AddressFile(string path, int port)
         }
     }
 
-    /// <summary>What it holds; null if there is no such file.</summary>
+    /// <summary>Reads and parses the file. Returns null if it does not exist.</summary>
     public StoredAddresses? Read()
     {
         using var stream = OpenForReading();
@@ -84,10 +84,10 @@ internal sealed class AddressFile(string path, int port)
             Write(table);
     }
 
-    /// <summary>Writes all of it anew.</summary>
+    /// <summary>Rewrites the whole file.</summary>
     public void Write(AddressTable table) => Replace(table, table.Counter.Used, lastLine: "");
 
-    /// <summary>Copies it as it is, and gives the copy's path.</summary>
+    /// <summary>Backs up the damaged file, and returns the copy's path.</summary>
     public string KeepCopy()
     {
         var copy = path + ".damaged";
@@ -99,7 +99,7 @@ internal sealed class AddressFile(string path, int port)
     private bool TryAppend(string line)
     {
         var (expected, bytes) = (_length, Encoding.UTF8.GetBytes(line));
-        _length = -1; // a change that fails here is made up for by the next one
+        _length = -1; // if this append fails, the next change rewrites the whole file
         using var stream = Open(FileAccess.ReadWrite);
         if (stream is not { CanSeek: true } || stream.Length != expected)
             return false;
@@ -140,7 +140,7 @@ internal sealed class AddressFile(string path, int port)
         stream?.SetLength(stream.Length);
     }
 
-    // With the right to write, opening a named pipe does not wait for a writer.
+    // Tries read-write access first, because opening a named pipe read-only blocks until it has a writer.
     private FileStream? OpenForReading()
     {
         try

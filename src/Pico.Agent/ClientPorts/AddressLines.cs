@@ -7,9 +7,9 @@ using Pico.Options.Addresses;
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>What a <c>ports-file</c> holds.</summary>
-/// <param name="Counter">No value below this one is given out again; null if the line with it is lost.</param>
+/// <param name="Counter">The counter, whose used values are never reused; null if its line is lost.</param>
 /// <param name="Addresses">The addresses by their targets.</param>
-/// <param name="DamagedLines">The numbers of the lines that do not count, from 1 on.</param>
+/// <param name="DamagedLines">The 1-based numbers of the invalid lines.</param>
 internal sealed record StoredAddresses(AddressCounter? Counter, IReadOnlyDictionary<string, IPAddress> Addresses, IReadOnlyList<int> DamagedLines);
 
 /// <summary>
@@ -19,7 +19,7 @@ internal sealed record StoredAddresses(AddressCounter? Counter, IReadOnlyDiction
 ///   add ADDRESS TARGET CHECKSUM
 ///   delete ADDRESS TARGET CHECKSUM
 /// </code>
-/// Each line stands for itself, so damage loses addresses, but never gives one to another target.
+/// Each line has its own checksum, so damage can lose an address, but never assigns it to another target.
 /// The checksum covers the port too, because the same address on another port may be another target's.
 /// </summary>
 /// <param name="port">The port of <c>PORT=*</c>.</param>
@@ -37,7 +37,7 @@ internal sealed class AddressLines(int port)
     /// <summary>The line for a target that is gone.</summary>
     public string WriteDeleted(string target, IPAddress address) => Seal($"delete {address} {target}");
 
-    /// <summary>Reads what is whole in <paramref name="text"/>.</summary>
+    /// <summary>Parses the intact lines of <paramref name="text"/>, and lists the damaged ones.</summary>
     public StoredAddresses Read(TextReader text)
     {
         AddressCounter? counter = null;
@@ -66,7 +66,7 @@ internal sealed class AddressLines(int port)
                 || !IPAddress.TryParse(written, out var address) || !AddressPermutation.IsUsable(address))
                 return false;
 
-            // Only lines of two files can give an address two targets. Nobody knows which of them a pool means, so neither keeps it.
+            // An address has two targets only if two files were mixed. A client could mean either target, so both lose the address.
             var owner = owners.TryAdd(address, target) ? target : owners[address];
             if (owner != target)
                 owners[address] = "";
@@ -83,7 +83,7 @@ internal sealed class AddressLines(int port)
 
     private string Seal(string content) => $"{content} {ComputeChecksum(content)}\n";
 
-    /// <summary>The words before the checksum; none if that is wrong.</summary>
+    /// <summary>Returns the words before the checksum, or an empty array if the checksum is wrong.</summary>
     private string[] Unseal(string line)
     {
         var end = line.LastIndexOf(' ');

@@ -21,7 +21,7 @@ internal sealed class AddressPermutation(string seed)
 
     private readonly byte[] _seed = Encoding.UTF8.GetBytes(seed);
 
-    /// <summary>What keys the permutation in place of the <c>ports-key</c>, which cannot be read from it.</summary>
+    /// <summary>Hashes the <c>ports-key</c> into the permutation's seed, which can be stored without revealing the key.</summary>
     public static string DeriveSeed(string key) => Convert.ToHexStringLower(Sha1.Hash(Encoding.UTF8.GetBytes(key)));
 
     /// <summary>

@@ -4,14 +4,15 @@ using Pico.Options;
 
 namespace Pico.Agent.ClientPorts;
 
-/// <summary>An <see cref="AddressTable"/> together with its file, if it has one. It decides what a fault of the file means. One thread at a time.</summary>
+/// <summary>Keeps an <see cref="AddressTable"/> in sync with its optional file, and handles file errors. Not thread-safe.</summary>
 internal sealed partial class AddressStore
 {
     private const string Remedy = "Give ports-file a file in a folder that this user may write, on a volume with room";
 
     /// <summary>
-    /// Somebody may restore an older copy of the file, against the manual. Each start goes on a random way further, so a few targets then most likely
-    /// get no address that was given since. A longer jump would spend the counter in a few hundred starts.
+    /// Each start skips a random number of counter values, below this limit.
+    /// If someone restores an old copy of the file, the next few targets then probably get no address that was assigned since.
+    /// A larger limit would exhaust the counter in a few hundred starts.
     /// </summary>
     private const int LongestJump = 4096;
 
@@ -20,8 +21,8 @@ internal sealed partial class AddressStore
     private readonly ILogger _logger;
 
     /// <summary>
-    /// Reads the <paramref name="file"/>. Throws <see cref="AgentConfigurationException"/> if it is of no use at all.
-    /// One that can only be read still serves the pools that wait for their addresses.
+    /// Loads <paramref name="file"/>. Throws <see cref="AgentConfigurationException"/> if it is unusable.
+    /// A read-only file that has addresses is accepted, because clients still depend on them.
     /// </summary>
     public AddressStore(string key, AddressFile? file, Random random, TimeProvider time, ILogger logger)
     {
@@ -43,7 +44,7 @@ internal sealed partial class AddressStore
             WarnOfUnwritable(e);
         }
 
-        // It reaches the file with the next new target, so a forwarder that only restarts spends nothing.
+        // The skip is saved only with the next new target, so restarts alone use up no counter values.
         Table.Skip(random.Next(LongestJump));
     }
 
@@ -66,7 +67,7 @@ internal sealed partial class AddressStore
         Table.Add(target, address);
     }
 
-    /// <summary>Forgets <paramref name="target"/>, also if the file cannot. At worst, a restart then gives it its own address again.</summary>
+    /// <summary>Removes <paramref name="target"/>, even if the file cannot be written. At worst, a restart then restores the target's address.</summary>
     public void Remove(string target)
     {
         try

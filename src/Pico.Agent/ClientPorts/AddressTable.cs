@@ -3,14 +3,15 @@ using System.Net;
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>The counter from which addresses are made.</summary>
-/// <param name="Seed">It keys the permutation. It outlives a change of the key, since another permutation would repeat deleted addresses.</param>
+/// <param name="Seed">The permutation's seed. It is kept when the <c>ports-key</c> changes, since another permutation would repeat deleted addresses.</param>
 /// <param name="First">Its random first value.</param>
 /// <param name="Used">How many values from there on are spent. At <see cref="AddressPermutation.Size"/>, none is left.</param>
 internal readonly record struct AddressCounter(string Seed, int First, int Used);
 
 /// <summary>
-/// Which target of <c>PORT=*</c> has which address. An address never leads to a second target, since a pool would send it the first one's password.
-/// So the counter only rises, and what is removed is not given out again. Pure; one thread at a time.
+/// Maps the targets of <c>PORT=*</c> to addresses.
+/// An address is never reused, because a connection pool would send the old target's password to the new target. So the counter only rises.
+/// Does no I/O, and is not thread-safe.
 /// </summary>
 internal sealed class AddressTable
 {
@@ -30,18 +31,17 @@ internal sealed class AddressTable
         Counter = counter;
     }
 
-    /// <summary>Where the counter stands.</summary>
     public AddressCounter Counter { get; private set; }
 
     /// <summary>The addresses by their targets.</summary>
     public IReadOnlyDictionary<string, IPAddress> Addresses => _addresses;
 
-    /// <summary>The address for the next new target; null if all are spent. It stays the next one until <see cref="Add"/> or <see cref="Skip"/>.</summary>
+    /// <summary>Returns the next free address, or null if none is left. The result stays the same until <see cref="Add"/> or <see cref="Skip"/>.</summary>
     public IPAddress? FindNext()
     {
         for (; Counter.Used < AddressPermutation.Size; Skip())
         {
-            // An address can be taken if the file has lost the counter.
+            // The address may already be assigned if the file has lost its counter.
             var address = _permutation.Map(Counter.First + Counter.Used);
             if (AddressPermutation.IsUsable(address) && !_taken.Contains(address))
                 return address;
@@ -61,7 +61,7 @@ internal sealed class AddressTable
         Skip();
     }
 
-    /// <summary>Forgets <paramref name="target"/>, and gives the address that it had; null if it had none.</summary>
+    /// <summary>Removes <paramref name="target"/>, and returns its address, or null if it had none.</summary>
     public IPAddress? Remove(string target)
     {
         if (_addresses.Remove(target, out var address))

@@ -4,13 +4,15 @@ using Pico.Tunnel.Sessions;
 
 namespace Pico.Agent.ClientPorts;
 
-/// <summary>What the sessions that look for one agent share: their turns, and for how long only another agent has served their endpoint. Any thread.</summary>
+/// <summary>
+/// State shared by the sessions that try to resume at one agent: their retry turns, and how long only another agent has served their endpoint. Thread-safe.
+/// </summary>
 internal sealed class AgentSearch(TimeProvider time)
 {
     private readonly Lock _lock = new();
     private long? _otherAgentSince; // under _lock
 
-    /// <summary>A try that fails for one of them would fail for all.</summary>
+    /// <summary>The sessions take turns, because an attempt that fails for one would fail for all.</summary>
     public DialTurns Turns { get; } = new(DialRule.Default, Random.Shared.NextDouble, time);
 
     /// <summary>True once the agent has stayed away for <see cref="SessionWait.BesideOtherAgent"/> while another has served.</summary>
@@ -23,14 +25,14 @@ internal sealed class AgentSearch(TimeProvider time)
         }
     }
 
-    /// <summary>Records how a node has answered a try; <see cref="StreamError.None"/> if the agent has accepted it.</summary>
+    /// <summary>Records a node's answer to a resume attempt. <see cref="StreamError.None"/> means that the agent accepted it.</summary>
     public void Record(StreamError answer)
     {
         lock (_lock)
         {
             if (answer == StreamError.OtherAgent)
                 _otherAgentSince ??= time.GetTimestamp();
-            else if (answer != StreamError.TooManyStreams) // that node has asked nobody
+            else if (answer != StreamError.TooManyStreams) // an overloaded node has not looked for the agent
                 _otherAgentSince = null;
         }
     }

@@ -1,8 +1,8 @@
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>
-/// Keeps one endpoint of <c>PORT=*</c> from taking every place for connections, as a frozen customer's pools would.
-/// It gets three quarters of what the others leave. Any thread.
+/// Keeps one endpoint of <c>PORT=*</c> from using all connection capacity, as connection pools would if its service hangs.
+/// An endpoint gets three quarters of the capacity that the others leave. Thread-safe.
 /// </summary>
 internal sealed class EndpointShares
 {
@@ -10,8 +10,8 @@ internal sealed class EndpointShares
     private readonly Dictionary<string, int> _held = new(StringComparer.Ordinal); // under _lock
 
     /// <summary>Counts a connection until the result is disposed of. Throws <see cref="IOException"/> if its endpoint has had its share.</summary>
-    /// <param name="endpointId">Where it leads.</param>
-    /// <param name="free">How many further connections the process has room for.</param>
+    /// <param name="endpointId">The connection's endpoint.</param>
+    /// <param name="free">The process's remaining connection capacity.</param>
     public Share Take(string endpointId, Capacity free)
     {
         lock (_lock)
@@ -45,7 +45,7 @@ internal sealed class EndpointShares
             : new(permits, "use more forwarders");
     }
 
-    /// <summary>The count of one connection.</summary>
+    /// <summary>Counts one connection against its endpoint until disposed.</summary>
     public readonly struct Share(EndpointShares shares, string endpointId) : IDisposable
     {
         /// <inheritdoc/>

@@ -6,12 +6,13 @@ using Pico.Tunnel;
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>
-/// Warns if a forwarder's token is about to expire under open sessions. They go on, and nothing else shows that the next roll will cut them. Any thread.
+/// Warns if a forwarder's token is about to expire while sessions are open.
+/// The sessions outlive the token, so nothing else shows that the next server restart will cut them. Thread-safe.
 /// </summary>
-/// <param name="read">Gives the token as it is now; null if there is none.</param>
-/// <param name="count">Says how many sessions are open.</param>
+/// <param name="read">Returns the current token, or null.</param>
+/// <param name="count">Returns the number of open sessions.</param>
 /// <param name="time">The clock.</param>
-/// <param name="logger">Where it warns.</param>
+/// <param name="logger">Receives the warning.</param>
 internal sealed partial class ExpiryWarning(Func<Task<Credential?>> read, Func<int> count, TimeProvider time, ILogger logger)
 {
     /// <summary>A timer cannot wait for months.</summary>
@@ -20,7 +21,7 @@ internal sealed partial class ExpiryWarning(Func<Task<Credential?>> read, Func<i
     private volatile Credential? _warned;
     private int _isWatching;
 
-    /// <summary>A session has begun with <paramref name="credential"/>. Returns at once.</summary>
+    /// <summary>Called when a session begins. Watches the expiry of <paramref name="credential"/> in the background.</summary>
     public void Watch(Credential credential, CancellationToken over)
     {
         if (credential.Expires is not null && credential != _warned && Interlocked.Exchange(ref _isWatching, 1) == 0)

@@ -9,9 +9,9 @@ namespace Pico.Agent.ClientPorts;
 /// <summary>
 /// Bounds the tunnels that a forwarder has replaced, and that stay for their open connections. Each new token can leave one.
 /// <code>
-///   1 each counts in the memory plan
-///   2 when there are many, the sessions of the oldest move to the newest tunnel, and an empty tunnel closes
-///   3 when memory or descriptors run short, the one that has been idle for the longest time is closed
+///   1 Each tunnel counts in the memory plan.
+///   2 When there are many, the oldest tunnels' sessions move to the newest tunnel, and empty tunnels close.
+///   3 When memory or descriptors run short, the longest-idle tunnel is closed.
 /// </code>
 /// A renewal alone moves nothing, because a move restarts a connection's idle time-out, and puts it under the new token too. Thread-safe.
 /// </summary>
@@ -22,10 +22,10 @@ namespace Pico.Agent.ClientPorts;
 /// <param name="logger">Gets the warning of step 3.</param>
 internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKeeper sessions, Func<long> countFree, TimeProvider time, ILogger logger)
 {
-    /// <summary>With the kubelet's tokens, a connection thus keeps its tunnel for at least two days.</summary>
+    /// <summary>How many former tunnels may keep their sessions. At the kubelet's rate of token renewal, this covers at least two days.</summary>
     private const int MaxUnmoved = 64;
 
-    /// <summary>Tunnels that cannot be emptied must leave capacity for so many new connections.</summary>
+    /// <summary>Tunnels that cannot be emptied must leave capacity for this many new connections.</summary>
     private const int LeastFree = 16;
 
     private readonly Lock _lock = new();
@@ -38,7 +38,7 @@ internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKe
         if (tunnel.StreamCount == 0)
             return; // it is closing
         var former = new Former(tunnel, time.GetTimestamp());
-        // Under a small limit too, the moves begin long before a tunnel has to be closed.
+        // Only a third of the tunnels that fit may keep their sessions. So even with little memory, sessions move long before a tunnel must be closed.
         var (unmoved, isShort) = (Math.Min(MaxUnmoved, memory.Capacity / 3), countFree() < LeastFree);
         HashSet<TunnelConnection> oldest;
         Former? idlest = null;
@@ -46,7 +46,7 @@ internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKe
         {
             _tunnels.ForEach(known => known.RecordTraffic(former.UsedAt));
             if (isShort || _tunnels.Count >= memory.Capacity)
-                idlest = _tunnels.SkipLast(unmoved).MinBy(static known => known.UsedAt); // the sessions of these have had their offer
+                idlest = _tunnels.SkipLast(unmoved).MinBy(static known => known.UsedAt); // only tunnels whose sessions were already asked to move
             _tunnels.RemoveAll(known => known == idlest);
             _tunnels.Add(former);
             oldest = [.. _tunnels.SkipLast(unmoved).Select(static known => known.Tunnel)];
@@ -79,7 +79,7 @@ internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKe
         + "Give pooled connections a lifetime, update agents before 0.5.0, or raise the limit. Logged at most once a minute.")]
     private partial void LogClosed(int tunnels, int count);
 
-    /// <summary>A tunnel, and when it was last seen in use. Each renewal compares its byte counters, so its traffic costs no timestamp.</summary>
+    /// <summary>A tunnel and its last known use. The byte counters are compared at each token renewal, so the data path needs no timestamps.</summary>
     private sealed class Former(TunnelConnection tunnel, long replacedAt)
     {
         private (long, long) _bytes = tunnel.Bytes;

@@ -10,13 +10,13 @@ namespace Pico.Agent.ClientPorts;
 /// since an address is of no use without connections. One thread at a time.
 /// </summary>
 /// <param name="plan">How the memory is divided.</param>
-/// <param name="streams">The heap that they share with connections.</param>
-/// <param name="sockets">The same, with the kernel's memory; null without a memory limit.</param>
+/// <param name="streams">The heap budget that listeners share with connections.</param>
+/// <param name="sockets">The budget that includes kernel memory; null without a memory limit.</param>
 internal sealed class ListenerRoom(MemoryPlan plan, StreamRoom streams, SocketBudget? sockets)
 {
     private int _count;
 
-    /// <summary>Takes room for <paramref name="listener"/>, and sizes its connections' buffers. Throws <see cref="PortRefusalException"/>.</summary>
+    /// <summary>Reserves memory for <paramref name="listener"/>, and sizes its connections' buffers. Throws <see cref="PortRefusalException"/>.</summary>
     public StreamRoom.Place Take(Socket listener)
     {
         var hasHalf = _count >= FileDescriptors.ForClients / 2;
@@ -32,7 +32,7 @@ internal sealed class ListenerRoom(MemoryPlan plan, StreamRoom streams, SocketBu
         return place;
     }
 
-    /// <summary>Gives back what <see cref="Take"/> has taken.</summary>
+    /// <summary>Releases the memory that <see cref="Take"/> reserved.</summary>
     public void Return(StreamRoom.Place place)
     {
         place.Dispose();

@@ -1,7 +1,7 @@
 namespace Pico.Agent.ClientPorts;
 
-/// <summary>A target of <c>PORT=*</c> gets no address.</summary>
-/// <param name="message">Why not, and what would be right.</param>
+/// <summary>Thrown when a target of <c>PORT=*</c> cannot get an address.</summary>
+/// <param name="message">The cause and the remedy.</param>
 /// <param name="isLimit">True if there are too many targets; false for a fault of the machine.</param>
 internal sealed class PortRefusalException(string message, bool isLimit) : Exception(message)
 {

@@ -11,18 +11,18 @@ namespace Pico.Agent.ClientPorts;
 /// <param name="time">The clock.</param>
 internal sealed class SidecarPages(ForwardTunnel tunnel, RunningStreams running, TimeProvider time)
 {
-    /// <summary>After so long without a connection, the application of a pod that ends is taken to be done.</summary>
+    /// <summary>In a terminating pod, the application counts as finished after this long without a connection.</summary>
     public static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(10);
 
-    // A dial that fails in a roll is followed by one that works within this time.
+    // During a rolling update, a failed dial is followed by a successful one within this time.
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(2);
 
-    // A dial that gets no answer fails after 5 s, and the probe gives up after 10 s.
+    // The extra wait for a hanging dial. Together with Settling, it exceeds the dial's time-out (5 s), but not the probe's (10 s).
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(4);
 
     private readonly TroubleReport _report = new(time);
 
-    /// <summary>The page of <c>PORT=*</c>; null without that.</summary>
+    /// <summary>The page of <c>PORT=*</c>; null if no such port is configured.</summary>
     public TargetPage? Targets { get; init; }
 
     /// <summary>Null if there is no such page.</summary>
@@ -47,7 +47,7 @@ internal sealed class SidecarPages(ForwardTunnel tunnel, RunningStreams running,
         }
     }
 
-    // It opens the tunnel, so the application's first connection need not wait for one.
+    // This check also opens the tunnel, so the application's first connection need not wait for it.
     private async Task<string?> FindTroubleAsync(CancellationToken cancellationToken)
     {
         Task connecting = tunnel.GetAsync(Settling, isResume: false, cancellationToken);
@@ -58,7 +58,7 @@ internal sealed class SidecarPages(ForwardTunnel tunnel, RunningStreams running,
         return connecting.IsCompletedSuccessfully ? null : trouble is not null ? Cause.Of(trouble) : "no server has answered yet";
     }
 
-    // A plain container gets SIGTERM together with the application, and cannot see when that has ended. Meanwhile the ports stay open.
+    // A sidecar in a plain container gets SIGTERM together with the application, and cannot see it exit. So the ports stay open until connections stop coming.
     private async Task WhenQuietAsync(CancellationToken cancellationToken)
     {
         Task ended;

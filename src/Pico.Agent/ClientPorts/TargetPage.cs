@@ -7,8 +7,8 @@ using Pico.Options.Addresses;
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>
-/// The page <c>/ports/KEY/TARGET</c> of <c>PORT=*</c>. POST gives the target's address, GET tells of its last connection, and DELETE closes it.
-/// The key keeps out requests that the application makes for its users. So no answer and no log repeats the path.
+/// The page <c>/ports/KEY/TARGET</c> of <c>PORT=*</c>. POST returns the target's address, GET reports on its last connection, and DELETE closes its listener.
+/// The secret key blocks requests that the application makes for its users (SSRF). So no response or log repeats the path.
 /// </summary>
 /// <param name="key">The forwarder's <c>ports-key</c>.</param>
 /// <param name="ports">Its listeners.</param>

@@ -15,14 +15,14 @@ namespace Pico.Agent.ClientPorts;
 /// <code>
 ///   POST ─▶ 1 the table's next address ─▶ 2 listen ─▶ 3 the file ─▶ 4 accept ─▶ the answer
 /// </code>
-/// Changes take turns on the thread pool, because they write the file. A target that listens is found without a turn, so a slow disk does not delay it.
+/// Changes run one at a time on the thread pool, because they write the file. Finding an existing listener takes no lock, so a slow disk cannot delay it.
 /// </summary>
 internal sealed partial class TargetPorts : IDisposable
 {
-    /// <summary>Only another forwarder with the same port can hold a single address.</summary>
+    /// <summary>How many addresses to try. A few suffice, since only another forwarder on the same port occupies individual addresses.</summary>
     private const int MaxTries = 4;
 
-    /// <summary>No target gets it, so it is free unless a program has the port on all addresses.</summary>
+    /// <summary>No target gets this address, so it is free unless a program has bound the port on all addresses.</summary>
     private static readonly IPAddress TrialAddress = new([127, 0, 83, 1]);
 
     private static readonly TimeSpan LongestTurn = TimeSpan.FromSeconds(10);
@@ -30,7 +30,7 @@ internal sealed partial class TargetPorts : IDisposable
     [SuppressMessage("Usage", "CA2213", Justification = "A turn may still run when the forwarder stops. The semaphore has no handle.")]
     private readonly SemaphoreSlim _turn = new(1);
     private readonly ConcurrentDictionary<string, Listener> _listeners = new(StringComparer.Ordinal);
-    private readonly AddressStore _store; // in a turn, as the next
+    private readonly AddressStore _store; // guarded by _turn, as is _room
     private readonly ListenerRoom _room;
     private readonly IDisposable? _fileLock;
     private readonly RepeatedMessage _refused;
@@ -68,7 +68,7 @@ internal sealed partial class TargetPorts : IDisposable
     /// <summary>The port of all addresses.</summary>
     public int Port { get; }
 
-    /// <summary>How its endpoints share the places for connections.</summary>
+    /// <summary>Divides the connection capacity among the endpoints.</summary>
     public EndpointShares Shares { get; } = new();
 
     /// <summary>How many targets listen.</summary>
@@ -82,10 +82,10 @@ internal sealed partial class TargetPorts : IDisposable
             accept(listener.Port);
     }
 
-    /// <summary>What became of the last connection to <paramref name="target"/>; null if that has no address.</summary>
+    /// <summary>Returns the outcome of the last connection to <paramref name="target"/>, or null if the target has no listener.</summary>
     public PortOutcome? FindOutcome(string target) => _listeners.GetValueOrDefault(target)?.Port.Outcome;
 
-    /// <summary>The address of <paramref name="target"/>, which listens from now on. Throws <see cref="PortRefusalException"/>.</summary>
+    /// <summary>Starts a listener for <paramref name="target"/> if necessary, and returns its address. Throws <see cref="PortRefusalException"/>.</summary>
     public async Task<IPAddress> AddAsync(string target, CancellationToken cancellationToken)
     {
         if (_listeners.TryGetValue(target, out var known))
@@ -134,7 +134,7 @@ internal sealed partial class TargetPorts : IDisposable
             throw new PortRefusalException($"the ports file has not been written for {LongestTurn.TotalSeconds} s. Check its disk", isLimit: false);
     }
 
-    // A target that finds no room keeps its address, and its next POST tries again.
+    // If a listener cannot be opened, its target keeps the address, and the next POST tries again.
     private void ListenForKnown()
     {
         var (failed, reason) = (0, "");
@@ -237,7 +237,7 @@ internal sealed partial class TargetPorts : IDisposable
         _room.Return(listener.Place);
     }
 
-    /// <summary>Why no address can have the port; null if they can.</summary>
+    /// <summary>Binds the port on a test address. Returns the error, or null on success.</summary>
     private SocketException? TryPort()
     {
         try

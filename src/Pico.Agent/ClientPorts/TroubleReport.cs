@@ -8,9 +8,9 @@ namespace Pico.Agent.ClientPorts;
 internal sealed class TroubleReport(TimeProvider time)
 {
     private readonly RepeatedMessage _said = new(time);
-    private bool _hasFailed; // the probe before this one
+    private bool _hasFailed; // true if the previous probe failed
 
-    /// <summary>What this probe is to fail with; null if it passes. <paramref name="findTrouble"/> gives what is wrong now, or null.</summary>
+    /// <summary>Returns this probe's failure message, or null if it passes. <paramref name="findTrouble"/> returns the current problem, or null.</summary>
     public async Task<string?> AskAsync(Func<Task<string?>> findTrouble)
     {
         if (Interlocked.Exchange(ref _hasFailed, false))

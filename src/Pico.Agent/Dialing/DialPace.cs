@@ -1,11 +1,11 @@
 namespace Pico.Agent.Dialing;
 
 /// <summary>
-/// The dials in a row that have reached no node. All tunnels share this, since a dial that fails for one would fail for all. Pure: told the time.
-/// The pause counts from the start of the last dial.
+/// Tracks the back-off after consecutive dials that reached no node. All tunnels share it, since a dial that fails for one would fail for all.
+/// The pause counts from the start of the last dial. Callers pass in the time.
 /// </summary>
-/// <param name="rule">Says how long the pause is.</param>
-/// <param name="random">Gives numbers from 0 to 1.</param>
+/// <param name="rule">Computes the pause.</param>
+/// <param name="random">Returns numbers from 0 to 1.</param>
 internal sealed class DialPace(DialRule rule, Func<double> random)
 {
     private int _failures;
@@ -16,13 +16,13 @@ internal sealed class DialPace(DialRule rule, Func<double> random)
     /// <summary>True from a dial that has reached no node until <see cref="Restart"/>.</summary>
     public bool IsFailing => _failures > 0;
 
-    /// <summary>What is known of the way is out of date: a node has answered, or another tunnel has just been lost.</summary>
+    /// <summary>Resets the back-off. Called when a node answers or another tunnel is lost, since earlier failures are then outdated.</summary>
     public void Restart() => _failures = 0;
 
-    /// <summary>A dial begins.</summary>
+    /// <summary>Records the start of a dial.</summary>
     public void RecordDial(TimeSpan now) => (_lastDial, _chance) = (now, random());
 
-    /// <summary>A dial has reached no node.</summary>
+    /// <summary>Records a dial that reached no node.</summary>
     public void RecordFailure(TimeSpan now)
     {
         if (_failures++ == 0)
@@ -34,7 +34,7 @@ internal sealed class DialPace(DialRule rule, Func<double> random)
     {
         if (!IsFailing)
             return TimeSpan.Zero;
-        // Not by the present time, or a pause would grow while somebody waits for its end.
+        // The outage is measured up to the last dial, not up to now. Otherwise the pause would grow while a caller waits.
         var left = _lastDial + rule.Pause(Setback.NoNode, _failures, _lastDial - _failingSince, isHurried, _chance) - now;
         return left > TimeSpan.Zero ? left : TimeSpan.Zero;
     }

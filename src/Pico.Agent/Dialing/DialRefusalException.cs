@@ -24,20 +24,19 @@ internal enum DialCause
     /// <summary>Something in front of the server answers 404.</summary>
     NoRoute,
 
-    /// <summary>The token's file has something in it, but no token.</summary>
+    /// <summary>The token file's content is not a token.</summary>
     MalformedToken,
 }
 
 /// <summary>The inner exception of a failed dial, so that nobody has to search its message for the cause.</summary>
 internal sealed class DialRefusalException(DialCause cause, string message) : IOException(message)
 {
-    /// <summary>Why the dial was refused.</summary>
     public DialCause Cause => cause;
 
     /// <summary>The cause of <paramref name="failure"/>; null if it has none of these.</summary>
     public static DialCause? Of(Exception failure) => (failure.InnerException as DialRefusalException)?.Cause;
 
-    /// <summary>What a dial throws for <paramref name="cause"/>.</summary>
+    /// <summary>Creates the exception that a dial throws for <paramref name="cause"/>.</summary>
     public static TunnelException Create(TunnelError error, DialCause? cause, string message) =>
         new(error, message, cause is { } known ? new DialRefusalException(known, message) : null);
 }

@@ -4,27 +4,27 @@ using Pico.Tunnel;
 
 namespace Pico.Agent.Dialing;
 
-/// <summary>How a dial treats an address that has taken its connection, and does not answer.</summary>
+/// <summary>How a dial treats an address that accepts the TCP connection, but does not answer.</summary>
 internal enum DialMode
 {
-    /// <summary>Somebody waits for the result: the address is given up after the connect time-out.</summary>
+    /// <summary>Gives up on the address after the connect time-out, because a caller is waiting.</summary>
     Brief,
 
-    /// <summary>The dial keeps its place in a busy node's queue. After the connect time-out, another starts beside it.</summary>
+    /// <summary>Keeps waiting, so as to stay in a busy node's queue. A parallel attempt starts after the connect time-out.</summary>
     Patient,
 
-    /// <summary>As <see cref="Patient"/>, but the other starts after a second, since the tunnel's node may wait for only five.</summary>
+    /// <summary>Like <see cref="Patient"/>, but the parallel attempt starts after 1 s, since the node may keep the tunnel for only 5 s.</summary>
     Resume,
 
-    /// <summary>As <see cref="Resume"/>, for a tunnel with nothing to save: a refusal does not bring the next attempt sooner.</summary>
+    /// <summary>Like <see cref="Resume"/>, but a refusal does not speed up the next attempt. For tunnels without streams or undelivered data.</summary>
     ResumeIdle,
 
-    /// <summary>A client waits: others start beside the dial as for <see cref="Resume"/>, and each is given up after the connect time-out.</summary>
+    /// <summary>For a waiting client. Parallel attempts start as with <see cref="Resume"/>, and each is abandoned after the connect time-out.</summary>
     Urgent,
 }
 
 /// <summary>
-/// Gets one connection to a server, by attempts that each race TCP over the addresses and then shake hands on the winner:
+/// Opens one connection to a server. Each attempt races TCP connects to its addresses, and then handshakes on the winner:
 /// <code>
 ///   attempt ─1▶ is upgraded: it wins, and the others are closed
 ///           ├─2▶ is refused, as by a node that drains: the next attempt has the addresses that are left
@@ -34,7 +34,7 @@ internal enum DialMode
 /// and attempts at the same addresses become rarer. Thus a storm of handshakes does not feed itself.
 /// </summary>
 /// <param name="ways">How many addresses there are.</param>
-/// <param name="mode">How long it waits.</param>
+/// <param name="mode">Selects the time-outs and delays.</param>
 /// <param name="connectTimeout">The configured time-out.</param>
 /// <param name="time">The clock.</param>
 internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout, TimeProvider time)
@@ -51,7 +51,7 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
     private readonly Dictionary<Task, Attempt> _running = [];
     private TimeSpan _repeatDelay = IsHurried(mode) ? FirstDelay : connectTimeout;
     private long _progressAt;
-    private int _tried; // how many addresses have had their turn; it goes on counting when they are repeated
+    private int _tried; // how many addresses were tried, including repeats
 
     /// <summary>How long a connected attempt may wait for each answer.</summary>
     public TimeSpan AnswerTimeout => mode is DialMode.Brief or DialMode.Urgent || connectTimeout > PatientTimeout ? connectTimeout : PatientTimeout;
@@ -60,8 +60,8 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
 
     private bool IsAnyConnected => _running.Values.Any(static attempt => attempt.IsConnected);
 
-    /// <summary>Throws the <see cref="TunnelException"/> that says most.</summary>
-    /// <param name="dial">Makes one attempt. It throws <see cref="TunnelException"/>, around a <see cref="TimeoutException"/> after silence.</param>
+    /// <summary>Returns the first upgraded connection, or throws the most informative <see cref="TunnelException"/>.</summary>
+    /// <param name="dial">Makes one attempt. Throws <see cref="TunnelException"/>, which wraps a <see cref="TimeoutException"/> if no answer came.</param>
     /// <param name="cancellationToken">Ends all attempts.</param>
     public async Task<DialedTransport> RunAsync(Func<Attempt, CancellationToken, Task<DialedTransport>> dial, CancellationToken cancellationToken)
     {
@@ -85,14 +85,14 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
             {
                 return await ended; // 1
             }
-            catch (TunnelException e) when (!e.IsRejection) // that would be everywhere
+            catch (TunnelException e) when (!e.IsRejection) // every address would reject the credential
             {
                 var isSilence = e.InnerException is TimeoutException;
-                // What one address has answered says more than that another cannot be reached.
+                // An error from an address that answered is more informative than a time-out or a failed connect.
                 told = told is null || (attempt!.IsConnected && !isSilence) ? e : told;
                 if (!attempt!.IsConnected)
                     _tried = Math.Max(_tried, ways);
-                // This was no queue, and the address may be back any moment.
+                // Retry soon. The failure was not a time-out in a busy node's queue, and the address may be back at any moment.
                 if (mode == DialMode.Resume && !isSilence)
                     _repeatDelay = DelayAfterRefusal;
                 var hasWaitedLong = isSilence && attempt.IsConnected && mode != DialMode.Brief;
@@ -128,7 +128,7 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
             (_tried, _progressAt) = (Math.Max(_tried, running.Tried), Math.Max(_progressAt, running.ProgressAt));
     }
 
-    /// <summary>After how long without progress another attempt starts; null if none would help now.</summary>
+    /// <summary>Returns how long to wait without progress before starting another attempt, or null if none would help now.</summary>
     private TimeSpan? Delay()
     {
         // A new source port may get past a balancer's dead backend, which a repeated SYN does not.
@@ -145,7 +145,7 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
         return TimerWait.For(left);
     }
 
-    /// <summary>One attempt: the addresses that it has, and how far it has come. Whoever dials reports that, from any thread.</summary>
+    /// <summary>One attempt's addresses and progress. The dial callback reports progress from any thread.</summary>
     internal sealed class Attempt(int first, int count, bool isBesideAnother, TimeProvider time)
     {
         private volatile int _tried;
@@ -157,7 +157,7 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
         /// <summary>True once an address has taken its TCP connection.</summary>
         public bool IsConnected => _tried > 0;
 
-        /// <summary>How many of the round's addresses come up to the one that has taken its connection, that one included.</summary>
+        /// <summary>The 1-based position of the connected address in the round's sequence; 0 until connected.</summary>
         public int Tried => _tried;
 
         /// <summary>When the far end was last heard.</summary>
@@ -166,7 +166,7 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
         /// <summary>Picks this attempt's addresses from those of the round, in the order of dialling.</summary>
         public T[] Choose<T>(T[] all) => [.. Enumerable.Range(first, count).Select(index => all[index % all.Length])];
 
-        /// <summary>The chosen address at <paramref name="index"/> has taken the connection.</summary>
+        /// <summary>Records that the chosen address at <paramref name="index"/> accepted the connection.</summary>
         public void RecordConnected(int index)
         {
             RecordProgress();

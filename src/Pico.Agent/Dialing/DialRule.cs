@@ -3,7 +3,7 @@ using Pico.Tunnel;
 
 namespace Pico.Agent.Dialing;
 
-/// <summary>Why somebody has to dial again.</summary>
+/// <summary>The reason for dialling again.</summary>
 internal enum Setback
 {
     /// <summary>The dial has reached no node.</summary>
@@ -12,21 +12,22 @@ internal enum Setback
     /// <summary>A node has refused a new tunnel, or the tunnel is lost.</summary>
     NoTunnel,
 
-    /// <summary>A node has answered, but has not taken the tunnel that streams or clients wait for.</summary>
+    /// <summary>A node answered, but did not accept the tunnel that streams or clients are waiting for.</summary>
     NotTaken,
 
     /// <summary>
-    /// Another server does not know the tunnel. It may belong to another cluster, and each try costs it a handshake. Or a session cannot move yet.
+    /// A server other than the tunnel's own does not know the tunnel. It may belong to another cluster, and each attempt costs it a handshake.
+    /// Also used when a session cannot move yet.
     /// </summary>
     NotKnown,
 
-    /// <summary>Nobody needs the dial soon: another tunnel serves, and there is nothing to save.</summary>
+    /// <summary>The dial is not urgent, because another tunnel serves and no streams depend on it.</summary>
     Spare,
 
-    /// <summary>The tunnel works, but is not at its home, or shares its node with another.</summary>
+    /// <summary>The tunnel works, but is not at its home server, or shares its node with another tunnel.</summary>
     Misplaced,
 
-    /// <summary>The node of a duplicate tunnel has met another. All of its agents hear of that at once.</summary>
+    /// <summary>A duplicate tunnel's node has found its first peer. All its agents learn this at once, so their dials must be spread out.</summary>
     NodeJoined,
 
     /// <summary>The token is rejected. It may be rotated, but hammering does not help.</summary>
@@ -37,21 +38,21 @@ internal enum Setback
 }
 
 /// <summary>
-/// The one rule for the pause before a dial, of an agent's slots and resumes, and of <c>forward</c>. It has no clock, lock or log.
-/// A bound doubles with each setback in a row. The pause is a random share of it, so that a fleet's dials spread.
+/// Computes the back-off before every dial of the agent and <c>forward</c>. It has no clock, lock or log.
+/// An upper bound doubles with each consecutive setback, and jitter spreads a fleet's dials.
 /// </summary>
-/// <remarks>The agent cannot tell a request from an HTTP connection that a node keeps for the next one, so such a connection makes it hurry too.</remarks>
-/// <param name="MinDelay">The configured least bound.</param>
+/// <remarks>The agent cannot tell an active request from a node's idle keep-alive connection, so both cause quick retries.</remarks>
+/// <param name="MinDelay">The configured initial bound.</param>
 /// <param name="MaxDelay">The configured bound on the pauses after a failure. A rejected credential and a misplaced tunnel wait longer.</param>
 internal sealed record DialRule(TimeSpan MinDelay, TimeSpan MaxDelay)
 {
     /// <summary>The rule with the options' defaults.</summary>
     public static readonly DialRule Default = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(5));
 
-    /// <summary>The first bound of whoever is in a hurry.</summary>
+    /// <summary>The initial bound for quick retries.</summary>
     public static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Most outages are a restart, and after a close a node may wait for only a few seconds. For so long, the pauses stay short.</summary>
+    /// <summary>Pauses stay short for this long, because most outages are restarts, and a node may keep a disconnected tunnel for only seconds.</summary>
     private static readonly TimeSpan Early = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan HastyPause = TimeSpan.FromMilliseconds(500);
@@ -67,7 +68,7 @@ internal sealed record DialRule(TimeSpan MinDelay, TimeSpan MaxDelay)
         : Setback.TokenRejected;
 
     /// <summary>The pause before the next dial.</summary>
-    /// <param name="setback">What has happened last.</param>
+    /// <param name="setback">The latest setback.</param>
     /// <param name="count">How many setbacks there were in a row, from 1.</param>
     /// <param name="elapsed">The time since the first of them.</param>
     /// <param name="isHurried">Streams or clients wait for the dial.</param>

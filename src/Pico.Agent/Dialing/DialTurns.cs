@@ -3,8 +3,8 @@ using Pico.Options;
 namespace Pico.Agent.Dialing;
 
 /// <summary>
-/// Lets those whose tries would all fail alike take turns, by <see cref="DialPace"/>. The first that succeeds frees all.
-/// A turn is no lock: a try that hangs holds the others up for only one pause. Any thread.
+/// Makes callers whose attempts would all fail alike take turns, paced by <see cref="DialPace"/>. The first success releases all waiters.
+/// A turn is not a lock, so a hanging attempt delays the others for only one pause. Thread-safe.
 /// </summary>
 internal sealed class DialTurns(DialRule rule, Func<double> random, TimeProvider time)
 {
@@ -38,17 +38,17 @@ internal sealed class DialTurns(DialRule rule, Func<double> random, TimeProvider
     }
 
     /// <summary>The pause until the caller's turn.</summary>
-    /// <param name="isHurried">Says whether streams or clients wait for the try.</param>
+    /// <param name="isHurried">Returns whether streams or clients wait for the attempt.</param>
     public DialPause Plan(Func<bool> isHurried)
     {
         lock (_lock)
             return new(_pace.Pause(Now, isHurried()), token => WaitAsync(isHurried, token));
     }
 
-    /// <summary>Whenever another takes the turn, the wait goes on.</summary>
+    /// <summary>Waits until this caller wins a turn, or the back-off is reset.</summary>
     private async Task WaitAsync(Func<bool> isHurried, CancellationToken cancellationToken)
     {
-        // The signal is taken before the state is read, so that none is missed.
+        // Take the signal before reading the state, so that no reset is missed.
         for (var restarted = _restarted.Next; TakeTurn(isHurried()) is { Ticks: > 0 } pause; restarted = _restarted.Next)
         {
             var wait = TimerWait.For(pause);

@@ -6,7 +6,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Dialing;
 
-/// <summary>A tunnel that only asks: its node judges the registrations, and sends no traffic.</summary>
+/// <summary>A dry-run tunnel. Its node validates the registrations, but sends no traffic.</summary>
 internal static class DryTunnel
 {
     /// <summary>Handshakes as the agent <paramref name="name"/>. The caller starts the tunnel. Throws <see cref="TunnelException"/>.</summary>
@@ -16,11 +16,13 @@ internal static class DryTunnel
         return TunnelConnection.ConnectAsync(transport, hello, new DryHandler(), TunnelOptions.Default, time, NullLogger.Instance, cancellationToken);
     }
 
-    /// <summary>For each endpoint, why it is refused, or null. Only for a node that <see cref="TunnelHello.KnowsDry"/>: another would send traffic.</summary>
+    /// <summary>
+    /// Returns each endpoint's refusal reason, or null where it is accepted. Requires <see cref="TunnelHello.KnowsDry"/>, since older nodes would send traffic.
+    /// </summary>
     public static Task<string?[]> AskAsync(TunnelConnection tunnel, EndpointSpec[] endpoints, CancellationToken cancellationToken) =>
         Task.WhenAll(endpoints.Select((spec, index) => tunnel.RegisterAsync(spec.ToRegistration((uint)index + 1), cancellationToken)));
 
-    /// <summary>Takes nothing from the node.</summary>
+    /// <summary>Refuses all streams and registrations.</summary>
     private sealed class DryHandler : ITunnelHandler
     {
         public void OnOpen(TunnelStream stream, StreamOpen open) => stream.Refuse(StreamError.UnknownEndpoint, "this tunnel only checks");

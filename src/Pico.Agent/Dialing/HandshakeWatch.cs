@@ -5,24 +5,25 @@ using Pico.Tunnel.Transports;
 namespace Pico.Agent.Dialing;
 
 /// <summary>
-/// Notices that a TLS handshake hangs because the path drops large packets, which a post-quantum key or a chain of certificates fills.
-/// A busy node is silent too, but its kernel acknowledges all, and what it sends has no gaps. So the watch asks the kernel, and not only the clock.
+/// Detects a TLS handshake that hangs because the path drops large packets, such as those with a post-quantum key or certificate chain.
+/// A busy node is silent too, but causes no retransmissions or gaps. So this checks the kernel's TCP state, and not only the clock.
 /// </summary>
 internal static class HandshakeWatch
 {
-    /// <summary>The least time between two looks. Most handshakes are over before the first.</summary>
+    /// <summary>The minimum time between polls. Most handshakes finish before the first poll.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    /// <summary>So many round trips lie between two looks, too. A packet that is lost by chance has been repeated by then.</summary>
+    /// <summary>The minimum number of round trips between polls. A randomly lost packet has been retransmitted by then.</summary>
     private const int RoundTrips = 4;
 
     private const int SignsInARow = 2;
 
-    /// <summary>Where the kernel does not tell, silence counts as a sign after so many looks. A node gives a handshake 10 s.</summary>
+    /// <summary>If the kernel does not report retransmissions, silence counts as loss after this many polls. A node allows a handshake 10 s.</summary>
     private const int UnobservedLooks = 5;
 
     /// <summary>
-    /// Waits until <paramref name="handshake"/> has ended in any way, and gives false; or gives true, and the caller has to end it. Only on Linux.
+    /// Returns true if large packets are being lost, and the caller must then abort <paramref name="handshake"/>.
+    /// Returns false when the handshake ends, or at once outside Linux.
     /// </summary>
     public static async Task<bool> LosesLargePacketsAsync(Task handshake, Socket socket, HandshakeTrace trace, TimeProvider time)
     {

@@ -4,8 +4,8 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Agent.Dialing;
 
 /// <summary>
-/// Tests that a new tunnel carries full packets in both directions. It withdraws many registrations that never were:
-/// a node of any version confirms each with a frame of the same size, and does nothing else.
+/// Tests that a new tunnel carries full-size packets in both directions, by sending DEREGISTER for many unused IDs.
+/// A node of any version confirms each with a frame of the same size, and does nothing else.
 /// </summary>
 internal static class PacketProbe
 {
@@ -13,8 +13,8 @@ internal static class PacketProbe
     private const int BriefProbe = 4 * 1024;
 
     /// <summary>
-    /// Starts <paramref name="tunnel"/>, with a brief probe unless the segments are small already. False if that has stalled:
-    /// the tunnel is then closed, and the next connections use small segments.
+    /// Starts <paramref name="tunnel"/>, and probes it unless segments are already small.
+    /// If the probe stalls, closes the tunnel, switches later connections to small segments, and returns false.
     /// </summary>
     public static async Task<bool> TryStartAsync(TunnelConnection tunnel, SegmentSize segments, TimeProvider time, CancellationToken cancellationToken)
     {
@@ -22,7 +22,7 @@ internal static class PacketProbe
         var probe = StartAsync(tunnel, isNeeded ? BriefProbe : 0, CancellationToken.None);
         await probe.WaitAsync(2 * TunnelOptions.DialAfter, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (probe.IsCompleted || cancellationToken.IsCancellationRequested)
-            return true; // if it has ended, the first open says why
+            return true; // if the tunnel has ended, opening its first stream reports why
 
         _ = tunnel.CloseAsync(TunnelError.None, "large packets do not pass").AsTask();
         segments.Reduce();
@@ -32,7 +32,7 @@ internal static class PacketProbe
     /// <summary>Starts <paramref name="tunnel"/>, which has no registrations. Completes when <paramref name="bytes"/> have passed each way.</summary>
     public static Task StartAsync(TunnelConnection tunnel, int bytes, CancellationToken cancellationToken)
     {
-        // Before the start, so that the frames leave in one batch and fill packets.
+        // Queue the frames before starting the tunnel, so that they leave in one batch and fill packets.
         var confirmed = new Task[bytes / FrameSize];
         for (var i = 0; i < confirmed.Length; i++)
             confirmed[i] = tunnel.DeregisterAsync(uint.MaxValue - (uint)i, cancellationToken);

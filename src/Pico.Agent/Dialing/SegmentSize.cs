@@ -17,7 +17,7 @@ internal sealed class SegmentSize(TimeProvider time)
     /// <summary>After this time full segments get another chance, since the suspicion may have been wrong.</summary>
     private static readonly TimeSpan SmallFor = TimeSpan.FromHours(1);
 
-    /// <summary>A connection that is made later than this after another has stalled is not its successor.</summary>
+    /// <summary>Two stalls count as consecutive only if the second connection was made within this time after the first stall.</summary>
     private static readonly TimeSpan LongestGap = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
@@ -41,7 +41,9 @@ internal sealed class SegmentSize(TimeProvider time)
         }
     }
 
-    /// <summary>True if a dial shall use small segments. On a path that was ever suspected, one that starts beside a hanging dial always does.</summary>
+    /// <summary>
+    /// True if a dial should use small segments. That holds for an hour after <c>Reduce</c>, and from then on only for a dial that starts while another hangs.
+    /// </summary>
     public bool IsSmall(bool isBesideAnother)
     {
         lock (_lock)
@@ -50,13 +52,13 @@ internal sealed class SegmentSize(TimeProvider time)
 
     /// <summary>
     /// Records that the connection made at <paramref name="connectedAt"/> has fallen silent before it was of use.
-    /// True if it is the second in a row, and so has made the segments small.
+    /// Returns true if this is the second consecutive stall, and has switched to small segments.
     /// </summary>
     public bool RecordStall(long connectedAt)
     {
         lock (_lock)
         {
-            // Connections that stall together share one outage.
+            // Concurrent connections that stall count only once, since they share one outage.
             var isSecond = _stalledAt is { } last && connectedAt >= last && time.GetElapsedTime(last, connectedAt) < LongestGap;
             _stalledAt = time.GetTimestamp();
             return isSecond && Reduce();

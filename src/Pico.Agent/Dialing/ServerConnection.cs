@@ -4,7 +4,7 @@ namespace Pico.Agent.Dialing;
 
 /// <summary>A connection to a server, before the upgrade.</summary>
 /// <param name="Stream">Its bytes, above TLS.</param>
-/// <param name="Remote">Where it leads, for logs.</param>
+/// <param name="Remote">The remote address, for logs.</param>
 /// <param name="Line">Its socket.</param>
 internal readonly record struct ServerConnection(Stream Stream, string Remote, ILine Line)
 {

@@ -10,8 +10,9 @@ internal readonly record struct DialPause(TimeSpan Length, Func<CancellationToke
 
 /// <summary>
 /// Dials for all tunnels of an agent or of <c>forward</c>, and plans each of their pauses by <see cref="DialRule"/>.
-/// While no node is reached, they take turns (<see cref="DialTurns"/>).
-/// Its callers can take each rejection as final: one that <see cref="CredentialPolicy"/> still doubts looks like a failure that may pass. Any thread.
+/// While no node is reachable, the tunnels take turns (<see cref="DialTurns"/>).
+/// Callers can treat each rejection as final, because a rejection that <see cref="CredentialPolicy"/> still doubts is thrown as a transient failure.
+/// Thread-safe.
 /// </summary>
 internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<double> random, TimeProvider time)
 {
@@ -22,10 +23,10 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
     /// <inheritdoc cref="ITunnelDialer.Segments"/>
     public SegmentSize Segments => dialer.Segments;
 
-    /// <summary>Why the last dial has reached no node; null unless the tunnels take turns.</summary>
+    /// <summary>Why the last dial reached no node; null once the back-off is reset.</summary>
     public string? Problem => _problem;
 
-    /// <summary>True while the tunnels take turns.</summary>
+    /// <summary>True while dials reach no node, so that the tunnels take turns.</summary>
     public bool IsFailing => _problem is not null;
 
     /// <inheritdoc cref="ITunnelDialer.ReadCredentialAsync"/>
@@ -35,11 +36,11 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
     public Task<DialedTransport> DialAsync(Credential credential, DialMode mode, int[]? among, CancellationToken cancellationToken) =>
         RecordAsync(credential, () => dialer.DialAsync(credential, mode, among, cancellationToken));
 
-    /// <summary>Dials some servers beside a tunnel that works. A failure says nothing of the other servers, so nobody waits for it.</summary>
+    /// <summary>Dials the given servers while a tunnel still works. A failure causes no shared back-off, since the other servers may be fine.</summary>
     public async Task<DialedTransport> SearchAsync(int[] among, CancellationToken cancellationToken) =>
         await dialer.DialAsync(await ReadCredentialAsync(cancellationToken), DialMode.Brief, among, cancellationToken);
 
-    /// <summary>As <see cref="ITunnelDialer.RedialAsync"/>, with the credential as it is now.</summary>
+    /// <summary>Calls <see cref="ITunnelDialer.RedialAsync"/> with the current credential.</summary>
     public async Task<DialedTransport> RedialAsync(DialWay home, int skipped, DialMode mode, CancellationToken cancellationToken)
     {
         var credential = await ReadCredentialAsync(cancellationToken);
@@ -54,9 +55,10 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
     }
 
     /// <summary>
-    /// The pause after <paramref name="setback"/>. That after <see cref="Setback.NoNode"/> is all tunnels' own, and so are its count and time.
+    /// Plans the pause after <paramref name="setback"/>.
+    /// For <see cref="Setback.NoNode"/>, all tunnels share one back-off, and <paramref name="count"/> and <paramref name="elapsed"/> are ignored.
     /// </summary>
-    /// <param name="setback">What has happened last.</param>
+    /// <param name="setback">The latest setback.</param>
     /// <param name="count">How many setbacks the caller has had in a row, from 1.</param>
     /// <param name="elapsed">The time since the first of them.</param>
     /// <param name="isHurried">Says whether streams or clients wait for the dial. Default: none do.</param>
@@ -85,7 +87,7 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
             if (credential.RefusedSince is { } since && CredentialPolicy.Believes(e, credential, time.GetElapsedTime(since), _hasWorked))
             {
                 credential.Reject();
-                Restart(); // that is a node's answer, and has rules of its own
+                Restart(); // a node has answered, and rejections have their own back-off
                 throw;
             }
 

@@ -11,8 +11,8 @@ namespace Pico.Agent.Dialing;
 internal sealed class TokenExaminer(ITunnelDialer dialer, string name, Func<EndpointSpec[]> endpointsAtStake, TimeProvider time)
 {
     /// <summary>
-    /// Null if the token may register one of the endpoints, if none is at stake, or if the node's version cannot tell. Otherwise the reason.
-    /// Throws <see cref="TunnelException"/> if the token is not valid, or if no node answers or has room.
+    /// Returns why the token is unsuitable. Returns null if it may register at least one endpoint, none is at stake, or the node is too old to tell.
+    /// Throws <see cref="TunnelException"/> if the token is invalid, or no node answers or has capacity.
     /// </summary>
     public async Task<string?> FindObjectionAsync(Credential candidate, CancellationToken cancellationToken)
     {
@@ -29,7 +29,7 @@ internal sealed class TokenExaminer(ITunnelDialer dialer, string name, Func<Endp
         if (!tunnel.Remote.KnowsDry)
             return null;
 
-        // The node ends a dry tunnel after a minute, and the keep-alive ends a dead one.
+        // No time-out is needed, because the node ends a dry tunnel after a minute, and keep-alive detects a dead connection.
         var refusals = await DryTunnel.AskAsync(tunnel, endpoints, cancellationToken);
         return Array.Exists(refusals, static refusal => refusal is null)
             ? null

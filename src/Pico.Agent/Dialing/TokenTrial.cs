@@ -5,17 +5,17 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Agent.Dialing;
 
 /// <summary>
-/// Presents a changed token until it passes <see cref="TokenExaminer"/>. Each try has a connection of its own, which carries no traffic.
-/// So the agent's tunnels know nothing of a token that is refused, even for weeks, and move and resume as ever.
+/// Retries a changed token until it passes <see cref="TokenExaminer"/>. Each attempt uses its own connection, which carries no traffic.
+/// So the agent's tunnels move and resume as usual, even if the token is refused for weeks.
 /// </summary>
 /// <param name="candidate">The changed token.</param>
-/// <param name="file">Where it stands.</param>
+/// <param name="file">The token file's path.</param>
 /// <param name="examiner">Asks a server.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Where refusals are logged.</param>
 internal sealed partial class TokenTrial(Credential candidate, string file, TokenExaminer examiner, TimeProvider time, ILogger logger)
 {
-    /// <summary>What follows from a token in the file that is of no use.</summary>
+    /// <summary>The advice appended to messages about an unusable new token.</summary>
     public const string Advice = "The agent keeps the previous one, but only until it restarts. Correct the file";
 
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -29,7 +29,7 @@ internal sealed partial class TokenTrial(Credential candidate, string file, Toke
     /// <summary>True once the token may take over. <see cref="Credential.IsAccepted"/> says only that it is valid.</summary>
     public bool HasPassed => _hasPassed;
 
-    /// <summary>Says why a server has refused it; null if none has.</summary>
+    /// <summary>Why a server refused the token; null if none has.</summary>
     public string? Problem => _problem;
 
     /// <summary>Completes when the token has passed, after <see cref="End"/>, or at <paramref name="stop"/>. It does not throw.</summary>
@@ -42,7 +42,7 @@ internal sealed partial class TokenTrial(Credential candidate, string file, Toke
         await trying.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>The answer is not needed any more. Idempotent.</summary>
+    /// <summary>Cancels the trial. Idempotent.</summary>
     public void End() => _ended.TrySetResult();
 
     private async Task TryUntilPassedAsync(CancellationToken over)
@@ -65,7 +65,7 @@ internal sealed partial class TokenTrial(Credential candidate, string file, Toke
         }
         catch (Exception failure) when (!over.IsCancellationRequested)
         {
-            // The tunnels report a server that cannot be reached.
+            // An unreachable server is not logged here, because the tunnels already report it.
             var rejection = DialRule.FindRejection(failure, candidate);
             if (rejection is not null)
                 Report(failure.Message.TrimEnd('.'));

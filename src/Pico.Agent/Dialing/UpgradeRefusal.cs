@@ -15,7 +15,9 @@ internal static class UpgradeRefusal
 {
     private const int MaxQuoted = 300;
 
-    /// <summary>Reads the rest of <paramref name="answer"/>, which the request for <paramref name="path"/> got, if that says more.</summary>
+    /// <summary>
+    /// Creates the exception for <paramref name="answer"/>, the response to the request for <paramref name="path"/>. Reads the body only from a Pico server.
+    /// </summary>
     public static async Task<TunnelException> ExplainAsync(
         AnswerHead answer, Stream stream, Uri server, string path, bool hasToken, CancellationToken cancellationToken)
     {
@@ -78,7 +80,7 @@ internal static class UpgradeRefusal
         "has no such path (HTTP 404): is it a Pico server, and the right port?"
         + (server.AbsolutePath == "/" ? "" : $" A load balancer must remove the prefix {server.AbsolutePath}");
 
-    // The target ends in Pico's own path, which the agent would append once more.
+    // The suggested URL omits Pico's own path, because the agent appends that path itself.
     private static string Redirect(string status, Uri server, Uri target, string path)
     {
         var address = target.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
@@ -87,11 +89,11 @@ internal static class UpgradeRefusal
             : $"redirects to {Cut(UrlText.HideCredentials(address))} (HTTP {status}), which may be a login page or a filter's notice: "
                 + "Pico's paths must pass without it";
 
-        // Without TLS, the token would travel in the clear.
+        // Never suggest a downgrade from TLS, which would expose the token.
         bool IsAdvisable(Uri other) => other.AbsoluteUri.TrimEnd('/') != server.AbsoluteUri.TrimEnd('/') && (other.Scheme == "wss" || server.Scheme == "ws");
     }
 
-    /// <summary>What a server says of the credential (RFC 6750, section 3): an error description has no quotation marks in it.</summary>
+    /// <summary>Extracts the challenge's <c>error_description</c>, which cannot contain quotation marks (RFC 6750, section 3).</summary>
     private static string Reason(AnswerHead answer)
     {
         const string Name = "error_description=\"";
@@ -101,12 +103,12 @@ internal static class UpgradeRefusal
         return end < 0 ? "" : $": {challenge[start..end]}";
     }
 
-    /// <summary>The member <c>detail</c> of a problem document (RFC 9457) after a colon; empty if there is none.</summary>
+    /// <summary>Returns the <c>detail</c> of a problem document (RFC 9457), prefixed with a colon; empty if there is none.</summary>
     private static string Detail(string problem)
     {
         try
         {
-            // The size of a chunk may stand before the document.
+            // With chunked encoding, a chunk size precedes the document.
             var json = new Utf8JsonReader(Encoding.UTF8.GetBytes(problem[Math.Max(0, problem.IndexOf('{', StringComparison.Ordinal))..]));
             while (json.Read())
             {
@@ -116,7 +118,7 @@ internal static class UpgradeRefusal
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            // The status must do.
+            // The body is malformed, so only the status is reported.
         }
 
         return "";

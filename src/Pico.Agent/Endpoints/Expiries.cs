@@ -3,10 +3,10 @@ namespace Pico.Agent.Endpoints;
 /// <summary>
 /// Decides when the open streams of endpoints end. One caller at a time.
 /// <list type="bullet">
-/// <item>At once: when <see cref="EndpointSpec.Until"/> comes, or a proxy leaves. When its list loses a destination, the streams to that one end.</item>
-/// <item>After the grace period: when another endpoint leaves, or changes its address. If it returns meanwhile, its streams stay.</item>
+/// <item>At once, when <see cref="EndpointSpec.Until"/> is reached, a proxy endpoint is removed, or its allow list loses the stream's destination.</item>
+/// <item>After the grace period, when any other endpoint is removed or changes its address. If it returns meanwhile, its streams stay.</item>
 /// </list>
-/// The time goes by the ID, so a changed one also holds for streams that are open. An endpoint that has left keeps its last time.
+/// A changed <c>until</c> also applies to the open streams of that endpoint ID. A removed endpoint keeps its last <c>until</c>.
 /// </summary>
 internal sealed class Expiries(TimeProvider time)
 {
@@ -15,12 +15,12 @@ internal sealed class Expiries(TimeProvider time)
     /// <summary>The earliest <c>until</c> that is still to come; null if none is.</summary>
     public DateTimeOffset? NextUntil { get; private set; }
 
-    /// <summary>The timestamp at which the endpoint left whose grace period ends first; null if none is in its grace period.</summary>
+    /// <summary>The timestamp at which the oldest running grace period began; null if none is running.</summary>
     public long? FirstLeftAt { get; private set; }
 
     private IEnumerable<Lease> Leases => _byId.SelectMany(leases => leases);
 
-    /// <summary>Takes <paramref name="specs"/> for the old ones, and ends the streams that may not go on.</summary>
+    /// <summary>Replaces the endpoints with <paramref name="specs"/>, and ends the streams that are no longer permitted.</summary>
     public void Update(IReadOnlyList<EndpointSpec> specs, TimeSpan gracePeriod)
     {
         var (now, timestamp) = (time.GetUtcNow(), time.GetTimestamp());
@@ -46,7 +46,7 @@ internal sealed class Expiries(TimeProvider time)
         FirstLeftAt = kept.Select(lease => lease.LeftAt).Min();
     }
 
-    /// <summary>The lease for new streams of an endpoint; null if its time has come.</summary>
+    /// <summary>Returns the lease for an endpoint's new streams, or null if the endpoint has expired.</summary>
     public Lease? LeaseOf(string id) => _byId[id].FirstOrDefault(lease => lease.LeftAt is null);
 
     private static Lease FollowList(Lease lease, EndpointSpec spec)

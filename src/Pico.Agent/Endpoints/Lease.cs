@@ -2,7 +2,7 @@ using Pico.Agent.Proxying;
 
 namespace Pico.Agent.Endpoints;
 
-/// <summary>The permission that the streams of one endpoint to one service run under. <see cref="Expiries"/> keeps it.</summary>
+/// <summary>Permits one endpoint's streams to reach one service address. <see cref="Expiries"/> owns the leases.</summary>
 /// <param name="spec">The endpoint as it is when the lease begins.</param>
 #pragma warning disable CA1001 // The source has no timer, and streams hold its token for as long as they like.
 internal sealed class Lease(EndpointSpec spec)
@@ -13,28 +13,28 @@ internal sealed class Lease(EndpointSpec spec)
     /// <summary>The endpoint's ID.</summary>
     public string Id { get; } = spec.Id;
 
-    /// <summary>Where its streams lead.</summary>
+    /// <summary>The service's address.</summary>
     public string Target { get; } = spec.Target;
 
     /// <summary>The endpoint's latest <c>until</c>.</summary>
     public DateTimeOffset? Until { get; set; } = spec.Until;
 
-    /// <summary>The latest list of a proxy. It only grows: a shorter list gets a new lease.</summary>
+    /// <summary>A proxy endpoint's current allow list. It only widens, because a narrower list gets a new lease.</summary>
     public AllowList? Allow { get; set; } = spec.Allow;
 
     /// <summary>The timestamp at which the endpoint left or changed its address; null while it is served.</summary>
     public long? LeftAt { get; set; }
 
-    /// <summary>Cancelled when it ends.</summary>
+    /// <summary>Cancelled when the lease ends.</summary>
     public CancellationToken Ended => _ended.Token;
 
-    /// <summary>Once it has ended: the lease of the shorter list, to which streams pass whose destination is still allowed.</summary>
+    /// <summary>The next lease, if a narrower allow list ended this one. Streams whose destination is still allowed move to it.</summary>
     public Lease? Successor { get; private set; }
 
     /// <summary>True if <paramref name="other"/> is this endpoint at this address.</summary>
     public bool IsFor(EndpointSpec other) => other.Id == Id && other.Target.Equals(Target, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Ends it. Its streams learn that on the thread pool.</summary>
+    /// <summary>Ends the lease. Its streams are notified on the thread pool.</summary>
     public void End(Lease? successor = null)
     {
         Successor = successor;

@@ -4,7 +4,7 @@ using Pico.Options.Net;
 
 namespace Pico.Agent.Endpoints;
 
-/// <summary>Many services trust loopback without a password. <c>invite</c>, <c>install</c> and <c>check</c> say so in these words.</summary>
+/// <summary>The warning of <c>invite</c>, <c>install</c> and <c>check</c> that many services trust loopback clients without a password.</summary>
 internal static class LoopbackNotice
 {
     /// <summary>One line for an endpoint whose address or <c>allow</c> leads to the agent's own loopback; null for any other.</summary>

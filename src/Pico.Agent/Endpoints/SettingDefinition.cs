@@ -5,8 +5,8 @@ namespace Pico.Agent.Endpoints;
 
 /// <summary>One setting of an endpoint. <see cref="EndpointBuilder"/> takes only those of <see cref="All"/>, so each has declared its effect.</summary>
 /// <param name="Name">Its name in a flag's query and in a file.</param>
-/// <param name="Rule">What a change of it does to the vendor's access.</param>
-/// <param name="Value">What <paramref name="Rule"/> judges. For a setting that names a file, it is the path.</param>
+/// <param name="Rule">How a change of the setting affects the vendor's access.</param>
+/// <param name="Value">Selects the value that <paramref name="Rule"/> compares. For a file setting, this is the path.</param>
 internal sealed record SettingDefinition(string Name, ChangeRule Rule, Func<EndpointSpec, object?> Value)
 {
     /// <summary>All settings, in the order in which messages list them.</summary>
@@ -19,9 +19,9 @@ internal sealed record SettingDefinition(string Name, ChangeRule Rule, Func<Endp
         new("ciphers", ChangeRule.Opens<bool>(isLegacy => !isLegacy), spec => spec.Tls is { OffersLegacyCiphers: true }),
         new("client-certificate", ChangeRule.OfFile(FileUse.Login), spec => spec.Tls?.CertificateFile),
         new("client-key", ChangeRule.OfFile(FileUse.Login), spec => spec.Tls?.KeyFile),
-        // A path is a request that the connection log does not have. Without its check, an endpoint is served although its service says no.
+        // A health path causes requests that the connection log omits. Removing the check serves the endpoint even while its service is unhealthy.
         new("health", ChangeRule.By<string?>("a first check that only connects sends no request", JudgeHealth), spec => spec.Health?.Path),
-        // A shorter interval sends more of those requests, and a longer one can be as good as no check.
+        // Any change widens access. A shorter interval sends more unlogged requests, and a longer one can amount to no check.
         new("health-interval", ChangeRule.Widens, spec => spec.Health?.Interval),
         new("health-timeout", OfPatience<TimeSpan>(), spec => (spec.Health ?? new()).Timeout),
         new("healthy-threshold", ChangeRule.Harmless("the service has said yes by then"), spec => spec.Health?.HealthyThreshold),
@@ -31,7 +31,7 @@ internal sealed record SettingDefinition(string Name, ChangeRule Rule, Func<Endp
         new("until", ChangeRule.Limit<DateTimeOffset?>((before, after) => before is null || after < before), spec => spec.Until),
     ];
 
-    // With more patience, an endpoint is served for longer after its service has said no.
+    // A higher time-out or threshold widens access, because an unhealthy service stays exposed for longer.
     private static ChangeRule OfPatience<T>()
         where T : IComparable<T> =>
         ChangeRule.By<T>("with less, a service only counts as down sooner", (before, after) => after.CompareTo(before) > 0 ? Effect.Widens : Effect.Changes);

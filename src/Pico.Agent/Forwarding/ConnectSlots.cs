@@ -39,7 +39,7 @@ internal sealed class ConnectSlots(int max) : IDisposable
     private SemaphoreSlim ShareOf(object owner, int divisor) =>
         _shares.TryGetValue(owner, out var share) ? share : _shares.GetOrAdd(owner, new SemaphoreSlim(Math.Max(1, max / divisor)));
 
-    /// <summary>The right to one connect.</summary>
+    /// <summary>A permit for one connect.</summary>
     public readonly struct Slot(SemaphoreSlim[] taken) : IDisposable
     {
         /// <inheritdoc/>

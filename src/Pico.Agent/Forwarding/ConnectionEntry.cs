@@ -6,7 +6,7 @@ using Pico.Tunnel.Streams;
 
 namespace Pico.Agent.Forwarding;
 
-/// <summary>What the connection log will say of one connection. The forwarder fills it while the connection lasts.</summary>
+/// <summary>The connection log's data for one connection, filled in while the connection lasts.</summary>
 /// <param name="endpoint">The endpoint's ID.</param>
 /// <param name="caller">The client's address as the server reports it; null on a connection that HTTP clients share.</param>
 /// <param name="time">The clock.</param>
@@ -23,7 +23,7 @@ internal sealed class ConnectionEntry(string endpoint, IPEndPoint? caller, TimeP
     /// <summary>The client's address as the server reports it.</summary>
     public IPEndPoint? Caller => caller;
 
-    /// <summary>True if the caller's address tells its connection from all others. A load balancer may hide the port.</summary>
+    /// <summary>True if the caller's address has a port, and so identifies one connection. A load balancer may hide the port.</summary>
     public bool IsOneCaller => caller is { Port: > 0 };
 
     /// <summary>The endpoint's service, or what the client of a proxy endpoint has asked for; null if it asked for nothing.</summary>
@@ -38,10 +38,10 @@ internal sealed class ConnectionEntry(string endpoint, IPEndPoint? caller, TimeP
     /// <summary>The bytes in both directions.</summary>
     public StreamTraffic Traffic { get; } = new();
 
-    /// <summary>The connection has ended now. Its line may be written later.</summary>
+    /// <summary>Records the end time. The log line may be written later.</summary>
     public void RecordEnd() => _endedAt = time.GetTimestamp();
 
-    /// <summary>This line also stands for the attempts of <paramref name="earlier"/>, and begins with the first of them.</summary>
+    /// <summary>Merges the attempts of <paramref name="earlier"/> into this entry, and keeps the earliest start time.</summary>
     public void TakeOver(ConnectionEntry earlier)
     {
         _attempts += earlier._attempts;

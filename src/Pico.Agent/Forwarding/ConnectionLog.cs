@@ -8,23 +8,24 @@ using Pico.Options.Files;
 namespace Pico.Agent.Forwarding;
 
 /// <summary>
-/// The agent's own record: one line for each connection to a service, written in the background when the connection ends.
-/// One that lasts gets a line before that (<see cref="LastingConnections"/>). Only one such line waits at a time, so they never fill the queue.
+/// The agent's audit log. It has one line for each connection to a service, written in the background when the connection ends.
+/// A long-lived connection also gets a line while open (<see cref="LastingConnections"/>).
+/// Only one such line is queued at a time, so they never fill the queue.
 /// The line of a refused stream waits a moment, because the node may try again (<see cref="FailedAttempts"/>).
-/// It drops no line, since a flood of connections could then hide one. While too many lines wait, the agent takes no connection.
-/// The log is whole, or it says that it is not: <see cref="Problem"/> while the agent runs, and <see cref="Unwritten"/> at its end.
+/// No line is dropped, since a flood could then hide a connection. While too many lines wait, the agent refuses new connections.
+/// Missing lines are always reported, by <see cref="Problem"/> while the agent runs, and by <see cref="Unwritten"/> when it stops.
 /// </summary>
 /// <remarks>
 /// A connection that is refused because too many lines wait gets no line. An agent that stops with unwritten lines exits with 1.
 /// </remarks>
 internal sealed partial class ConnectionLog : IAsyncDisposable
 {
-    /// <summary>With so many lines waiting, no connection begins. Those that are open still add their lines.</summary>
+    /// <summary>Above this many queued lines, new connections are refused. Open connections still add their lines.</summary>
     public const int MaxWaiting = 4096;
 
     /// <summary>
-    /// A line that has waited for this long is a problem, and a stopping agent gives up an output that takes nothing for this long.
-    /// A pipe takes lines in bursts, however steadily they are read.
+    /// How long a line may wait before a problem is reported, and how long a stopping agent waits for a stalled output.
+    /// Short stalls are normal, because a pipe accepts lines in bursts even with a steady reader.
     /// </summary>
     public static readonly TimeSpan StallTime = TimeSpan.FromSeconds(5);
 
@@ -32,12 +33,12 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
 
     private readonly Channel<(byte[] Text, long QueuedAt)> _lines = Channel.CreateUnbounded<(byte[], long)>();
     private readonly Lock _lock = new();
-    private readonly HashSet<ConnectionEntry> _open = []; // under _lock, as the next seven
+    private readonly HashSet<ConnectionEntry> _open = []; // guarded by _lock, as are the next seven fields
     private readonly FailedAttempts _failed = new();
     private readonly LastingConnections _lasting = new();
     private ITimer? _failedTimer;
-    private ITimer? _lastingTimer; // there while it waits for the next connection to become due
-    private byte[]? _lastingLine; // the one that is in the queue
+    private ITimer? _lastingTimer; // set while waiting for the next open connection to become due
+    private byte[]? _lastingLine; // the queued "open" line, if any
     private bool _isClosed;
     private Task? _disposing;
     private readonly CancellationTokenSource _abandoned = new();
@@ -61,10 +62,10 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
         _writing = WriteAllAsync();
     }
 
-    /// <summary>How many connections have ended and have no line yet, with the line that is being written.</summary>
+    /// <summary>The number of queued lines, including the line being written.</summary>
     public int Unwritten => _lines.Reader.Count;
 
-    /// <summary>Why connections lack their lines; null if lines are written as they come.</summary>
+    /// <summary>Why lines are not being written; null if the log keeps up.</summary>
     public string? Problem
     {
         get
@@ -113,7 +114,7 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
         }
     }
 
-    /// <summary>The agent has connected for <paramref name="entry"/>. Earlier attempts of that connection get no line of their own.</summary>
+    /// <summary>Records that <paramref name="entry"/> has connected. Its earlier failed attempts get no separate line.</summary>
     public void RecordConnected(ConnectionEntry entry)
     {
         lock (_lock)
@@ -126,7 +127,7 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
         }
     }
 
-    /// <summary>Gives the connections that are still open their lines, and takes no more.</summary>
+    /// <summary>Queues a line for each open connection, and accepts no more entries.</summary>
     public void Close()
     {
         lock (_lock)
@@ -140,14 +141,16 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
         }
     }
 
-    /// <summary>Closes the log, waits for its lines while they flow or until <paramref name="giveUp"/>, and logs how many are lost.</summary>
+    /// <summary>
+    /// Closes the log, and waits until the queue empties, the output stalls, or <paramref name="giveUp"/> is cancelled. Logs how many lines are lost.
+    /// </summary>
     public async Task FlushAsync(CancellationToken giveUp)
     {
         Close();
         for (var (round, before) = (0, int.MaxValue); !_writing.IsCompleted && Unwritten < before && !giveUp.IsCancellationRequested; round++)
         {
             before = Unwritten;
-            // The supervisor may not wait as long, and then this is the last word.
+            // Log the count now, because the supervisor may kill the process before the wait ends.
             if (round == 1)
                 LogWaiting(before);
             // The output runs in real time, whatever clock the agent has.
@@ -179,7 +182,7 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
         }
     }
 
-    /// <summary>With the lock held: queues the next line with <c>open</c>, or sets the timer for it.</summary>
+    /// <summary>Queues the next <c>open</c> line, or sets the timer for it. The caller holds the lock.</summary>
     private void QueueLasting()
     {
         if (_lastingLine is not null || _lastingTimer is not null || _lasting.Due is not { } due)

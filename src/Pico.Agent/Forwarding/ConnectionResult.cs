@@ -3,13 +3,13 @@ namespace Pico.Agent.Forwarding;
 /// <summary>How a connection to a service ended, or why there was none. The connection log has these names in lower case.</summary>
 internal enum ConnectionResult
 {
-    /// <summary>It ended in order.</summary>
+    /// <summary>The connection closed normally.</summary>
     Closed,
 
     /// <summary>The caller, the service or the tunnel broke it off.</summary>
     Reset,
 
-    /// <summary>Its permission has ended: by <c>until</c>, by a shorter list, or because the endpoint has left.</summary>
+    /// <summary>The connection lost its permission through <c>until</c>, a narrower allow list, or the endpoint's removal.</summary>
     Expired,
 
     /// <summary>The connect failed.</summary>
@@ -27,7 +27,7 @@ internal enum ConnectionResult
     /// <summary>The client of a proxy endpoint sent no request that the agent serves.</summary>
     Invalid,
 
-    /// <summary>It has lasted for a minute, and has not ended. Another line follows when it does.</summary>
+    /// <summary>The connection is still open after a minute. Another line follows when it ends.</summary>
     Open,
 }
 

@@ -1,28 +1,28 @@
 namespace Pico.Agent.Forwarding;
 
 /// <summary>
-/// Holds back the lines of refused streams, so that one connection gets one line however often a node tries. No clock, no lock.
-/// A caller with a port is one connection: all its attempts share a line, which has the result of the last.
-/// Other callers cannot be told apart, so only their equal failures share a line.
+/// Delays the log lines of refused streams, so that a connection gets one line however often a node retries.
+/// Attempts from one client address and port share a line, which has the last result.
+/// Clients without a port cannot be told apart, so only identical failures are merged. Has no clock, and is not thread-safe.
 /// </summary>
 internal sealed class FailedAttempts
 {
     /// <summary>A line waits this long for another attempt. That is longer than a node waits for a restart by default.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromSeconds(6);
 
-    /// <summary>Attempts that go on and on get a line after this long, and then the next.</summary>
+    /// <summary>If attempts keep coming, their line is written after this long, and a new line begins.</summary>
     public static readonly TimeSpan Longest = TimeSpan.FromMinutes(1);
 
-    /// <summary>With more lines held, the one that has waited longest is due.</summary>
+    /// <summary>Above this many held lines, the oldest is due at once.</summary>
     public const int MaxHeld = 1024;
 
     private readonly Dictionary<Key, LinkedListNode<Held>> _byKey = [];
-    private readonly LinkedList<Held> _held = []; // who is due first comes first
+    private readonly LinkedList<Held> _held = []; // ordered by due time
 
-    /// <summary>When <see cref="TakeDue"/> gives the next line; null if none is held.</summary>
+    /// <summary>When <see cref="TakeDue"/> will return the next line; null if none is held.</summary>
     public TimeSpan? Due => _held.Count > MaxHeld ? TimeSpan.Zero : _held.First?.Value.Due;
 
-    /// <summary>Holds the line of <paramref name="entry"/>, which takes over that of the earlier attempts.</summary>
+    /// <summary>Holds the line of <paramref name="entry"/>, and merges earlier attempts into it.</summary>
     public void Add(ConnectionEntry entry, Outcome outcome, TimeSpan now)
     {
         var key = KeyOf(entry, outcome);
@@ -32,14 +32,14 @@ internal sealed class FailedAttempts
             : _held.AddLast(new Held(entry, outcome, since, now + Pause));
     }
 
-    /// <summary>The attempt of <paramref name="entry"/> is the last of its connection. Its line takes over the earlier ones.</summary>
+    /// <summary>Merges earlier attempts into <paramref name="entry"/>, which is its connection's final attempt.</summary>
     public void RecordLast(ConnectionEntry entry)
     {
         if (_held.Count > 0 && entry.IsOneCaller)
             TakeOver(KeyOf(entry, default), entry);
     }
 
-    /// <summary>Gives a line that waits no longer; null if there is none.</summary>
+    /// <summary>Removes and returns a line that is due, or returns null.</summary>
     public (ConnectionEntry Entry, Outcome Outcome)? TakeDue(TimeSpan now)
     {
         if (Due is not { } due || now < due)

@@ -3,23 +3,23 @@ using Pico.Tunnel;
 
 namespace Pico.Agent.Forwarding;
 
-/// <summary>One stream's place in a <see cref="FairPace{T}"/>. It waits with one piece at a time.</summary>
+/// <summary>One stream's state in a <see cref="FairPace{T}"/>. A stream queues one piece of data at a time.</summary>
 internal class PacedFlow
 {
-    /// <summary>The share of the line that it has had, with the piece that waits.</summary>
+    /// <summary>The flow's virtual finish time in bytes, including its queued piece. The lowest goes first.</summary>
     public double Share { get; set; }
 
-    /// <summary>What its latest piece takes on the line, in bytes.</summary>
+    /// <summary>The latest piece's size in bytes, including packet headers.</summary>
     public int Cost { get; set; }
 
-    /// <summary>True if it had sent little or nothing before that piece.</summary>
+    /// <summary>True if the flow had sent little or nothing before its latest piece.</summary>
     public bool WasQuiet { get; set; }
 }
 
 /// <summary>
-/// Says when the next piece may pass in one direction, and whose it is. Pure: no clock, no lock.
-/// (1) A piece may pass when the earlier ones have had their time at the rate.
-/// (2) Of those that wait, the flow goes first that will have had the least with its piece (self-clocked fair queueing).
+/// Limits the rate in one direction, and chooses which flow sends its next piece of data. Has no clock or lock.
+/// (1) A piece may pass once the transmission time of the earlier pieces has elapsed.
+/// (2) The waiting flow with the lowest virtual finish time goes first (self-clocked fair queueing).
 /// (3) A flow that was quiet has a lead of one piece, so a keystroke overtakes all transfers.
 /// </summary>
 /// <remarks>
@@ -38,23 +38,23 @@ internal sealed class FairPace<T>(long bitsPerSecond)
     /// <summary>Smaller pieces would be mostly headers.</summary>
     private const int LeastPiece = 512;
 
-    /// <summary>Unused time is saved up to this much, so that a late timer costs no speed. The line gets it as one burst.</summary>
+    /// <summary>How much unused time can accumulate, so that a late timer costs no throughput. It is spent in one burst.</summary>
     private static readonly TimeSpan MaxSaved = TimeSpan.FromMilliseconds(40);
 
     private readonly PriorityQueue<T, double> _waiting = new();
     private TimeSpan _due;
-    private double _share; // what a flow has had that was always busy
+    private double _share; // the virtual time, which is the Share of an always-busy flow
 
     /// <summary>The largest piece.</summary>
     public int Piece { get; } = PieceAt(bitsPerSecond);
 
-    /// <summary>When <see cref="TryRelease"/> gives the next flow; null if none waits.</summary>
+    /// <summary>When <see cref="TryRelease"/> will return the next flow; null if none waits.</summary>
     public TimeSpan? Due => _waiting.Count > 0 ? _due : null;
 
-    /// <summary>The largest piece at a rate: what passes in 10 ms, since a keystroke waits for one such piece.</summary>
+    /// <summary>Returns the largest piece size for a rate. It is 10 ms of data, since a keystroke may wait behind one piece.</summary>
     public static int PieceAt(long bitsPerSecond) => (int)Math.Clamp(bitsPerSecond / 8 / 100, LeastPiece, TunnelStream.FullPiece);
 
-    /// <summary>True if <paramref name="bytes"/> may pass now. Otherwise the flow waits, until <see cref="TryRelease"/> gives it.</summary>
+    /// <summary>True if <paramref name="bytes"/> may pass now. Otherwise the flow is queued until <see cref="TryRelease"/> returns it.</summary>
     public bool TryPass(T flow, int bytes, TimeSpan now)
     {
         flow.Cost = bytes + (PacketHeaders * ((bytes + PacketPayload - 1) / PacketPayload));
@@ -70,7 +70,7 @@ internal sealed class FairPace<T>(long bitsPerSecond)
         return true;
     }
 
-    /// <summary>Gives the flow whose piece may pass now, if there is one.</summary>
+    /// <summary>Dequeues the flow whose piece may pass now, if any.</summary>
     public bool TryRelease(TimeSpan now, [NotNullWhen(true)] out T? flow)
     {
         flow = null;
@@ -80,14 +80,14 @@ internal sealed class FairPace<T>(long bitsPerSecond)
         return true;
     }
 
-    /// <summary>Takes a flow out that waits. Its piece costs the others nothing.</summary>
+    /// <summary>Removes a waiting flow without charging for its piece.</summary>
     public void Remove(T flow) => _waiting.Remove(flow, out _, out _);
 
     private void Charge(T flow, TimeSpan now)
     {
         var earliest = now - MaxSaved;
         _due = (_due > earliest ? _due : earliest) + TimeSpan.FromSeconds(flow.Cost * 8.0 / bitsPerSecond); // 1
-        // Quiet flows count too, or a flood of new ones would keep the busy ones waiting for ever.
+        // Quiet flows also advance the virtual time. Otherwise a flood of new flows would starve the busy ones.
         _share = Math.Max(flow.Share, flow.WasQuiet ? _share + ((double)flow.Cost / (_waiting.Count + 1)) : _share);
     }
 }

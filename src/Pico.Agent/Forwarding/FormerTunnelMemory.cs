@@ -3,7 +3,7 @@ using Pico.Tunnel.Relaying;
 
 namespace Pico.Agent.Forwarding;
 
-/// <summary>Counts the tunnels that an agent or a forwarder has replaced in its memory plan, while they finish their streams. Thread-safe.</summary>
+/// <summary>Charges replaced tunnels to the agent's or forwarder's memory plan while they finish their streams. Thread-safe.</summary>
 /// <param name="plan">How the memory is divided.</param>
 /// <param name="streams">The heap that these tunnels share with connections.</param>
 /// <param name="sockets">The budget that includes the kernel's memory; null without a memory limit.</param>

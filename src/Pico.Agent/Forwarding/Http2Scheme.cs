@@ -16,11 +16,11 @@ internal sealed class Http2Scheme
 
     private readonly byte[] _head = new byte[FrameHeadLength];
     private int _headLength;
-    private int _skip = PrefaceLength; // bytes to pass before the next one that is read
-    private int _blockLeft;            // bytes of a header block that follow those; 0: a frame's head follows
+    private int _skip = PrefaceLength; // bytes to skip before the next inspected byte
+    private int _blockLeft;            // header block bytes left after the skip; 0 if a frame header follows
     private bool _expectsLength;
 
-    /// <summary>Changes the next bytes from the node in place. They may be cut anywhere.</summary>
+    /// <summary>Rewrites the next bytes from the node in place. The input may be split anywhere.</summary>
     public void Rewrite(Span<byte> bytes)
     {
         while (bytes.Length > _skip)

@@ -1,8 +1,8 @@
 namespace Pico.Agent.Forwarding;
 
 /// <summary>
-/// The open connections that have no line in the log yet, the oldest first. One that lasts must not be missing there for weeks,
-/// or for ever if the agent is killed. No clock, no lock.
+/// Tracks the open connections that have no log line yet, oldest first.
+/// Otherwise a long-lived connection would go unlogged for weeks, or forever if the agent is killed. Has no clock or lock.
 /// </summary>
 internal sealed class LastingConnections
 {
@@ -15,17 +15,16 @@ internal sealed class LastingConnections
     /// <summary>When the oldest is due; null if there is none.</summary>
     public TimeSpan? Due => _waiting.First?.Value.Due;
 
-    /// <summary>The agent has connected for <paramref name="entry"/>.</summary>
+    /// <summary>Starts tracking <paramref name="entry"/>, which has just connected.</summary>
     public void Add(ConnectionEntry entry, TimeSpan now) => _places[entry] = _waiting.AddLast((entry, now + Age));
 
-    /// <summary>Forgets <paramref name="entry"/>, if it is there.</summary>
     public void Remove(ConnectionEntry entry)
     {
         if (_places.Remove(entry, out var place))
             _waiting.Remove(place);
     }
 
-    /// <summary>Gives the oldest, and forgets it. There must be one.</summary>
+    /// <summary>Removes and returns the oldest entry, which must exist.</summary>
     public ConnectionEntry Take()
     {
         var oldest = _waiting.First!.Value.Entry;

@@ -3,19 +3,21 @@ using Pico.Tunnel.Buffers;
 namespace Pico.Agent.Forwarding;
 
 /// <summary>
-/// How an agent, or <c>forward</c>, divides its heap, so that all streams can stall at once. Pure.
+/// Divides the heap of an agent or <c>forward</c>, so that memory suffices even if all streams stall at once. Pure.
 /// <code>
-///   | the program | a quarter of the rest, at most: the budgets | what is left: the least that each stream can hold |
+///   | the program | budgets for windows, replay and reads (at most a quarter of the rest) | each stream's minimum |
 /// </code>
 /// The parts are fixed, because credit that was granted cannot be taken back when more streams come.
-/// The kernel's buffers count against the same limit. They share <see cref="Sockets"/> with what the streams really hold.
+/// Kernel buffers count against the same limit. They share <see cref="Sockets"/> with the streams' actual heap use.
 /// </summary>
 /// <remarks>Without a memory limit, an agent counts no streams, and refuses new ones only while it uses two thirds of the machine's memory.</remarks>
 /// <param name="Heap">The bytes that the heap may have.</param>
-/// <param name="IsLimited">True if that is a limit of this process, and not the machine's memory.</param>
+/// <param name="IsLimited">True if <paramref name="Heap"/> is a process limit, and not the machine's memory.</param>
 internal sealed record MemoryPlan(long Heap, bool IsLimited)
 {
-    /// <summary>The least window in small blocks (20 KiB), one read from the service (4 KiB), and the objects of stream and socket.</summary>
+    /// <summary>
+    /// One stream's memory: the minimum window in small blocks (20 KiB), one read from the service (4 KiB), and the stream and socket objects.
+    /// </summary>
     public const int StreamBytes = 32 * 1024;
 
     /// <summary>A stream to a service with TLS also holds records in both directions, and the state of the TLS library: about 170 KiB in all.</summary>
@@ -24,7 +26,7 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
     /// <summary>A listener of <c>PORT=*</c>: its socket, its pending accept, and its target. It comes out of <see cref="Streams"/>.</summary>
     public const int ListenerBytes = 4 * 1024;
 
-    /// <summary>What the kernel holds for such a listener.</summary>
+    /// <summary>The kernel memory for one listener.</summary>
     public const int KernelListenerBytes = 4 * 1024;
 
     /// <summary>A replaced tunnel: the state of TLS, and one large block while it receives. It comes out of <see cref="Streams"/>.</summary>
@@ -41,7 +43,7 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
     /// <summary>What the three budgets can hold at their full sizes. Windows count twice, since their blocks can be half empty.</summary>
     private const long FullBudgets = (2 * FullWindows) + FullReplay + FullReads;
 
-    // One stream may have nearly all of it: enough for a gigabit over a path of 100 ms.
+    // One stream may use nearly the whole budget, which allows 1 Gbit/s at a 100 ms round trip.
     private const long FullWindows = 20 * MiB;
     private const long FullReplay = 20 * MiB;
     private const long FullReads = 4 * MiB;
@@ -50,16 +52,16 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
     public static MemoryPlan OfProcess { get; } =
         new(MemoryReserve.Limit, IsLimited: GC.GetConfigurationVariables().GetValueOrDefault("GCHeapHardLimit") is long and > 0);
 
-    /// <summary>What slow services can make it hold, beyond the least window of each stream.</summary>
+    /// <summary>The budget for data that slow services have not read, beyond each stream's minimum window.</summary>
     public long Windows => Scale(FullWindows);
 
-    /// <summary>What its tunnels may keep for a resume.</summary>
+    /// <summary>The budget for sent data that is kept for resumes.</summary>
     public long Replay => Scale(FullReplay);
 
-    /// <summary>What all streams together may take for reading from services, beyond 4 KiB each.</summary>
+    /// <summary>The budget for reads from services, beyond 4 KiB per stream.</summary>
     public long Reads => Scale(FullReads);
 
-    /// <summary>What the streams share, at <see cref="StreamBytes"/> or <see cref="TlsStreamBytes"/> each.</summary>
+    /// <summary>The memory for streams, at <see cref="StreamBytes"/> or <see cref="TlsStreamBytes"/> each.</summary>
     public long Streams => Usable - Budgets;
 
     /// <summary>How many listeners fit. With the kernel's part, they leave two fifths of <see cref="Streams"/> to connections.</summary>
@@ -71,7 +73,7 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
     /// <summary>The limit of the whole process, of which the runtime gives the heap three quarters.</summary>
     public long Limit => Heap / 3 * 4;
 
-    /// <summary>What connections may hold outside the budgets, in the heap and in the kernel together.</summary>
+    /// <summary>The heap and kernel memory that connections may use outside the budgets.</summary>
     public long Sockets => Math.Max(Limit - OutsideHeap - ProgramBytes - Budgets, Streams);
 
     /// <summary>The part of <see cref="Sockets"/> from which receive buffers grow.</summary>

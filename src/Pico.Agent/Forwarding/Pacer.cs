@@ -2,13 +2,13 @@ using Pico.Options;
 
 namespace Pico.Agent.Forwarding;
 
-/// <summary>Makes the streams of one direction wait as a <see cref="FairPace{T}"/> says. It has a timer only while somebody waits. Any thread.</summary>
+/// <summary>Delays the streams of one direction as scheduled by a <see cref="FairPace{T}"/>. The timer exists only while a stream waits. Thread-safe.</summary>
 /// <param name="bitsPerSecond">The rate for all streams together.</param>
 /// <param name="time">The clock.</param>
 internal sealed class Pacer(long bitsPerSecond, TimeProvider time)
 {
     private readonly Lock _lock = new();
-    private readonly FairPace<Flow> _pace = new(bitsPerSecond); // under _lock, as the timer and the flows' state
+    private readonly FairPace<Flow> _pace = new(bitsPerSecond); // guarded by _lock, as are the timer and the flows' state
     private readonly long _began = time.GetTimestamp();
     private ITimer? _timer;
 
@@ -41,7 +41,7 @@ internal sealed class Pacer(long bitsPerSecond, TimeProvider time)
         turn?.SetResult();
     }
 
-    // Each stream goes on here, outside the lock. So it is back in the queue with its next piece before the next one is chosen.
+    // Continuations run inline here, outside the lock. So a stream queues its next piece before the next flow is chosen.
     private void Release()
     {
         while (TakeTurn() is { } turn)
@@ -72,22 +72,21 @@ internal sealed class Pacer(long bitsPerSecond, TimeProvider time)
     private TimeSpan UntilDue() => TimerWait.For(_pace.Due!.Value - Now);
 
     /// <summary>One direction of one stream.</summary>
-    /// <param name="pacer">Where it waits.</param>
+    /// <param name="pacer">The owning pacer.</param>
     public sealed class Flow(Pacer pacer) : PacedFlow
     {
-        /// <summary>The most that one wait may be for.</summary>
+        /// <summary>The maximum byte count for one <c>WaitAsync</c>.</summary>
         public int Piece => pacer._pace.Piece;
 
-        /// <summary>Its present wait.</summary>
+        /// <summary>The pending wait, if any.</summary>
         internal TaskCompletionSource? Turn { get; set; }
 
-        /// <summary>True after <see cref="Leave"/>.</summary>
         internal bool HasLeft { get; set; }
 
         /// <summary>Completes when <paramref name="bytes"/> may pass. One wait at a time.</summary>
         public Task WaitAsync(int bytes) => pacer.WaitAsync(this, bytes);
 
-        /// <summary>The stream is broken: its wait ends now, and it never waits again.</summary>
+        /// <summary>Called when the stream breaks. The pending wait and all later waits complete at once.</summary>
         public void Leave() => pacer.Leave(this);
     }
 }

@@ -1,24 +1,22 @@
 namespace Pico.Agent.Forwarding;
 
 /// <summary>
-/// One of the <see cref="RunningStreams"/> of a tunnel, until it is disposed of. A session takes it along to the tunnel of its next leg. Any thread.
+/// Counts one stream in a tunnel's <see cref="RunningStreams"/> until disposed. A session moves the count to the tunnel of its next leg. Thread-safe.
 /// </summary>
 internal sealed class RunningStream : IDisposable
 {
     private readonly Lock _lock = new();
     private RunningStreams? _tunnel;
 
-    /// <summary>Counts it in.</summary>
     public RunningStream(RunningStreams tunnel, StreamKind kind)
     {
         (_tunnel, Kind) = (tunnel, kind);
         tunnel.Begin(kind);
     }
 
-    /// <summary>What it counts as.</summary>
     public StreamKind Kind { get; private set; }
 
-    /// <summary>Counts it for another tunnel, where it belongs to no registration.</summary>
+    /// <summary>Moves the count to another tunnel, where the stream belongs to no registration.</summary>
     public void MoveTo(RunningStreams tunnel)
     {
         lock (_lock)

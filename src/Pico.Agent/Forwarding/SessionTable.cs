@@ -4,15 +4,14 @@ using Pico.Tunnel.Sessions;
 
 namespace Pico.Agent.Forwarding;
 
-/// <summary>The agent's ends of sessions, by their numbers. A resume finds its session here, and never leads to a service. Any thread.</summary>
+/// <summary>The agent's sessions, keyed by number. A resume looks up its session here, and never opens a new service connection. Thread-safe.</summary>
 /// <param name="agentId">The identity in the agent's HELLO, by which nodes find it again.</param>
-/// <param name="keeper">What the sessions share.</param>
+/// <param name="keeper">The state that all sessions share.</param>
 internal sealed class SessionTable(string agentId, SessionKeeper keeper) : IDisposable
 {
-    private readonly Dictionary<ulong, Entry> _entries = []; // its own lock
+    private readonly Dictionary<ulong, Entry> _entries = []; // also serves as the lock
     private long _resumed;
 
-    /// <summary>What the sessions share.</summary>
     public SessionKeeper Keeper => keeper;
 
     /// <summary>How many sessions have no leg now.</summary>
@@ -25,7 +24,7 @@ internal sealed class SessionTable(string agentId, SessionKeeper keeper) : IDisp
         }
     }
 
-    /// <summary>How often a session has gone on over a new leg.</summary>
+    /// <summary>How many times sessions have resumed on a new leg.</summary>
     public long Resumed => Interlocked.Read(ref _resumed);
 
     /// <summary>Accepts <paramref name="stream"/> as the first leg of a session. Pass the result to <see cref="EndAsync"/>.</summary>
@@ -36,7 +35,7 @@ internal sealed class SessionTable(string agentId, SessionKeeper keeper) : IDisp
     {
         var number = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
         var name = new SessionTicket { Secret = SessionSecret.Create(), Number = number, Agent = agentId, Room = keeper.Room };
-        // A resume can come only after the ACCEPT, and a round trip later. If it came sooner still, it would wait here.
+        // ACCEPT is sent under the lock, so that even an immediate resume finds the entry.
         lock (_entries)
         {
             stream.Accept(name);
@@ -57,7 +56,7 @@ internal sealed class SessionTable(string agentId, SessionKeeper keeper) : IDisp
             _entries.TryGetValue(asked.Number, out entry);
         if (stream.Error != StreamError.None)
         {
-            stream.Abort(StreamError.Cancelled); // the try is given up, and the old leg may still work
+            stream.Abort(StreamError.Cancelled); // this resume attempt was abandoned, and the old leg may still work
         }
         else if (entry is null || !SessionSecret.AreEqual(entry.Client, asked.Secret))
         {
@@ -70,7 +69,7 @@ internal sealed class SessionTable(string agentId, SessionKeeper keeper) : IDisp
         }
     }
 
-    /// <summary>Forgets <paramref name="session"/>, whose service is done.</summary>
+    /// <summary>Disposes of and removes <paramref name="session"/> after its service connection has ended.</summary>
     public async ValueTask EndAsync(Session session)
     {
         await session.DisposeAsync();
@@ -81,9 +80,9 @@ internal sealed class SessionTable(string agentId, SessionKeeper keeper) : IDisp
     /// <summary>Resets the sessions that still wait.</summary>
     public void Dispose() => keeper.Dispose();
 
-    /// <param name="Session">This end.</param>
-    /// <param name="Name">What each ACCEPT says of it.</param>
-    /// <param name="Client">The hash by which the first leg's node has named its client.</param>
-    /// <param name="Running">Counts it for the tunnel of its leg.</param>
+    /// <param name="Session">The agent's end of the session.</param>
+    /// <param name="Name">The ticket that identifies the session in each ACCEPT.</param>
+    /// <param name="Client">The client's hash from the first leg's ticket. A resume must match it.</param>
+    /// <param name="Running">Counts the session in its current leg's tunnel.</param>
     private sealed record Entry(Session Session, SessionTicket Name, UInt128 Client, RunningStream Running);
 }

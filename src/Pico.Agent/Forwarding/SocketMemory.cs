@@ -3,7 +3,7 @@ using Pico.Tunnel.Relaying;
 
 namespace Pico.Agent.Forwarding;
 
-/// <summary>Makes the budget for the sockets of an agent, or of <c>forward</c>, and logs its last resort.</summary>
+/// <summary>Creates the socket memory budget of an agent or <c>forward</c>, and logs when the budget resets stalled transfers.</summary>
 internal static partial class SocketMemory
 {
     /// <summary>Null without a memory limit.</summary>

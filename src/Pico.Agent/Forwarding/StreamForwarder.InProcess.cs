@@ -6,7 +6,7 @@ namespace Pico.Agent.Forwarding;
 
 internal sealed partial class StreamForwarder
 {
-    // The streams take no room of the agent's plan: the memory is the application's, which sets its own limits.
+    // These streams do not count in the agent's memory plan, because the host application sets its own limits.
     private async Task ServeInProcessAsync(TunnelStream stream, Endpoint endpoint, IInProcessService service)
     {
         statistics.CountAccepted();

@@ -14,18 +14,18 @@ internal sealed partial class StreamForwarder
     /// <summary>How long the client of a proxy endpoint may take for its request, and again for the answer. A tunnel may have to resume meanwhile.</summary>
     private static readonly TimeSpan ProxyTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The refusal has no text, since that would tell of the names and addresses of this network.</summary>
+    /// <summary>The refusal carries no message, because a message could reveal this network's names and addresses.</summary>
     private static Outcome RefuseDestination(TunnelStream stream, Outcome failure)
     {
         stream.Refuse(CodesOf(failure).ForNode, "");
-        // A node tries each agent once for a destination, but each tunnel of an agent that is full.
+        // A node tries each agent only once per destination, unless the agent is overloaded. Then it tries the agent's other tunnels.
         return failure with { MayBeRepeated = failure.Result == ConnectionResult.Overloaded };
     }
 
     /// <summary>
     /// Serves a stream or session that was accepted without a destination: (1) read the request, (2) judge and connect, (3) answer, (4) move the bytes.
-    /// A failure is told in the client's protocol. The server sees no refusal, so one dead destination never ejects the endpoint.
-    /// Returns null for a client that has said nothing, as a probe does.
+    /// Failures are reported in the client's protocol. The server sees no refusal, so one dead destination never ejects the endpoint.
+    /// Returns null if the client sent nothing, as a port probe does.
     /// </summary>
     private async Task<Outcome?> ServeProxyAsync(IByteStream stream, Endpoint endpoint, StreamLease lease, ConnectionEntry? entry)
     {
@@ -92,7 +92,7 @@ internal sealed partial class StreamForwarder
         }
     }
 
-    // If the answer cannot be sent, the stream is broken afterwards, and whatever follows ends at once.
+    // Errors are ignored here, because a failed send breaks the stream, and the next step then ends at once.
     private async Task AnswerAsync(ProxyClient client, byte[] answer)
     {
         using var timeout = new CancellationTokenSource(ProxyTimeout, time);
@@ -101,7 +101,7 @@ internal sealed partial class StreamForwarder
 
     private async Task<Outcome?> RejectAsync(IByteStream stream, ProxyClient client, byte[] answer, ConnectionEntry? entry, Outcome? outcome)
     {
-        // The line does not wait for a client that keeps the stream open.
+        // Write the log line now, because the client may keep the stream open.
         if (entry is not null)
             log!.End(entry, outcome);
         await AnswerAsync(client, answer);

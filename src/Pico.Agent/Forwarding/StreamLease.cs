@@ -11,7 +11,7 @@ namespace Pico.Agent.Forwarding;
 internal sealed class StreamLease : IDisposable
 {
     private readonly Lock _lock = new();
-    private IByteStream _stream; // under _lock, as the next four
+    private IByteStream _stream; // guarded by _lock, as are the next four fields
     private Lease _lease;
     private CancellationTokenRegistration _registration;
     private (Destination Destination, IPAddress Address)? _connected;
@@ -30,14 +30,16 @@ internal sealed class StreamLease : IDisposable
     /// <summary>True if the stream has lost its permission.</summary>
     public bool HasEnded => _hasEnded;
 
-    /// <summary>The stream has become the first leg of <paramref name="session"/>. The lease then ends that, also between two legs.</summary>
+    /// <summary>
+    /// Called when the stream becomes the first leg of <paramref name="session"/>. The lease's end then aborts the whole session, even between legs.
+    /// </summary>
     public void Hold(IByteStream session)
     {
         lock (_lock)
             _stream = session;
     }
 
-    /// <summary>Notes where a proxy has connected to. Until then, any shorter list ends the stream.</summary>
+    /// <summary>Records the destination that a proxy stream connected to. Until then, any narrowing of the allow list ends the stream.</summary>
     public void NoteConnected(Destination destination, EndPoint? address)
     {
         lock (_lock)
@@ -60,7 +62,7 @@ internal sealed class StreamLease : IDisposable
         {
             _lease = lease;
             var registration = lease.Ended.UnsafeRegister(static state => ((StreamLease)state!).OnEnded(), this);
-            // A lease that has just ended calls back at once, and the stream may be with a later one by now.
+            // An ended lease runs the callback synchronously, which may already have moved the stream to a later lease.
             if (_lease == lease)
                 _registration = registration;
         }

@@ -3,10 +3,10 @@ using Pico.Tunnel.Buffers;
 namespace Pico.Agent.Forwarding;
 
 /// <summary>
-/// Admits streams. Under a memory limit it goes by what they can come to hold, because idle streams can all wake at once.
-/// Without one, it goes by the memory that is in use. Any thread.
+/// Admits streams by available memory. Under a memory limit, each stream reserves its worst case, because idle streams can all wake at once.
+/// Without a limit, admission depends on the memory in use. Thread-safe.
 /// </summary>
-/// <param name="plan">How much room there is.</param>
+/// <param name="plan">How the memory is divided.</param>
 internal sealed class StreamRoom(MemoryPlan plan)
 {
     private readonly MemoryReserve? _reserve = plan.IsLimited ? null : new(TimeProvider.System);
@@ -17,13 +17,13 @@ internal sealed class StreamRoom(MemoryPlan plan)
         ? $"{plan.Heap >> 20} MiB of memory"
         : $"memory: a heap of {plan.Heap >> 20} MiB carries {plan.Streams / MemoryPlan.StreamBytes} connections, or fewer with TLS";
 
-    /// <summary>How many more streams without TLS the plan has room for.</summary>
+    /// <summary>How many more streams without TLS fit in the plan.</summary>
     public long FreePlaces => Math.Max(Volatile.Read(ref _free), 0) / MemoryPlan.StreamBytes;
 
-    /// <summary>Takes room for one stream; null if there is none. The caller disposes of it when nothing of the stream is left.</summary>
+    /// <summary>Reserves memory for one stream, or returns null if none is left. Dispose of the result once the stream is fully released.</summary>
     public Place? TryTake(bool hasTls) => TryTake(hasTls ? MemoryPlan.TlsStreamBytes : MemoryPlan.StreamBytes);
 
-    /// <summary>The same for anything else that holds so many <paramref name="bytes"/>.</summary>
+    /// <summary>Reserves <paramref name="bytes"/> for any purpose, or returns null if they do not fit.</summary>
     public Place? TryTake(int bytes)
     {
         if (_reserve is not null)
@@ -41,7 +41,7 @@ internal sealed class StreamRoom(MemoryPlan plan)
         return new Place(this, bytes);
     }
 
-    /// <summary>The room of one stream.</summary>
+    /// <summary>A memory reservation, released on disposal.</summary>
     public readonly struct Place(StreamRoom room, int bytes) : IDisposable
     {
         /// <inheritdoc/>

@@ -3,14 +3,14 @@ using Pico.Tunnel.Sessions;
 
 namespace Pico.Agent.Forwarding;
 
-/// <summary>Warns when an agent or a forwarder has dropped the logs of stalled transfers. Any thread.</summary>
+/// <summary>Warns when an agent or forwarder drops the replay data of stalled transfers. Thread-safe.</summary>
 /// <param name="time">The clock.</param>
-/// <param name="logger">Where it warns.</param>
+/// <param name="logger">Receives the warning.</param>
 internal sealed partial class UnprotectedReport(TimeProvider time, ILogger logger)
 {
     private readonly RepeatedMessage _repeated = new(time);
 
-    /// <summary>For <see cref="SessionKeeper.Unprotected"/>.</summary>
+    /// <summary>The callback for <see cref="SessionKeeper.Unprotected"/>.</summary>
     public void Record(int count)
     {
         if (_repeated.ShouldSay(""))

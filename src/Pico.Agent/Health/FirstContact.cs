@@ -9,7 +9,7 @@ namespace Pico.Agent.Health;
 
 /// <summary>
 /// A customer's agent tries each service until it has reached it once, so that the vendor sees a wrong address before a client fails.
-/// It begins anew only for a changed address, and tries nothing where the service would see that (<see cref="SilentProbe"/>).
+/// Probing restarts only for a changed address. It is disabled on systems where the service would notice the probe (<see cref="SilentProbe"/>).
 /// </summary>
 internal sealed partial class FirstContact(EndpointTable table, ICredentialSource credentials, TimeProvider time, ILogger logger)
 {
@@ -21,7 +21,7 @@ internal sealed partial class FirstContact(EndpointTable table, ICredentialSourc
 
     private static readonly HealthCheckSettings Connect = new() { Timeout = TimeSpan.FromSeconds(5) };
 
-    // IDs with the addresses that have answered. Only the loop uses it.
+    // The ID and address of each endpoint that has answered. Only FollowAsync's loop uses this set.
     private readonly HashSet<string> _reached = [];
 
     /// <summary>Follows the table until <paramref name="stop"/>.</summary>
@@ -48,7 +48,7 @@ internal sealed partial class FirstContact(EndpointTable table, ICredentialSourc
         }
         catch (TunnelException)
         {
-            return false; // the tunnels say that the token cannot be read
+            return false; // the tunnels already log that the token is unreadable
         }
     }
 
@@ -70,7 +70,7 @@ internal sealed partial class FirstContact(EndpointTable table, ICredentialSourc
         }
     }
 
-    // A health check says more, and withdraws the endpoint.
+    // Endpoints with a health check are skipped, because that check is more informative and withdraws a failing endpoint.
     private Endpoint[] FindDue()
     {
         Endpoint[] endpoints = [.. table.Endpoints.Values.Where(static endpoint => endpoint.Spec is { HasAddress: true, Health: null })];

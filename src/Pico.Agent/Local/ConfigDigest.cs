@@ -5,7 +5,6 @@ namespace Pico.Agent.Local;
 /// <summary>Tells whether a configuration file is still the one that a running agent has read. Nothing secret depends on it.</summary>
 internal static class ConfigDigest
 {
-    /// <summary>The digest of a file's bytes.</summary>
     public static string Of(ReadOnlySpan<byte> content) => Convert.ToHexStringLower(Sha1.Hash(content));
 }
 

@@ -7,7 +7,9 @@ using Pico.Options;
 
 namespace Pico.Agent.Local;
 
-/// <summary>What the status socket is on Windows: a named pipe for the agent's own account and for administrators. Server 2016 has no Unix sockets.</summary>
+/// <summary>
+/// The Windows equivalent of the status socket: a named pipe for the agent's account and administrators. Windows Server 2016 has no Unix sockets.
+/// </summary>
 /// <remarks>
 /// While the agent is stopped, another user can take the name. The agent then does not start, and <c>status</c> shows what that user answers.
 /// </remarks>
@@ -16,7 +18,7 @@ internal sealed class StatusPipe : IDisposable
 {
     private const int MaxClients = 8;
 
-    // A client cannot tell a pipe that is missing from one whose instances are all taken.
+    // Connecting needs a time-out, because a client cannot tell a missing pipe from a busy one.
     private const int ConnectMilliseconds = 500;
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
@@ -43,10 +45,10 @@ internal sealed class StatusPipe : IDisposable
     {
         while (true)
         {
-            // It fails if the client has left already. Then so does the first read.
+            // The wait fails if the client has already left. That is ignored, because the first read fails too.
             await _waiting.WaitForConnectionAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             stop.ThrowIfCancellationRequested();
-            // The next instance comes first: while there is none, another process could take the name.
+            // Create the next pipe instance before serving this one. Without an instance, another process could take the name.
             var client = _waiting;
             _waiting = await CreateNextAsync(time, stop);
             _ = serve(client);
@@ -93,7 +95,7 @@ internal sealed class StatusPipe : IDisposable
         /// <summary>Connects. Throws <see cref="IOException"/> with the reason if that fails.</summary>
         public async Task<Stream> ConnectAsync(CancellationToken cancellationToken)
         {
-            // Whoever answers there must not be able to act as the administrator who asks.
+            // The Identification level keeps the pipe's server from impersonating the calling administrator.
             var pipe = new NamedPipeClientStream(".", Name, PipeDirection.InOut, PipeOptions.Asynchronous, TokenImpersonationLevel.Identification);
             try
             {

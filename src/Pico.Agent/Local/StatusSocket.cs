@@ -35,7 +35,7 @@ internal static class StatusSocket
         }
     }
 
-    // .NET has no socket error for a read-only file system, and calls a missing folder a wrong address. Making a file there names the cause.
+    // .NET has no socket error for a read-only file system, and reports a missing folder as a bad address. Creating a file there reveals the cause.
     private static Exception? FindFileFault(string path, Exception failure)
     {
         if (failure is not SocketException { SocketErrorCode: SocketError.SocketError or SocketError.AddressNotAvailable })

@@ -1,8 +1,8 @@
 namespace Pico.Agent.Net;
 
 /// <summary>
-/// Dials that run beside each other, of which the owner takes one. Disposing of the race cancels the others at once,
-/// since services such as MySQL and VNC count connections that stay empty. One caller at a time.
+/// Runs dials in parallel, so that the owner can take the winner.
+/// Disposal cancels the others at once, since services such as MySQL and VNC penalize connections that send nothing. Not thread-safe.
 /// </summary>
 /// <typeparam name="T">A connection.</typeparam>
 /// <param name="discard">Closes a connection that came too late.</param>
@@ -13,7 +13,7 @@ internal sealed class DialRace<T>(Func<T, ValueTask> discard, TimeProvider time,
     private readonly CancellationTokenSource _over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
     private readonly List<Task<T>> _running = [];
 
-    /// <summary>How many dials <see cref="NextAsync"/> has not given yet.</summary>
+    /// <summary>How many dials <see cref="NextAsync"/> has not returned yet.</summary>
     public int Count => _running.Count;
 
     /// <summary>Starts a dial beside the others, and returns it.</summary>
@@ -23,7 +23,7 @@ internal sealed class DialRace<T>(Func<T, ValueTask> discard, TimeProvider time,
         return _running[^1];
     }
 
-    /// <summary>Gives the next dial that has ended, which is the caller's then. Null if none ends within <paramref name="timeout"/>.</summary>
+    /// <summary>Returns the next completed dial, which the caller then owns, or null if none completes within <paramref name="timeout"/>.</summary>
     public async Task<Task<T>?> NextAsync(TimeSpan timeout)
     {
         var any = Task.WhenAny(_running);

@@ -2,10 +2,10 @@ using Pico.Options.Net;
 
 namespace Pico.Agent.Net;
 
-/// <summary>How far the client's side of one TLS handshake has come. That tells why it gets no answer. One thread writes, and any may read.</summary>
+/// <summary>Tracks a client's TLS handshake, to help explain a missing answer. One thread writes, and any may read.</summary>
 internal sealed class HandshakeTrace
 {
-    /// <summary>With all headers, so many bytes stay within the 1,280 that nearly every path carries in one packet.</summary>
+    /// <summary>A payload of this size, plus headers, fits the 1,280-byte packets that nearly every path carries.</summary>
     public const int OnePacket = 1200;
 
     private volatile int _writes;
@@ -18,13 +18,13 @@ internal sealed class HandshakeTrace
     /// <summary>True if the message that waits for an answer may not fit into one packet.</summary>
     public bool IsLarge => IsUnderWay && _lastBytes > OnePacket;
 
-    /// <summary>True if that is the first message. The OpenSSL that Pico holds sends such a one only if its configuration says so.</summary>
+    /// <summary>True if the large unanswered message is the ClientHello. Pico's bundled OpenSSL sends a large one only if configured to.</summary>
     public bool IsFirstLarge => IsLarge && _writes == 1;
 
     /// <summary>Words to follow "no answer"; empty unless the handshake is under way.</summary>
     public string ToWhat => !IsUnderWay ? "" : _writes == 1 ? " to the first TLS message" : " in the middle of the TLS handshake";
 
-    /// <summary>The likely cause and the way out, if <see cref="IsFirstLarge"/>; else null.</summary>
+    /// <summary>The likely cause and remedy if <see cref="IsFirstLarge"/>; otherwise null.</summary>
     public string? Advice
     {
         get
@@ -41,6 +41,5 @@ internal sealed class HandshakeTrace
     /// <summary>The client sends <paramref name="bytes"/>. Each write but the first follows an answer.</summary>
     public void RecordWrite(int bytes) => (_lastBytes, _writes) = (bytes, _writes + 1);
 
-    /// <summary>The handshake has succeeded.</summary>
     public void RecordSuccess() => _isOver = true;
 }

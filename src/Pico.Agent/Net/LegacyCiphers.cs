@@ -9,7 +9,7 @@ namespace Pico.Agent.Net;
 /// </summary>
 internal static class LegacyCiphers
 {
-    /// <summary>Offers them in <paramref name="options"/>. Only on Linux does .NET offer less than the system does.</summary>
+    /// <summary>Sets the suites in <paramref name="options"/>. Only Linux needs this, since elsewhere .NET offers all the system's suites.</summary>
     public static void Offer(SslClientAuthenticationOptions options)
     {
         if (!OperatingSystem.IsLinux())

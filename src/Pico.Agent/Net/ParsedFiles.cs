@@ -11,7 +11,9 @@ internal sealed class ParsedFiles<T>
 
     private readonly ConcurrentDictionary<string, (byte[] Content, T Value)> _known = new();
 
-    /// <summary>The result for <paramref name="name"/>. It calls <paramref name="parse"/> if <paramref name="content"/> is not that of the last time.</summary>
+    /// <summary>
+    /// Returns the cached result for <paramref name="name"/>, or calls <paramref name="parse"/> if <paramref name="content"/> is new or changed.
+    /// </summary>
     public T Get(string name, byte[] content, Func<T> parse)
     {
         if (_known.TryGetValue(name, out var known) && known.Content.AsSpan().SequenceEqual(content))

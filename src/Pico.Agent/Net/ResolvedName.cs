@@ -10,12 +10,12 @@ namespace Pico.Agent.Net;
 /// One look-up runs at a time. It outlives the callers who gave up, so a slow answer still helps the next one.
 /// </summary>
 /// <param name="host">A name or an address.</param>
-/// <param name="lifetime">How long an answer, or a resolver's failure, spares the next look-up.</param>
+/// <param name="lifetime">How long an answer is cached. A resolver failure extends the last answer by this time.</param>
 /// <param name="time">The clock.</param>
 /// <param name="resolve">Asks the resolver. Default: <see cref="TcpConnector.ResolveAsync"/>.</param>
 internal sealed class ResolvedName(string host, TimeSpan lifetime, TimeProvider time, Func<string, Task<IPAddress[]>>? resolve = null)
 {
-    // By then another service may have the address.
+    // Stale addresses are dropped after this long, because they may belong to another service by then.
     private static readonly TimeSpan MaxOutage = TimeSpan.FromHours(1);
 
     private readonly IPAddress[]? _literal = IPAddress.TryParse(host, out var address) ? [address] : null;
@@ -24,7 +24,7 @@ internal sealed class ResolvedName(string host, TimeSpan lifetime, TimeProvider 
     private (Task<IPAddress[]>? Result, long Began) _lookUp; // under _lock
 
     /// <summary>
-    /// Gives at least one address; the caller must not change the array. Throws <see cref="SocketException"/> with a message that names the host,
+    /// Returns at least one address; the caller must not change the array. Throws <see cref="SocketException"/> with a message that names the host,
     /// also when <paramref name="cancellationToken"/> ends the wait.
     /// </summary>
     /// <param name="connectTimeout">A look-up may take a quarter of it before the last addresses are used.</param>

@@ -15,7 +15,7 @@ namespace Pico.Agent.Net;
 [SupportedOSPlatform("windows")]
 internal static class SchannelKeys
 {
-    // It grows by one with each renewal. An earlier certificate stays, since a connection may still use it.
+    // Each renewal adds an entry. Earlier certificates stay, since connections may still use them.
     private static readonly Dictionary<string, X509Certificate2> Stored = CreateStore();
 
     /// <summary>The same certificate with a key that Schannel can use. It disposes of <paramref name="certificate"/>.</summary>

@@ -12,7 +12,7 @@ internal static class SilentProbe
     private const int TcpQuickAck = 12;
     private const int TcpNotSentLowWater = 25;
 
-    /// <summary>True on Linux itself. gVisor accepts the probe's options and ignores them; it is known by another option, which it lacks.</summary>
+    /// <summary>True on a real Linux kernel. gVisor silently ignores the probe's options, and is detected by its lack of TCP_NOTSENT_LOWAT.</summary>
     public static bool IsSilent
     {
         get

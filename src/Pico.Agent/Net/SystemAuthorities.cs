@@ -19,21 +19,21 @@ internal static class SystemAuthorities
     private const string UsualFolder = "/etc/ssl/certs";
     private const byte DerSequence = 0x30;
 
-    // As in .NET. A file that is edited in place does not change the time of its folder.
+    // .NET uses the same lifetime. The cache must expire, because editing a file in place does not change its folder's timestamp.
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(5);
 
     private static readonly Lock Gate = new();
     private static string[]? _places; // files and folders; null while .NET reads them itself
     private static (string Version, long At, X509Certificate2Collection Authorities)? _read; // under Gate
 
-    /// <summary>Call it before the process has checked a certificate or started threads that read variables. A library must not call it.</summary>
+    /// <summary>Call this before the process checks a certificate or starts threads that read environment variables. A library must not call it.</summary>
     public static void Hide()
     {
         if (!OperatingSystem.IsLinux())
             return;
         var folders = Environment.GetEnvironmentVariable(FolderVariable) ?? UsualFolder;
         _places = $"{Environment.GetEnvironmentVariable(FileVariable) ?? UsualFile}:{folders}".Split(':', StringSplitOptions.RemoveEmptyEntries);
-        // .NET asks OpenSSL for these, which does not see what Environment sets.
+        // .NET gets these paths from OpenSSL, which does not see variables set through Environment.
         foreach (var variable in (string[])[FileVariable, FolderVariable])
             _ = SetVariable(Encoding.ASCII.GetBytes(variable + '\0'), "/dev/null\0"u8.ToArray(), overwrite: 1);
     }
@@ -90,7 +90,7 @@ internal static class SystemAuthorities
         return authorities;
     }
 
-    // As for .NET, a file that is missing, closed or damaged takes nothing away from the others.
+    // As in .NET, a missing, unreadable or damaged file is skipped.
     private static T? OrNothing<T>(Func<T> read)
     {
         try

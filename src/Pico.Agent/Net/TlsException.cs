@@ -6,10 +6,10 @@ namespace Pico.Agent.Net;
 /// <summary>Why TLS with a peer has failed.</summary>
 internal enum TlsFault
 {
-    /// <summary>The two have not agreed, or the cause is not known.</summary>
+    /// <summary>Negotiation failed, or the cause is unknown.</summary>
     Handshake,
 
-    /// <summary>A file of the settings cannot be used, or not all of it.</summary>
+    /// <summary>A configured TLS file is wholly or partly unusable.</summary>
     File,
 
     /// <summary>The peer's certificate is refused.</summary>
@@ -31,7 +31,6 @@ internal enum TlsFault
 /// <summary>TLS with a peer has failed. The message has the cause, and the setting that helps.</summary>
 internal sealed class TlsException(TlsFault fault, string message) : AuthenticationException(message)
 {
-    /// <summary>Why it has failed.</summary>
     public TlsFault Fault => fault;
 
     /// <summary>What is wrong with the peer's certificate, for <see cref="TlsFault.PeerCertificate"/>.</summary>

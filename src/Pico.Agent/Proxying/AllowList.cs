@@ -39,8 +39,8 @@ internal sealed class AllowList : IEquatable<AllowList>
         Array.Exists(_rules, rule => rule.Ports.Contains(port) && (rule.Network is not null || rule.HasName(name)));
 
     /// <summary>
-    /// The spelling of a destination's name for the resolver. It has a final dot if every rule for that name has.
-    /// The client's dot counts only without such a rule: <c>db.shop</c> may mean a Service, and <c>db.shop.</c> a stranger's domain.
+    /// Returns the name to pass to the resolver. It ends in a dot if all matching rules do. The client's trailing dot counts only if no name rule matches.
+    /// The dot matters because <c>db.shop</c> may mean a Kubernetes Service, and <c>db.shop.</c> a stranger's domain.
     /// </summary>
     public string NameToResolve(Destination destination)
     {
@@ -55,7 +55,7 @@ internal sealed class AllowList : IEquatable<AllowList>
     /// <summary>True if the agent may connect to <paramref name="address"/> for <paramref name="destination"/>.</summary>
     /// <param name="destination">What the client has asked for.</param>
     /// <param name="address">The destination's own address, or one that its name has now.</param>
-    /// <param name="isOwnPort">The agent's own port listens there.</param>
+    /// <param name="isOwnPort">True if the agent itself listens at that address and port.</param>
     public bool Allows(Destination destination, IPAddress address, bool isOwnPort = false)
     {
         address = Destination.Unmap(address);
@@ -79,7 +79,8 @@ internal sealed class AllowList : IEquatable<AllowList>
         other is null || !Array.TrueForAll(_rules, rule => Array.Exists(other._rules, wider => wider.Covers(rule)));
 
     /// <summary>
-    /// The rules that may lead where no rule of <paramref name="other"/> does. No network covers an address at <paramref name="ownPort"/>.
+    /// Returns the rules that may allow more than <paramref name="other"/> does.
+    /// An address at <paramref name="ownPort"/> is covered only by a single-address rule.
     /// A name with a final dot and one without do not cover each other: <c>db.shop</c> may mean a Service, and <c>db.shop.</c> a stranger's domain.
     /// </summary>
     public IEnumerable<AllowRule> RulesBeyond(AllowList other, int ownPort = 0) =>
@@ -97,6 +98,6 @@ internal sealed class AllowList : IEquatable<AllowList>
     /// <inheritdoc/>
     public override int GetHashCode() => _rules[0].GetHashCode();
 
-    /// <summary>As <see cref="Parse"/> reads it.</summary>
+    /// <summary>Formats the list for <see cref="Parse"/>.</summary>
     public override string ToString() => string.Join('+', Rules);
 }

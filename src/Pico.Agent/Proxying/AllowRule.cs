@@ -17,10 +17,9 @@ internal sealed record AllowRule(string? Name, IPNetwork? Network, PortRange Por
 
     private const string Wildcard = "*.";
 
-    /// <summary>True if <see cref="Name"/> was written with a final dot. It then permits no host that a search domain of the resolver leads to.</summary>
+    /// <summary>True if <see cref="Name"/> was written with a trailing dot, so the resolver's search domains do not apply.</summary>
     public bool IsAbsolute { get; private init; }
 
-    /// <summary>True if it names exactly one address.</summary>
     public bool IsOneAddress => Network is { } network && network.PrefixLength == (IsIpv6(network) ? 128 : 32);
 
     /// <summary>Reads one rule. Returns null and the reason in <paramref name="error"/> if it is wrong, or could never allow anything.</summary>
@@ -40,7 +39,7 @@ internal sealed record AllowRule(string? Name, IPNetwork? Network, PortRange Por
         return error is null ? rule : null;
     }
 
-    /// <summary>True if it is a rule of names, and <paramref name="name"/> is one of them. A domain is not under itself.</summary>
+    /// <summary>True if this is a name rule that matches <paramref name="name"/>. <c>*.corp</c> does not match <c>corp</c>.</summary>
     public bool HasName(string? name)
     {
         if (Name is null || name is null)
@@ -48,10 +47,10 @@ internal sealed record AllowRule(string? Name, IPNetwork? Network, PortRange Por
         return Name.StartsWith(Wildcard, StringComparison.Ordinal) ? name.AsSpan().EndsWith(Name.AsSpan(1), StringComparison.Ordinal) : name == Name;
     }
 
-    /// <summary>True if it is a rule of addresses, and <paramref name="address"/> is one of them.</summary>
+    /// <summary>True if this is an address rule that contains <paramref name="address"/>.</summary>
     public bool HasAddress(IPAddress address) => Network?.Contains(address) == true;
 
-    /// <summary>True if it allows all that <paramref name="other"/> allows.</summary>
+    /// <summary>True if this rule allows everything that <paramref name="other"/> allows.</summary>
     public bool Covers(AllowRule other)
     {
         if (!Ports.Contains(other.Ports.First) || !Ports.Contains(other.Ports.Last))
@@ -62,7 +61,7 @@ internal sealed record AllowRule(string? Name, IPNetwork? Network, PortRange Por
         return HasAddress(network.BaseAddress) && (needsOwnRule ? IsOneAddress : Network!.Value.PrefixLength <= network.PrefixLength);
     }
 
-    /// <summary>As <see cref="Parse"/> reads it.</summary>
+    /// <summary>Formats the rule for <see cref="Parse"/>.</summary>
     public override string ToString()
     {
         var ports = Ports.First == Ports.Last ? $"{Ports.First}" : Ports.ToString();

@@ -9,15 +9,15 @@ using Pico.Tunnel.Transports;
 namespace Pico.Agent.Proxying;
 
 /// <summary>
-/// Connects for proxy endpoints. It judges each address of a destination each time, and connects only to addresses that it has judged.
-/// Of those, the one that answered last is tried first.
+/// Connects to the destinations of proxy endpoints. Each call checks every address against the allow list, and dials only the allowed ones.
+/// The address that answered last is tried first.
 /// </summary>
 /// <param name="ownPort">The number of the agent's own port; null if it has none.</param>
 /// <param name="time">The clock.</param>
 /// <param name="resolve">Asks the resolver. Default: the system's.</param>
 internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time, Func<string, IPAddress[]>? resolve = null) : IDisposable
 {
-    /// <summary>Clients choose the destinations, so there can be any number. To forget one costs a quarter of a second.</summary>
+    /// <summary>Bounds the cache, since clients choose the destinations. An eviction can delay the next connect by 250 ms.</summary>
     private const int MaxKnown = 1024;
 
     private readonly DestinationNames _names = new(time, resolve ?? Dns.GetHostAddresses);
@@ -28,8 +28,8 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
     /// <param name="destination">What the client has asked for.</param>
     /// <param name="timeout">The time for each address; the caller bounds the whole time.</param>
     /// <param name="cancellationToken">Ends the look-up's wait, and the connect.</param>
-    /// <param name="takeSlot">Waits for the right to connect. It gets an object that stands for the destination. A look-up holds no slot.</param>
-    /// <param name="budget">What the connection's buffers come from, under a memory limit.</param>
+    /// <param name="takeSlot">Waits for a connect slot, given a key for the destination. It is called after the DNS look-up.</param>
+    /// <param name="budget">The budget for the connection's buffers, under a memory limit.</param>
     public async Task<ServiceConnection> ConnectAsync(
         AllowList allow, Destination destination, TimeSpan timeout, CancellationToken cancellationToken,
         Func<object, ValueTask<ConnectSlots.Slot>>? takeSlot = null, SocketBudget? budget = null)
@@ -66,8 +66,8 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
     }
 
     // A name that has no address is forbidden too, so that clients cannot find out which names exist.
-    // If the resolver fails for a name that a rule spells out, "forbidden" would send people to the wrong file.
-    // Under a wildcard it stays forbidden: another answer would tell the names in a hosts file or a cache from all others.
+    // A resolver failure for a name that a rule lists exactly is passed on, since "forbidden" would wrongly blame the allow list.
+    // Under a wildcard, the failure stays "forbidden". Otherwise clients could tell which names are in a hosts file or cache.
     private async Task<IPAddress[]> ResolveAsync(AllowList allow, Destination destination, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var (name, port) = (destination.Name!, destination.Port);
@@ -83,7 +83,7 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
         }
     }
 
-    // Only an address of this machine can be bound.
+    // Binding tests whether the address belongs to this machine.
     private bool IsOwnPort(IPAddress address, int port)
     {
         if (port != ownPort())
@@ -102,7 +102,7 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
 
     private sealed class Known
     {
-        /// <summary>The address that answered last. A lost update costs one vain try.</summary>
+        /// <summary>The address that answered last. A lost update only wastes one attempt.</summary>
         public IPAddress? Winner { get; set; }
     }
 }

@@ -6,14 +6,14 @@ using Pico.Options.Addresses;
 namespace Pico.Agent.Proxying;
 
 /// <summary>
-/// Resolves the names that the clients of proxy endpoints ask for. Each name is a <see cref="ResolvedName"/>, as that of a service is.
-/// So it has one look-up at a time, and keeps its last addresses while the resolver fails.
+/// Resolves the names that the clients of proxy endpoints ask for, with one <see cref="ResolvedName"/> each.
+/// So each name has one look-up at a time, and keeps its last addresses while the resolver fails.
 /// </summary>
 /// <param name="time">The clock.</param>
 /// <param name="resolve">Asks the resolver, and blocks meanwhile.</param>
 internal sealed class DestinationNames(TimeProvider time, Func<string, IPAddress[]> resolve) : IDisposable
 {
-    /// <summary>Clients choose the names, so there can be any number.</summary>
+    /// <summary>Bounds the cache, since clients choose the names.</summary>
     public const int MaxNames = 1024;
 
     private const int MaxLookUps = 16;
@@ -26,7 +26,7 @@ internal sealed class DestinationNames(TimeProvider time, Func<string, IPAddress
     private readonly SemaphoreSlim _lookUps = new(MaxLookUps);
     private readonly Dictionary<string, Entry> _names = []; // under its own lock
 
-    /// <summary>Gives the addresses of <paramref name="name"/>, and throws, as <see cref="ResolvedName.GetAsync"/> does.</summary>
+    /// <summary>Returns the addresses of <paramref name="name"/>. Throws like <see cref="ResolvedName.GetAsync"/>.</summary>
     public ValueTask<IPAddress[]> GetAsync(string name, TimeSpan connectTimeout, CancellationToken cancellationToken) =>
         Find(name).Name.GetAsync(connectTimeout, cancellationToken);
 
@@ -61,7 +61,7 @@ internal sealed class DestinationNames(TimeProvider time, Func<string, IPAddress
         }
     }
 
-    // Names that were never allowed go first, so that a client who guesses names takes nobody's last addresses away.
+    // Evict never-allowed names first, so that a client that guesses names cannot push out the addresses that others use.
     private void MakeRoom()
     {
         foreach (var (name, entry) in _names)

@@ -1,4 +1,4 @@
 namespace Pico.Agent.Proxying;
 
-/// <summary>A proxy endpoint does not connect to a destination. The message is for the agent's own logs, never for the client.</summary>
+/// <summary>Thrown when a proxy endpoint forbids a destination. The message is for the agent's logs, never for the client.</summary>
 internal sealed class ForbiddenDestinationException(string message) : Exception(message);

@@ -16,7 +16,7 @@ internal static class GuardedAddresses
         IPNetwork.Parse("::/96"), // unspecified, loopback, and the old form of IPv4 in IPv6
         IPNetwork.Parse("fe80::/10"),
 
-        // The three of IPv4 again, as a NAT64 gateway takes them (RFC 6052).
+        // The three IPv4 networks above, in their NAT64 form (RFC 6052).
         IPNetwork.Parse("64:ff9b::/104"),
         IPNetwork.Parse("64:ff9b::7f00:0/104"),
         IPNetwork.Parse("64:ff9b::a9fe:0/112"),
@@ -25,7 +25,7 @@ internal static class GuardedAddresses
     /// <summary>True for a loopback, unspecified or link-local address. It must not be IPv4 mapped into IPv6.</summary>
     public static bool Contains(IPAddress address) => Array.Exists(Networks, guarded => guarded.Contains(address));
 
-    /// <summary>True if <paramref name="network"/> has no other addresses.</summary>
+    /// <summary>True if <paramref name="network"/> contains only guarded addresses.</summary>
     public static bool Covers(IPNetwork network) =>
         Array.Exists(Networks, guarded => guarded.Contains(network.BaseAddress) && guarded.PrefixLength <= network.PrefixLength);
 }

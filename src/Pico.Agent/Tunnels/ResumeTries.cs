@@ -3,13 +3,13 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Tunnels;
 
-/// <summary>What follows from a try to resume that has failed.</summary>
+/// <summary>What to do after a failed resume attempt.</summary>
 internal enum ResumeVerdict
 {
     /// <summary>No node has answered, so a new tunnel would fare no better.</summary>
     TryAgain,
 
-    /// <summary>A node answers, but does not resume the tunnel. The tries go on, and a new tunnel takes the new streams.</summary>
+    /// <summary>A node answered, but did not resume the tunnel. Attempts continue, while a new tunnel takes new streams.</summary>
     Replace,
 
     /// <summary>A node says that there is nothing to resume.</summary>
@@ -17,42 +17,41 @@ internal enum ResumeVerdict
 }
 
 /// <summary>
-/// The rules for the tries after one break, without clock or log. Only a node's word ends them.
-/// A node that misses the tunnel's own may be cut off from it. So its report counts only after the agent has tried for a while to reach that node itself.
-/// A close or a refused dial says nothing of how long the node waits, since it may come from a proxy on the way.
+/// The retry policy for resuming a tunnel after one connection loss. It has no clock or log, and gives up only on a node's answer.
+/// A node that reports the tunnel's node missing may just be partitioned from it, so the agent first keeps trying for a while.
+/// A closed or refused connection may come from a proxy, and so does not show how long the node keeps the tunnel.
 /// </summary>
-/// <param name="random">Gives numbers from 0 to 1.</param>
+/// <param name="random">Returns numbers from 0 to 1.</param>
 internal sealed class ResumeTries(Func<double> random)
 {
-    /// <summary>For so long, a node that is still joining may hold the HELLO of a tunnel that can wait.</summary>
+    /// <summary>How long a node that is still joining its cluster may delay answering a HELLO with <c>CanWait</c>.</summary>
     public static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(2);
 
-    /// <summary>After so long, HELLOs that get no answer have the tunnel replaced.</summary>
+    /// <summary>If HELLOs still go unanswered this long after the connection loss, the tunnel is replaced.</summary>
     private static readonly TimeSpan LongestUnanswered = TimeSpan.FromSeconds(5);
 
-    /// <summary>After the report of a node with peers, a balancer gets some twenty dials to lead to the tunnel's node.</summary>
+    /// <summary>How long attempts continue after <c>NodeMissing</c>. This gives a load balancer about twenty chances to pick the tunnel's node.</summary>
     private static readonly TimeSpan SearchFor = TimeSpan.FromSeconds(8);
 
-    /// <summary>The report of a node without peers counts when no other node has answered for so long.</summary>
+    /// <summary>How long attempts continue after <c>NodeIsolated</c>, if no node with peers answers.</summary>
     private static readonly TimeSpan DoubtLoneNodeFor = TimeSpan.FromSeconds(15);
 
-    /// <summary>A node that passes the HELLO on says within 2 s if it cannot.</summary>
+    /// <summary>Exceeds the 2 s within which a relaying node reports that it cannot forward the HELLO.</summary>
     private static readonly TimeSpan FirstHelloTimeout = TimeSpan.FromSeconds(2.5);
 
-    /// <summary>A longer break does not put off the replacement of a relayed tunnel any further.</summary>
+    /// <summary>Caps the outage duration that <c>ReplaceAfter</c> uses.</summary>
     private static readonly TimeSpan LongBreak = TimeSpan.FromSeconds(5);
 
     private int _failures;
     private int _unanswered;
     private bool _isUnknown;
-    private TimeSpan? _missingSince; // the first report of a node with peers
-    private TimeSpan? _isolatedSince; // the first report of a node without
-    private TimeSpan _reportedAt; // the last of either
+    private TimeSpan? _missingSince; // time of the first NodeMissing
+    private TimeSpan? _isolatedSince; // time of the first NodeIsolated
+    private TimeSpan _reportedAt; // time of the latest of these reports
 
-    /// <summary>How many addresses the next dial skips. Every second one begins at the tunnel's own, which most likely leads to its node.</summary>
+    /// <summary>How many addresses the next dial skips. Every second dial starts at the tunnel's own address, which most likely leads to its node.</summary>
     public int Skipped => _failures % 2 == 0 ? 0 : (_failures / 2) + 1;
 
-    /// <summary>How many tries have failed.</summary>
     public int Failures => _failures;
 
     /// <summary>
@@ -64,12 +63,12 @@ internal sealed class ResumeTries(Func<double> random)
     /// <summary>How long to wait for the answer to HELLO. A node that was slow to answer the dial, or the last HELLO, gets longer.</summary>
     public TimeSpan HelloTimeout(TimeSpan dialTime) => (FirstHelloTimeout * (1 << Math.Min(_unanswered, 2))) + dialTime;
 
-    /// <summary>Judges a failed try.</summary>
+    /// <summary>Decides what follows a failed attempt.</summary>
     /// <param name="error">How it failed.</param>
     /// <param name="isAtOwnServer">Whether its HELLO went to the server that the tunnel was opened at; null if the dial failed.</param>
     /// <param name="elapsed">The time since the break.</param>
-    /// <param name="isWorthSaving">The tunnel has something to save.</param>
-    /// <param name="hearsNode">Another tunnel of the agent has an answer from the tunnel's node.</param>
+    /// <param name="isWorthSaving">True if the tunnel has streams or undelivered data.</param>
+    /// <param name="hearsNode">True if the tunnel's node still answers another tunnel of this agent.</param>
     public ResumeVerdict Judge(TunnelError error, bool? isAtOwnServer, TimeSpan elapsed, bool isWorthSaving = true, bool hearsNode = false)
     {
         _failures++;
@@ -83,7 +82,7 @@ internal sealed class ResumeTries(Func<double> random)
                 return isAtOwnServer == true ? ResumeVerdict.GiveUp : ResumeVerdict.Replace;
             case var _ when isReport:
                 return !isWorthSaving || WeighReport(error, elapsed, hearsNode) ? ResumeVerdict.GiveUp : ResumeVerdict.Replace;
-            case var _ when error.IsRejection(): // the dialer reports only one that it believes
+            case var _ when error.IsRejection(): // the dialer throws only rejections that are final
                 return ResumeVerdict.GiveUp;
             case var _ when isAtOwnServer is null:
                 return ResumeVerdict.TryAgain;
@@ -94,17 +93,17 @@ internal sealed class ResumeTries(Func<double> random)
         }
     }
 
-    /// <summary>What the last try, which has reached a node, means for the pause.</summary>
-    /// <param name="isSpare">The tunnel is replaced, and has nothing to save.</param>
+    /// <summary>Classifies the last attempt, which reached a node, for the back-off.</summary>
+    /// <param name="isSpare">True if the tunnel is replaced, and has no streams or undelivered data.</param>
     public Setback FindSetback(bool isSpare) => isSpare ? Setback.Spare : _isUnknown ? Setback.NotKnown : Setback.NotTaken;
 
-    /// <summary>For how long the tries have been in a hurry: since the break, or since a report that starts the search for the tunnel's node.</summary>
+    /// <summary>Returns how long the quick retries have run: since the tunnel's node was first reported missing, or else since the connection loss.</summary>
     public TimeSpan MeasureHurry(TimeSpan elapsed) => elapsed - (_missingSince ?? _isolatedSince ?? TimeSpan.Zero);
 
     /// <summary>True if the tunnel's node counts as gone.</summary>
     private bool WeighReport(TunnelError report, TimeSpan elapsed, bool hearsNode)
     {
-        // Without a line in between, the agent had no chance to reach the node.
+        // Start over if the node is alive, or after a long gap between reports, in which the agent may have been offline.
         if (hearsNode || elapsed - _reportedAt > DoubtLoneNodeFor)
             (_missingSince, _isolatedSince) = (null, null);
         _reportedAt = elapsed;

@@ -4,21 +4,22 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Agent.Tunnels;
 
 /// <summary>
-/// Hands a slot the new tunnel that a node has opened in place of a resume. The resumer offers it, and the slot takes it when it leaves the old one.
-/// After that nothing is offered any more, so a slot never gets two. Any thread.
+/// Hands over the new tunnel that a node opened instead of resuming the old one.
+/// <c>TunnelResumer</c> offers it, and <c>TunnelSlot</c> takes it on leaving the old tunnel. Later offers are dismissed, so a slot never gets two tunnels.
+/// Thread-safe.
 /// </summary>
-/// <param name="introduce">Gives the HELLO for a new tunnel, as things are now.</param>
-/// <param name="create">Makes a session, which is not started, from a connection and the node's HELLO.</param>
+/// <param name="introduce">Returns an up-to-date HELLO for a new tunnel.</param>
+/// <param name="create">Creates an unstarted tunnel from a connection and the node's HELLO.</param>
 internal sealed class Succession(Func<TunnelHello> introduce, Func<DialedTransport, TunnelHello, TunnelSession> create)
 {
     private readonly Lock _lock = new();
     private TunnelSession? _offered; // under _lock
     private bool _isClosed; // under _lock
 
-    /// <summary>Says whether the slot wants a new tunnel without a pause just now.</summary>
+    /// <summary>Returns whether the slot would take a new tunnel now, without a back-off.</summary>
     public Func<bool> IsWanted { get; set; } = static () => true;
 
-    /// <summary>The HELLO for the next try to resume. It asks for a new tunnel otherwise, as long as the slot would take one.</summary>
+    /// <summary>Creates the HELLO for the next resume attempt. It requests a new tunnel as a fallback, if the slot would take one.</summary>
     public TunnelHello CreateHello()
     {
         var hello = introduce() with { WeighsReports = true };
@@ -27,10 +28,10 @@ internal sealed class Succession(Func<TunnelHello> introduce, Func<DialedTranspo
             return _isClosed || !IsWanted() ? onlyResuming : hello with { AcceptsNewTunnel = true };
     }
 
-    /// <summary>True if another tunnel of the agent has an answer from <paramref name="node"/>.</summary>
+    /// <summary>True if <paramref name="node"/> still answers another tunnel of this agent.</summary>
     public bool Hears(string node) => introduce().HeldNodes.Contains(node, StringComparer.Ordinal);
 
-    /// <summary>Keeps the new tunnel for the slot. If the slot has gone on meanwhile, this closes it.</summary>
+    /// <summary>Keeps the new tunnel for the slot, or closes it if the slot no longer accepts offers.</summary>
     public Task OfferAsync(DialedTransport dialed, TunnelHello answer)
     {
         var session = create(dialed, answer);
@@ -46,7 +47,7 @@ internal sealed class Succession(Func<TunnelHello> introduce, Func<DialedTranspo
         return session.DismissAsync();
     }
 
-    /// <summary>Gives the new tunnel to the caller, if there is one. None is offered afterwards.</summary>
+    /// <summary>Returns the offered tunnel, if any, which the caller then owns. Later offers are dismissed.</summary>
     public TunnelSession? Take()
     {
         lock (_lock)
@@ -56,6 +57,6 @@ internal sealed class Succession(Func<TunnelHello> introduce, Func<DialedTranspo
         }
     }
 
-    /// <summary>The slot needs no new tunnel.</summary>
+    /// <summary>Dismisses the offered tunnel, if any, and all later offers.</summary>
     public Task DeclineAsync() => Take()?.DismissAsync() ?? Task.CompletedTask;
 }

@@ -1,10 +1,10 @@
 namespace Pico.Agent.Tunnels;
 
 /// <summary>
-/// Gives each tunnel of an agent a home among the configured servers, in the order of their list. So an agent with the URLs of two clusters serves both.
-/// Servers beyond the number of tunnels are spares. A server is named by its place in the list. Any thread.
+/// Assigns each of an agent's tunnels a preferred server, its home, in list order. So an agent with the URLs of two clusters serves both.
+/// Servers beyond the number of tunnels are spares. A server is identified by its list index. Thread-safe.
 /// </summary>
-/// <remarks>A tunnel whose home is dead uses the other servers, and goes home within 75 s after it is back.</remarks>
+/// <remarks>While its home is down, a tunnel uses the other servers. It returns within 75 s of the home's recovery.</remarks>
 /// <param name="servers">How many servers are configured.</param>
 /// <param name="tunnels">How many tunnels the agent keeps.</param>
 internal sealed class TunnelHomes(int servers, int tunnels)
@@ -14,13 +14,12 @@ internal sealed class TunnelHomes(int servers, int tunnels)
     /// <summary>True if the agent may serve several clusters, and each shall keep its tunnels.</summary>
     public bool HasSeveral => servers > 1 && tunnels > 1;
 
-    /// <summary>True if a second tunnel to a node that is alone keeps no other node from getting one.</summary>
+    /// <summary>True if a single-node cluster can get a second tunnel without leaving another server with none.</summary>
     public bool AcceptsLoneNode => servers == 1 || tunnels >= 2 * servers;
 
     /// <summary>The servers that are no tunnel's home.</summary>
     public IEnumerable<int> Spares => Enumerable.Range(0, servers).Skip(tunnels);
 
-    /// <summary>The home of a slot.</summary>
     public int HomeOf(int slot) => slot % servers;
 
     /// <summary>How many tunnels have their home at <paramref name="server"/>.</summary>
@@ -29,9 +28,11 @@ internal sealed class TunnelHomes(int servers, int tunnels)
     /// <summary>All servers, beginning <paramref name="skipped"/> places after <paramref name="home"/>.</summary>
     public IEnumerable<int> From(int home, int skipped) => Enumerable.Range(home + (skipped % servers), servers).Select(place => place % servers);
 
-    /// <summary>How often a tunnel that wanted to go home has not reached <paramref name="server"/>. One such dial speaks for all of its tunnels.</summary>
+    /// <summary>
+    /// Counts failed attempts to return to the home <paramref name="server"/>. Tunnels with that home skip a dial if another has just failed.
+    /// </summary>
     public int FailuresAt(int server) => Volatile.Read(ref _failures[server]);
 
-    /// <summary>A tunnel that wanted to go home has not reached <paramref name="server"/>.</summary>
+    /// <summary>Records a failed attempt to return to the home <paramref name="server"/>.</summary>
     public void RecordFailure(int server) => Interlocked.Increment(ref _failures[server]);
 }

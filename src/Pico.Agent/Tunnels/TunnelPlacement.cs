@@ -5,24 +5,24 @@ namespace Pico.Agent.Tunnels;
 /// <summary>The tunnel that a new one is to replace, while its node still serves it.</summary>
 /// <param name="Node">Its node's ID.</param>
 /// <param name="Server">The server at which it was opened.</param>
-/// <param name="IsMoving">Its node goes on, and only wants it elsewhere. Otherwise the node drains.</param>
+/// <param name="IsMoving">True if the node keeps running, and only wants the tunnel elsewhere; false if the node is draining.</param>
 internal readonly record struct ReplacedTunnel(string Node, int Server, bool IsMoving);
 
 /// <summary>
-/// Where a slot opens its next tunnel, and what it accepts there. It begins at its home, and each refusal leads to the next server.
-/// It asks for less as the refusals add up. Without clock, lock or log.
+/// Chooses the server for a slot's next tunnel, and the conditions in its HELLO. Dials begin at the home server, and each refusal advances to the next server.
+/// The conditions relax as refusals add up. Has no clock, lock or log.
 /// </summary>
 /// <param name="homes">The homes of all slots.</param>
-/// <param name="home">This slot's.</param>
+/// <param name="home">This slot's home server.</param>
 internal sealed class TunnelPlacement(TunnelHomes homes, int home)
 {
-    /// <summary>So many refusals as a duplicate in a row, and a second tunnel to the same node is taken.</summary>
+    /// <summary>After this many <c>Duplicate</c> refusals, a second tunnel to the same node is accepted.</summary>
     private const int DuplicatesBeforeAcceptance = 3;
 
-    /// <summary>A tunnel that moves is refused by nodes that have many themselves; so often in a row, and any other node will do.</summary>
+    /// <summary>After this many refusals by nodes that have too many tunnels themselves, a tunnel being rebalanced accepts any other node.</summary>
     private const int FullBeforeAcceptance = 5;
 
-    /// <summary>After so many refusals, the whole cluster of a draining node seems to stop, and another cluster will do.</summary>
+    /// <summary>After this many refusals, a draining node's whole cluster is presumed to be stopping, and other clusters are accepted.</summary>
     private const int RefusalsBeforeLeaving = 8;
 
     private readonly HashSet<int> _foreign = []; // servers that are not of the replaced tunnel's cluster
@@ -31,17 +31,18 @@ internal sealed class TunnelPlacement(TunnelHomes homes, int home)
     private int _refusals;
     private bool _wasMoved;
 
-    /// <summary>The slot's home.</summary>
     public int Home => home;
 
-    /// <summary>True unless a tunnel at <paramref name="server"/> may stay there. One that its cluster has moved may, or it would be moved again.</summary>
+    /// <summary>
+    /// True if a tunnel at <paramref name="server"/> should return to its home. A rebalanced tunnel should not, since its cluster would move it again.
+    /// </summary>
     public bool IsAway(int server) => server != home && !_wasMoved;
 
     /// <summary>The servers for the next dial, in their order.</summary>
     public int[] ChooseServers(ReplacedTunnel? replaced) =>
         [.. homes.From(home, skipped: _refusals).Where(server => !StaysInCluster(replaced) || !_foreign.Contains(server))];
 
-    /// <summary>Adds to <paramref name="hello"/> what the next tunnel asks of its node.</summary>
+    /// <summary>Adds the next tunnel's placement conditions to <paramref name="hello"/>.</summary>
     public TunnelHello Ask(TunnelHello hello, ReplacedTunnel? replaced) => hello with
     {
         AcceptsDuplicate = replaced is not { IsMoving: true } && _duplicates >= DuplicatesBeforeAcceptance,
@@ -49,18 +50,18 @@ internal sealed class TunnelPlacement(TunnelHomes homes, int home)
         Replaces = StaysInCluster(replaced) ? replaced!.Value.Node : "",
     };
 
-    /// <summary>A node has refused the tunnel, at <paramref name="server"/> if that is known.</summary>
+    /// <summary>Records a node's refusal. <paramref name="server"/> is null if unknown.</summary>
     public void RecordRefusal(TunnelError error, int? server, ReplacedTunnel? replaced)
     {
         _refusals++;
         _duplicates += error == TunnelError.Duplicate ? 1 : 0;
         _full += error == TunnelError.Rebalance ? 1 : 0;
-        // A node that is still joining does not know the others of its own cluster either.
+        // The replaced tunnel's own server is never marked foreign, because a node that is still joining sends this error too.
         if (error == TunnelError.NodeUnreachable && server is { } other && other != replaced?.Server)
             _foreign.Add(other);
     }
 
-    /// <summary>The slot has a new tunnel, in place of <paramref name="replaced"/> if there is one.</summary>
+    /// <summary>Records that the slot has a new tunnel, and resets the refusal counts.</summary>
     public void RecordTunnel(ReplacedTunnel? replaced)
     {
         _wasMoved = replaced is { IsMoving: true } moved && !IsAway(moved.Server);
@@ -68,11 +69,12 @@ internal sealed class TunnelPlacement(TunnelHomes homes, int home)
         _foreign.Clear();
     }
 
-    /// <summary>The tunnel at <paramref name="server"/> has ended at once. The next dial begins behind that server.</summary>
+    /// <summary>Records that the tunnel at <paramref name="server"/> was short-lived. The next dial starts at the following server.</summary>
     public void RecordBriefTunnel(int server) => _refusals = homes.From(home, skipped: 0).TakeWhile(other => other != server).Count() + 1;
 
     /// <summary>
-    /// The servers at which a duplicate tunnel at <paramref name="server"/> may find a node of its own. It does not leave its home for another's.
+    /// Returns the servers where a duplicate tunnel at <paramref name="server"/> may find a separate node.
+    /// A tunnel at its home never moves to another tunnel's home.
     /// </summary>
     public int[] ChooseServersForDuplicate(int server) =>
         server == home ? [home, .. homes.Spares] : [.. homes.From(server, skipped: 1).Where(other => other != home)];

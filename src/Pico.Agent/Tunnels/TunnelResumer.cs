@@ -12,24 +12,24 @@ namespace Pico.Agent.Tunnels;
 ///   dial ─1▶ resume at the same node ───────────────▶ done
 ///    ▲   ├─2▶ resume through another node ──────────▶ done, and the tunnel is soon replaced
 ///    │   ├─3▶ the tunnel or the credential is gone ─▶ the tunnel ends
-///    └───┴─4─ no answer, or from a node that cannot help: the latter also has the tunnel replaced meanwhile
+///    └───┴─4─ no answer, or a node cannot resume the tunnel (in the latter case, a replacement is opened meanwhile)
 /// </code>
 /// In cases 3 and 4 the node can open the replacement on the same connection (<see cref="Succession"/>).
-/// The tunnel ends by itself when the time that its node has announced is over. A silent connection stays until a new one has won, since it may come back.
+/// The tunnel ends by itself after its node's resume time-out. A silent connection may recover, so it stays open until a new one takes over.
 /// Several dials can run at once, but only one connection at a time carries a HELLO. Otherwise the two sides could choose different winners.
 /// </summary>
 /// <param name="tunnel">A tunnel that can be resumed.</param>
 /// <param name="dialer">Makes connections.</param>
-/// <param name="way">Where its first connection was made.</param>
-/// <param name="succession">Says who the agent is, and takes a new tunnel.</param>
+/// <param name="way">The route of the tunnel's first connection.</param>
+/// <param name="succession">Creates the HELLOs, and receives a replacement tunnel.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Where breaks are logged.</param>
 internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDialer dialer, DialWay way, Succession succession, TimeProvider time, ILogger logger)
 {
-    /// <summary>A shorter break is no outage to report. An agent that stops waits no longer than this for a try.</summary>
+    /// <summary>Shorter connection losses are not reported as outages. This is also how long a stopping agent waits for a dial.</summary>
     private static readonly TimeSpan BriefBreak = TimeSpan.FromSeconds(5);
 
-    /// <summary>A resumed connection that is found silent within this time has stalled at what was sent again.</summary>
+    /// <summary>A connection that falls silent this soon after a resume has probably stalled on the large packets of the replay.</summary>
     private static readonly TimeSpan FruitlessWithin = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource<TunnelEnd> _displaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -46,22 +46,22 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
     /// <summary>Raised when the tunnel has lost its connection, and when it was resumed.</summary>
     public event Action? Changed;
 
-    /// <summary>Raised for each try that fails during an <see cref="Outage"/>.</summary>
+    /// <summary>Raised for each failed attempt during an <see cref="Outage"/>.</summary>
     public event Action<TunnelError>? Failed;
 
-    /// <summary>Has the tunnel that a node has opened in place of this one.</summary>
+    /// <summary>Holds the tunnel that a node has opened in place of this one.</summary>
     public Succession Succession => succession;
 
-    /// <summary>Completes when another tunnel shall take the new streams. This one goes on for those that it has.</summary>
+    /// <summary>Completes when another tunnel should take new streams. This tunnel keeps its open streams.</summary>
     public Task<TunnelEnd> Displaced => _displaced.Task;
 
     /// <summary>Why the tunnel has had no connection for more than a few seconds; null otherwise.</summary>
     public string? Outage => tunnel.IsResuming && _lost is { } lost && time.GetElapsedTime(lost.At) >= BriefBreak ? dialer.Problem ?? _problem : null;
 
-    /// <summary>The agent stops: the next try that fails or hangs ends the tunnel.</summary>
+    /// <summary>Called when the agent stops. The next attempt that fails or hangs then ends the tunnel.</summary>
     public void Stop() => _stopping.TrySetResult();
 
-    /// <summary>The node has left a ping unanswered.</summary>
+    /// <summary>Called when the node leaves a ping unanswered.</summary>
     public void OnSilent()
     {
         LogSilent(tunnel.Remote.Id);
@@ -70,10 +70,9 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
         Request();
     }
 
-    /// <summary>The node answers again, so a dial that still hangs is not needed.</summary>
+    /// <summary>Called when the node answers again. Abandons any pending dial.</summary>
     public void OnHeard() => _lineChanged.Raise();
 
-    /// <summary>The tunnel has no connection.</summary>
     public void OnConnectionLost(string reason)
     {
         (_problem, _lost) = (reason, new Moment(time.GetTimestamp()));
@@ -83,7 +82,6 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
         Request();
     }
 
-    /// <summary>The tunnel reads from a new connection.</summary>
     public void OnResumed()
     {
         (_lost, _resumed) = (null, new Moment(time.GetTimestamp()));
@@ -120,7 +118,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
         {
             if (await TryAsync(tries, began, over) is not (var failure, var isAtOwnServer))
             {
-                // Something that cuts every connection at once must not make this spin.
+                // Avoids a busy loop if every new connection is cut immediately.
                 await Task.Delay(DialRule.FirstPause, time, over);
                 (began, tries) = (time.GetTimestamp(), new ResumeTries(Random.Shared.NextDouble));
                 continue;
@@ -132,7 +130,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
             if (isGone || (_stopping.Task.IsCompleted && tunnel.IsSilent))
             {
                 var reason = isGone ? "it cannot be resumed" : "the agent stops, and it cannot be resumed";
-                // Sessions wait for another tunnel after a loss. A refusal must end them, as the node's own dismissal would have.
+                // After TransportLost, sessions wait for another tunnel. A rejected credential must end them, so its error code is kept.
                 var end = isGone && error.IsRejection() ? error : tunnel.IsResuming ? TunnelError.TransportLost : TunnelError.None;
                 await tunnel.CloseAsync(end, $"{reason}: {failure.Message}");
                 return;
@@ -153,7 +151,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
         }
     }
 
-    /// <summary>No dial can help, but the old connection may still come back.</summary>
+    /// <summary>Waits until the silent connection recovers or is lost, or the agent stops. Used when dialling cannot help.</summary>
     private async Task WhileOnlySilentAsync(CancellationToken over)
     {
         for (var changed = _lineChanged.Next; tunnel is { IsSilent: true, IsResuming: false } && !_stopping.Task.IsCompleted; changed = _lineChanged.Next)
@@ -172,7 +170,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
             LogFailed(tunnel.Remote.Id, reason, pause.TotalSeconds);
     }
 
-    /// <summary>Null if the tunnel has a connection that answers. Else why not, and for <see cref="ResumeTries.Judge"/> who was asked.</summary>
+    /// <summary>Makes one resume attempt. Returns null if the tunnel works again, or else the failure details for <see cref="ResumeTries.Judge"/>.</summary>
     private async Task<(Exception Failure, bool? IsAtOwnServer)?> TryAsync(ResumeTries tries, long brokeAt, CancellationToken over)
     {
         bool? isAtOwnServer = null;
@@ -215,7 +213,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
         using var abandon = CancellationTokenSource.CreateLinkedTokenSource(over);
         var mode = tunnel.HasSomethingToSave ? DialMode.Resume : dialer.Problem is null ? DialMode.ResumeIdle : DialMode.Patient;
         var dialing = dialer.RedialAsync(_home, skipped, mode, abandon.Token);
-        // The signal is taken before the state is read, so that none is missed.
+        // Take the signal before reading the state, so that no change is missed.
         for (var changed = _lineChanged.Next; !dialing.IsCompleted && tunnel.IsSilent; changed = _lineChanged.Next)
         {
             if (await Task.WhenAny(dialing, changed, _stopping.Task) != _stopping.Task)
@@ -234,7 +232,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
         return isNeeded && _stopping.Task.IsCompleted ? throw new TunnelException(TunnelError.TransportLost, "no server has answered") : null;
     }
 
-    /// <summary>Gives the node's answer.</summary>
+    /// <summary>Returns the node's answer.</summary>
     private async Task<TunnelHello> SendHelloAsync(TunnelTransport transport, TimeSpan answerTimeout, CancellationToken over)
     {
         var hello = succession.CreateHello();

@@ -5,12 +5,12 @@ using Pico.Tunnel;
 namespace Pico.Agent.Tunnels;
 
 /// <summary>
-/// Looks for a better place for a slot's tunnel: (1) its home, if it is away, or else (2) a node of its own, if it shares one.
-/// The first looks come soon and dial several times, since a balancer may lead to the same node again. Later ones dial once a minute.
+/// Searches for a better node for a slot's tunnel: (1) at its home server, if it is elsewhere, or (2) a separate node, if it shares one.
+/// The first searches come soon and dial several times, since a load balancer may pick the same node again. Later searches dial once a minute.
 /// </summary>
 /// <param name="set">The agent's tunnels.</param>
 /// <param name="placement">The slot's home.</param>
-/// <param name="logger">Where it logs.</param>
+/// <param name="logger">The logger.</param>
 internal sealed partial class TunnelSearch(TunnelSet set, TunnelPlacement placement, ILogger logger)
 {
     private const int EagerLooks = 4;
@@ -19,10 +19,12 @@ internal sealed partial class TunnelSearch(TunnelSet set, TunnelPlacement placem
     private int _looks;
     private bool _hasMissedHome;
 
-    /// <summary>The next look is the first again. A tunnel that did not last is no reason for that, or a bad home would get one every few seconds.</summary>
+    /// <summary>
+    /// Resets the search's back-off. Do not call this after a short-lived tunnel, or a faulty home server would get a new tunnel every few seconds.
+    /// </summary>
     public void Restart() => _looks = 0;
 
-    /// <summary>Gives a tunnel that is better placed than <paramref name="session"/>. Null as soon as that needs a replacement anyway.</summary>
+    /// <summary>Returns a better-placed tunnel than <paramref name="session"/>, or null as soon as the current tunnel needs a replacement anyway.</summary>
     public async Task<TunnelSession?> FindAsync(TunnelSession session, CancellationToken stop)
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -51,7 +53,7 @@ internal sealed partial class TunnelSearch(TunnelSet set, TunnelPlacement placem
                 await session.WhenNodeHasPeers.WaitAsync(over);
             await set.Dialer.Plan(waitsForPeers ? Setback.NodeJoined : Setback.Misplaced, ++_looks).WaitAsync(over);
 
-            // Another slot's tunnel may serve the home in place of this one.
+            // Returning home is unnecessary if other slots' tunnels already give the home server its share.
             var isMissed = isAway && set.CountAt(home) < set.Homes.ShareOf(home);
             if (isMissed && failures == set.Homes.FailuresAt(home) && await LookAsync([home], isForHome: true, over) is { } atHome) // 1
                 return atHome;

@@ -7,7 +7,7 @@ internal sealed partial class TunnelSet
     /// <summary>Raised after a tunnel has opened, failed or ended, and after each pass of a registrar. A handler returns at once, and does not throw.</summary>
     public event Action? Changed;
 
-    /// <summary>Why the last try to connect failed, or the last tunnel was lost; null if neither has happened.</summary>
+    /// <summary>Why the last connection attempt failed, or the last tunnel was lost; null if neither has happened.</summary>
     public Exception? LastFailure => _lastFailure;
 
     /// <summary>Records why a slot has no tunnel.</summary>

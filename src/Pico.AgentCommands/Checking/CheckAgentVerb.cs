@@ -9,7 +9,6 @@ namespace Pico.AgentCommands.Checking;
 /// <summary><c>check</c>: tries all that <c>agent</c> would need with the same options, and names the step that fails.</summary>
 internal static class CheckAgentVerb
 {
-    /// <summary>Makes the verb for <paramref name="program"/>.</summary>
     public static Verb Create(string program) => new Verb<AgentSettings>(
         new VerbText
         {
@@ -36,7 +35,7 @@ internal static class CheckAgentVerb
     {
         foreach (var warning in context.Warnings)
             context.Warn(warning.ToString());
-        // The service of that file would use the secret that install has made.
+        // Use the secret that install generated for this file, as the installed service would.
         var config = context.ConfigFile is { } file ? new AgentConfig(file, settings, InstalledAgent.OfFile(file)) : null;
         if (config?.SecretFile is { } secret)
             settings.Agent.TokenFile = secret.Path;
@@ -59,7 +58,10 @@ internal static class CheckAgentVerb
         }
     }
 
-    /// <summary>Says whether the running agent has read this file. A copy that is yet to be installed may well differ; the agent's own file must not.</summary>
+    /// <summary>
+    /// Reports whether the running agent has loaded this file's content.
+    /// A difference fails the check only for the agent's own file, not for an uninstalled copy.
+    /// </summary>
     private static async Task CompareWithRunningAsync(string file, AgentSettings settings, CheckReport report, VerbContext context)
     {
         var installed = InstalledAgent.OfFile(file) is { IsInstalled: true } named ? named : null;

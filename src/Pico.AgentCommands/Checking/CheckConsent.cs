@@ -10,7 +10,7 @@ namespace Pico.AgentCommands.Checking;
 
 /// <summary>
 /// People check a vendor's file before they trust it. But the check uses the secrets and keys that the file names, and sends its health requests.
-/// So it names these first, and asks unless an agent on this machine does the same already.
+/// So the check lists these actions first, and asks for consent unless an agent on this machine already performs them.
 /// </summary>
 internal static class CheckConsent
 {
@@ -20,8 +20,8 @@ internal static class CheckConsent
 
     /// <summary>False if the administrator does not want the check.</summary>
     /// <param name="config">The file that is to be checked.</param>
-    /// <param name="context">The verb's.</param>
-    /// <param name="findInstalled">Gives the installed agents.</param>
+    /// <param name="context">The command's context.</param>
+    /// <param name="findInstalled">Returns the installed agents.</param>
     public static async Task<bool> AskAsync(AgentConfig config, VerbContext context, Func<IEnumerable<InstalledAgent>> findInstalled)
     {
         var settings = config.Settings;
@@ -36,7 +36,7 @@ internal static class CheckConsent
         foreach (var spec in asked)
             report.Note(CheckStep.Health, $"{spec.Id}: {ConfigChanges.AddressOf(spec)} gets the request GET {spec.Health!.Path}");
 
-        // The check itself writes no file.
+        // Output files need no consent, because the check writes nothing.
         AgentConfig[] installed = [.. findInstalled().Select(AgentConfig.InForce)];
         var usesNewFile = KnownFiles.FindNew(config, installed, installed).Intersect(files).Any(file => file.Use != FileUse.Written);
         var sendsNewRequest = asked.Select(RequestOf).Except(installed.SelectMany(other => AllEndpoints.Of(other.Settings)).Select(RequestOf)).Any();
@@ -44,7 +44,7 @@ internal static class CheckConsent
             return true;
         return await Question.AskAsync(context, "This file is not in force. May the check do what the lines above say?", Unasked);
 
-        // What a flag or a variable names is the administrator's own choice.
+        // Values from flags or environment variables need no consent, because the administrator chose them.
         bool IsFromFile(string option) =>
             context.Effective.First(effective => effective.Name == option) is var value
             && (value.IsDefault || value.Source.StartsWith($"{config.Path}:", StringComparison.Ordinal));
@@ -54,7 +54,7 @@ internal static class CheckConsent
 
     private static (string, string?, string?, string?) RequestOf(EndpointSpec spec) => (spec.Target, spec.Tls?.ServerName, spec.Policy.Host, spec.Health?.Path);
 
-    // An agent that is not connected may lack the right to read a file, which this process has.
+    // Only a connected agent counts. A disconnected agent may be unable to read a file that this process would read and use.
     private static async Task<bool> IsRunningAsync(AgentSettings settings, VerbContext context) =>
         await AgentState.TryAskAsync(settings.Agent.StatusSocket, context.Stopping) is { IsConnected: true, Config.Digest: var digest }
         && digest == ConfigDigest.Of(context.ConfigContent.Span);

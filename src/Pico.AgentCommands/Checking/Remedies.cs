@@ -9,9 +9,9 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.AgentCommands.Checking;
 
-/// <summary>What an administrator can do about a step that fails. It goes by the failure's type and cause, and never by its words.</summary>
+/// <summary>Advice for an administrator about a failed step. It depends on the failure's type and cause, never on its message.</summary>
 /// <param name="server">The server that is checked.</param>
-/// <param name="tls">How it is trusted.</param>
+/// <param name="tls">The TLS settings for that server.</param>
 /// <param name="proxy">The proxy on the way, or null.</param>
 /// <param name="now">This machine's time.</param>
 /// <param name="isWindows">True if this machine runs Windows.</param>
@@ -38,7 +38,7 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
 
     private string OfWebSocket => $"Let proxies and firewalls pass WebSockets (the header Upgrade) to {server.Host}, and check server in the file.";
 
-    /// <summary>The remedy for a service that fails, by <paramref name="fault"/> if its TLS does.</summary>
+    /// <summary>The remedy for a failing service. <paramref name="fault"/> is null unless TLS failed.</summary>
     public static string OfService(TlsFault? fault) => fault switch
     {
         null => "Start the service, let this machine reach it, or correct the endpoint's address.",
@@ -100,7 +100,7 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
         _ => "Try again, and then send this output to the server's operator.",
     };
 
-    // A certificate or a token fills a packet too.
+    // The MTU advice also applies to the TLS and WebSocket steps, because a certificate or token can fill a packet.
     private string OfSilence(string step) => step switch
     {
         CheckStep.Tls when isWindows => $"{WindowsUpdate}. It waits if a firewall drops that, so allow or reject that connection. {OfTls} {OfMtu}",

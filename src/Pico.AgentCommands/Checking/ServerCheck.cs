@@ -14,9 +14,9 @@ using Pico.Tunnel.Transports;
 namespace Pico.AgentCommands.Checking;
 
 /// <summary>
-/// Goes the way to one server with the agent's own parts, and stops at the first step that fails:
+/// Checks the path to one server with the agent's own components, and stops at the first step that fails:
 /// name → TCP → proxy → TLS → WebSocket → credential → large packets → each endpoint's permission.
-/// Behind a proxy, name and TCP are the proxy's.
+/// Behind a proxy, the name and TCP steps test the proxy.
 /// </summary>
 internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport report, TimeProvider time, CancellationToken stop) : IDisposable
 {
@@ -32,7 +32,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
     private HttpProxy? _proxy;
     private Stream? _stream;
 
-    // The agent itself has this time for all steps together.
+    // Each step gets the agent's full connect time-out.
     private TimeSpan StepTimeout => options.ServerConnectTimeout;
 
     private TimeSpan TlsTimeout => OperatingSystem.IsWindows() && StepTimeout < WindowsTlsTimeout ? WindowsTlsTimeout : StepTimeout;

@@ -17,7 +17,7 @@ internal static class AllEndpoints
     /// <summary>Throws <see cref="AgentConfigurationException"/> if the endpoints file is wrong.</summary>
     public static IReadOnlyList<EndpointSpec> Read(AgentSettings settings) => AsFirstRead.GetValue(settings, static same => new(() => ReadNow(same))).Value;
 
-    /// <summary>The same, but without an endpoints file that is wrong or on another machine. The check then names the mistake.</summary>
+    /// <summary>Like <c>Read</c>, but skips an endpoints file that is invalid or on a network path. The check reports that error later.</summary>
     public static IReadOnlyList<EndpointSpec> Of(AgentSettings settings)
     {
         try

@@ -3,18 +3,18 @@ using Pico.Agent.Endpoints;
 namespace Pico.AgentCommands.Endpoints;
 
 /// <summary>
-/// What an endpoints file with a mistake means for a running agent: all that narrows access holds, so that no slip cancels a withdrawal.
-/// Nothing is added, moved or eased, since the mistake may be a limit in the wrong place. It is pure.
+/// Applies an invalid endpoints file to a running agent. Changes that narrow access take effect, so that a typo cannot block a withdrawal.
+/// Nothing is added, moved or relaxed, since the mistake may be a misplaced restriction. Does no I/O.
 /// </summary>
 /// <remarks>An entry with a mistake stays as it was. It is withdrawn if its address has changed, or if one of its limits cannot be read.</remarks>
 internal static class FaultyEndpointsFile
 {
-    /// <summary>What is left of the <paramref name="served"/> endpoints under <paramref name="text"/>.</summary>
+    /// <summary>Returns the <paramref name="served"/> endpoints that remain, narrowed by <paramref name="text"/>.</summary>
     public static IReadOnlyList<EndpointSpec> Apply(string text, IReadOnlyList<EndpointSpec> served)
     {
         var whole = EndpointFileParser.ParseEntries(text);
         var written = WrittenEndpoint.MendHyphens(whole ?? ReadItemsAlone(text));
-        // Only a list that is empty, or names some endpoint, says which ones have left.
+        // Removals can be inferred only from a list that is empty or has at least one valid ID.
         if (whole is not [] && written.TrueForAll(entry => entry.Id is null))
             return served;
 
@@ -29,7 +29,7 @@ internal static class FaultyEndpointsFile
         return left;
     }
 
-    // One open quote makes the whole text no YAML, but each other item of the list still is.
+    // An unclosed quote makes the whole text invalid YAML, but the other list items still parse individually.
     private static IEnumerable<WrittenEndpoint> ReadItemsAlone(string text) => SplitIntoItems(text).SelectMany(
         lines => EndpointFileParser.ParseEntries($"endpoints:\n{string.Join('\n', lines)}\n") ?? [WrittenEndpoint.OfLines(lines)]);
 
@@ -40,7 +40,7 @@ internal static class FaultyEndpointsFile
         foreach (var line in text.ReplaceLineEndings("\n").Split('\n'))
         {
             var bare = line.TrimStart();
-            // A deeper dash belongs to a list such as allow, unless it is an entry that has slipped.
+            // A more deeply indented dash belongs to a nested list such as allow, unless it starts a misindented entry.
             var isItem = bare is ['-', not '-', ..] && (line.Length - bare.Length <= indent || bare.StartsWith("- id:", StringComparison.Ordinal));
             if (isItem)
             {

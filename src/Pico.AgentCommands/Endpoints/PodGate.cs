@@ -45,9 +45,9 @@ internal sealed partial class PodGate : IDisposable
 
     /// <summary>Starts to follow the pod; returns null if the agent was not injected.</summary>
     /// <param name="labelsPath">The file with the pod's labels; empty if there is none.</param>
-    /// <param name="withhold">Hears whether the endpoints are to be withheld: first before this returns, then at each change.</param>
+    /// <param name="withhold">Called with whether to withhold the endpoints, once before this method returns and then at each change.</param>
     /// <param name="time">The clock.</param>
-    /// <param name="logger">Hears of each change.</param>
+    /// <param name="logger">Logs each change.</param>
     public static PodGate? Watch(string labelsPath, Action<bool> withhold, TimeProvider time, ILogger logger) =>
         labelsPath.Length > 0 && File.Exists(ReadyPath(labelsPath)) ? new(labelsPath, withhold, time, logger) : null;
 
@@ -58,7 +58,7 @@ internal sealed partial class PodGate : IDisposable
 
     private static string ReadText(string path) => InputFile.Decode(InputFile.ReadBytes(path));
 
-    // The first call comes from the constructor, beside those of the watcher.
+    // The lock is needed because the constructor's call can race with the watcher's.
     private void Poll()
     {
         lock (_lock)
@@ -76,7 +76,7 @@ internal sealed partial class PodGate : IDisposable
     {
         try
         {
-            // kubectl debug strips the labels of a copy, so that it gets no traffic.
+            // kubectl debug strips the labels from a copied pod, so that the copy gets no traffic.
             if (!PodLabels.Parse(ReadText(_labelsPath)).ContainsKey(AgentLabel))
                 return State.Copy;
             return ReadText(ReadyPath(_labelsPath)).Trim() switch

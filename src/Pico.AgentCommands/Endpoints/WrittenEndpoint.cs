@@ -20,7 +20,7 @@ internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> 
     /// <summary>Its ID; null if it has none that is valid.</summary>
     public string? Id { get; } = values.Where(v => v.Key == "id").Select(v => EndpointId.TryNormalize(v.Value, out var id) ? id : null).FirstOrDefault();
 
-    /// <summary>Reads <c>ID/ADDRESS?SETTINGS</c>, and refuses nothing.</summary>
+    /// <summary>Parses <c>ID/ADDRESS?SETTINGS</c> without validation.</summary>
     public static WrittenEndpoint OfText(string text)
     {
         var parts = text.Split(['?', '&']);
@@ -29,7 +29,7 @@ internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> 
         return new([("id", id), ("address", address), .. settings]);
     }
 
-    /// <summary>Reads the lines of an item that is no YAML, and refuses nothing.</summary>
+    /// <summary>Leniently parses an item that is not valid YAML.</summary>
     public static WrittenEndpoint OfLines(IEnumerable<string> lines)
     {
         string[] bare = [.. lines.Select(line => line.Split(" #")[0].TrimStart(' ', '\t', '-').Trim(Marks)).Where(line => line is not ("" or ['#', ..]))];
@@ -37,7 +37,9 @@ internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> 
         return isText ? OfText(bare[0]) : new([.. bare.Select(line => Cut(line, ':')).Select(pair => (pair.Key.Trim(Marks), pair.Value.Trim(Marks)))]);
     }
 
-    /// <summary>Undoes slips of the hyphen: an entry without ID and address belongs to the one before it, and a second <c>id</c> begins a new one.</summary>
+    /// <summary>
+    /// Repairs extra or missing YAML hyphens. An entry without ID and address joins the previous entry, and a second <c>id</c> starts a new entry.
+    /// </summary>
     public static List<WrittenEndpoint> MendHyphens(IEnumerable<WrittenEndpoint> entries)
     {
         var groups = new List<List<(string Key, string Value)>>();
@@ -56,12 +58,12 @@ internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> 
         return groups.ConvertAll(group => new WrittenEndpoint(group));
     }
 
-    /// <summary>True if it is the entry of the endpoint <paramref name="id"/>. One without an ID may be meant for any that it mentions.</summary>
+    /// <summary>True if this entry is for the endpoint <paramref name="id"/>. An entry without an ID matches every endpoint that it mentions.</summary>
     public bool IsFor(string id) => Id is null ? values.Any(pair => Mentions($"{pair.Key} {pair.Value}", id)) : Id == id;
 
     /// <summary>
-    /// <paramref name="spec"/> within the limits that this entry sets. Null if it is not to be served:
-    /// a limit cannot be read, or the entry leads elsewhere. Any other mistake changes nothing.
+    /// Returns <paramref name="spec"/> restricted by this entry's limits.
+    /// Returns null, which withdraws the endpoint, if a limit is unreadable or the address differs. Other mistakes change nothing.
     /// </summary>
     public EndpointSpec? Narrow(EndpointSpec spec) =>
         values.Aggregate((EndpointSpec?)spec, (left, pair) => left is null ? null : Narrow(left, pair.Key, pair.Value));
@@ -82,7 +84,7 @@ internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> 
         _ => !AgentSettings.EndpointKeys.Contains(key) && Limits.Contains(Spelling.Nearest(key, AgentSettings.EndpointKeys)) ? null : spec,
     };
 
-    // The rules of each that the other covers; null if there are none.
+    // Returns the rules of each list that the other list covers, or null if there are none.
     private static AllowList? Common(AllowList known, AllowList list)
     {
         return known.IsNarrowedBy(list) ? AllowList.Parse(string.Join('+', Covered(known, list).Union(Covered(list, known))), out _) : known;

@@ -5,22 +5,22 @@ using Pico.Options.Definitions;
 namespace Pico.AgentCommands.Installing;
 
 /// <summary>A configuration file that is installed, or is about to be installed or checked.</summary>
-/// <param name="Path">Where it is.</param>
-/// <param name="Settings">What it says.</param>
+/// <param name="Path">The file's path.</param>
+/// <param name="Settings">The parsed settings.</param>
 /// <param name="Agent">The agent that it is for; null if the file's name is no agent's name.</param>
 internal sealed record AgentConfig(string Path, AgentSettings Settings, InstalledAgent? Agent)
 {
     /// <summary>True if <see cref="Settings"/> may lack something, because the file has a mistake or cannot be read.</summary>
     public bool HasMistakes { get; private init; }
 
-    /// <summary>Where the secret is that <c>install</c> has made for this name and these servers; null if there is none.</summary>
+    /// <summary>The path of the secret that <c>install</c> generated for this agent name and these servers; null if there is none.</summary>
     public string? MadeSecret => Agent?.SecretFor(Settings.Agent.Servers) is { } path && File.Exists(path) ? path : null;
 
     /// <summary>The file from which the agent reads its secret; null if there is none.</summary>
     public NamedFile? SecretFile =>
         (Settings.HasCredential ? Settings.Agent.TokenFile : MadeSecret) is [_, ..] path ? new(NamedFile.TokenFile, path, FileUse.Sent) : null;
 
-    /// <summary>All files to which it gives access.</summary>
+    /// <summary>All files to which the configuration gives access.</summary>
     public IEnumerable<NamedFile> Files => NamedFile.ListIn(Settings).Union(SecretFile is { } secret ? [secret] : []);
 
     /// <summary>Reads <paramref name="path"/> as a file of <paramref name="agent"/>.</summary>

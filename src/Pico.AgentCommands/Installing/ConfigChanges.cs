@@ -11,7 +11,7 @@ namespace Pico.AgentCommands.Installing;
 /// <summary>One difference between two configurations, in words.</summary>
 internal readonly record struct Change(Effect Effect, string Text)
 {
-    /// <summary>As <c>install</c> prints it.</summary>
+    /// <summary>Formats the change for the output of <c>install</c>.</summary>
     public override string ToString() =>
         $"{(Effect == Effect.Widens ? "WIDENS" : Effect == Effect.Narrows ? "narrows" : "changes"),-9}{PrintableText.Of(Text)}";
 }
@@ -36,7 +36,7 @@ internal static class ConfigChanges
             var hasEnded = spec.Until <= now;
             if (old.FirstOrDefault(other => other.Id == spec.Id) is not { } known)
                 changes.Add(new(hasEnded ? Effect.Changes : Effect.Widens, $"{spec.Id} is new: {Describe(spec)}"));
-            else if (known.Until <= now && !hasEnded) // nobody was asked about an endpoint that had ended when it came
+            else if (known.Until <= now && !hasEnded) // install asks for no consent when an already expired endpoint is added, so it must ask now
                 changes.Add(new(Effect.Widens, $"{spec.Id} had ended at {known.UntilText}, and is served again: {Describe(spec)}"));
             else
                 changes.AddRange(OfEndpoint(known, spec, ownPort).Select(change => change with { Text = $"{spec.Id}: {change.Text}" }));
@@ -45,7 +45,7 @@ internal static class ConfigChanges
         changes.AddRange(old.ExceptBy(next.Select(spec => spec.Id), spec => spec.Id).Select(spec => new Change(Effect.Narrows, $"{spec.Id} is removed")));
         foreach (var (name, was, becomes, effect) in CompareOptions(before, after))
         {
-            // Two secrets look alike, and certificates are too long for a line.
+            // Values are omitted for secrets, which look identical when redacted, and for certificates, which are too long.
             var isShown = was != becomes && name != AgentSettings.ServerCa;
             var text = isShown ? FromTo(name, was, becomes) : $"{name} is {(was.Length == 0 ? "new" : becomes.Length == 0 ? "removed" : "replaced")}";
             changes.Add(new(effect, text));
@@ -54,7 +54,7 @@ internal static class ConfigChanges
         return changes;
     }
 
-    /// <summary>All that <paramref name="settings"/> let the vendor do, in lines, for a file that replaces none.</summary>
+    /// <summary>Lists everything that <paramref name="settings"/> let the vendor do. Used when there is no earlier file to compare with.</summary>
     public static IEnumerable<string> Describe(string service, AgentSettings settings)
     {
         yield return $"{service} will let {Describe(settings.Agent.Servers)} reach:";
@@ -67,11 +67,11 @@ internal static class ConfigChanges
             yield return $"  {option.Name} {(option.Name == AgentSettings.ServerCa ? "(certificates)" : option.After)}";
     }
 
-    /// <summary>The servers, with their names as DNS gets them. A letter of another alphabet must not make a stranger's name look like a known one.</summary>
+    /// <summary>Formats the servers with Punycode names, so that look-alike letters cannot disguise a stranger's domain.</summary>
     public static string Describe(IEnumerable<Uri> servers) =>
         string.Join(", ", servers.Select(server => $"{server.Scheme}://{HostName.Authority(server)}{server.AbsolutePath.TrimEnd('/')}"));
 
-    /// <summary>The same for the address of an endpoint.</summary>
+    /// <summary>Formats an endpoint's address with its host in Punycode.</summary>
     public static string AddressOf(EndpointSpec spec) => (spec with { Host = HostName.ToAscii(spec.Host) }).Target;
 
     // The option http-proxy is a secret because of its password. The administrator must see its host.
@@ -103,7 +103,7 @@ internal static class ConfigChanges
                 continue;
             }
 
-            // One list may both gain and lose.
+            // A changed allow list can both widen and narrow access.
             if (string.Join(", ", list.RulesBeyond(was, ownPort)) is [_, ..] added)
                 yield return new(Effect.Widens, $"allow gains {added}");
             if (string.Join(", ", was.RulesBeyond(list)) is [_, ..] removed)

@@ -5,8 +5,8 @@ using Pico.Options.Customers;
 namespace Pico.AgentCommands.Installing;
 
 /// <summary>
-/// The tokens that <c>install</c> has replaced, by their hashes. After a new secret, the vendor's first file still has the old one.
-/// That one passes the check until its overlap ends, and then the agent is locked out.
+/// The hashes of the tokens that <c>install</c> has replaced, to detect an outdated file from the vendor.
+/// Its old secret would pass the check during the rotation's overlap, and then lock the agent out.
 /// </summary>
 internal sealed class EarlierSecrets
 {
@@ -17,7 +17,7 @@ internal sealed class EarlierSecrets
     private readonly string? _inForce;
 
     /// <summary>Reads the files of an agent, each of which may be missing.</summary>
-    /// <param name="list">What <see cref="After"/> has given last.</param>
+    /// <param name="list">The file with the last result of <see cref="After"/>.</param>
     /// <param name="previous">The configuration that was replaced last. It counts too, since earlier releases kept no list.</param>
     /// <param name="config">The installed configuration, which may have been edited since.</param>
     /// <param name="inForce">The configuration as the agent has read it.</param>
@@ -28,10 +28,10 @@ internal sealed class EarlierSecrets
         _known = [.. _listed.Concat([HashIn(previous), _inForce]).OfType<string>().Distinct()];
     }
 
-    /// <summary>True if <paramref name="token"/> is not the agent's now, but was before.</summary>
+    /// <summary>True if <paramref name="token"/> is a former token of the agent.</summary>
     public bool Has(string token) => CustomerSecret.Hash(token) is var hash && hash != _inForce && _known.Contains(hash);
 
-    /// <summary>The list once <paramref name="token"/> is installed; null if it stays as it is.</summary>
+    /// <summary>Returns the list file's content after installing <paramref name="token"/>, or null if it is unchanged.</summary>
     public byte[]? After(string token)
     {
         string[] next = [.. _known.Except([CustomerSecret.Hash(token)]).TakeLast(MaxCount)];

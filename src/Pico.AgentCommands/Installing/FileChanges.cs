@@ -1,15 +1,15 @@
 namespace Pico.AgentCommands.Installing;
 
-/// <summary>Replaces files, each in one step, and can put back what was there. Windows has no modes: there a file has the rights of its folder.</summary>
+/// <summary>Replaces files atomically, and can roll the changes back. On Windows, modes are ignored, and a file inherits its folder's permissions.</summary>
 internal sealed class FileChanges
 {
-    /// <summary>Only the owner reads it.</summary>
+    /// <summary>Only the owner may read and write (0600).</summary>
     public const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    /// <summary>Everybody reads it.</summary>
+    /// <summary>Everyone may read (0644).</summary>
     public const UnixFileMode Public = Private | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
-    /// <summary>Everybody runs it, or enters it.</summary>
+    /// <summary>Everyone may run the file or enter the folder (0755).</summary>
     public const UnixFileMode Executable = Public | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     private const int RenameTries = 100;
@@ -31,7 +31,7 @@ internal sealed class FileChanges
         ?? Array.Find([agent.PreviousConfig, agent.EarlierHashes], File.Exists)
         ?? (File.Exists(program) && WouldReplace(program, File.ReadAllBytes(source)) ? program : null);
 
-    /// <summary>Gives <paramref name="path"/> that content. A process that runs or reads the old file keeps that.</summary>
+    /// <summary>Atomically replaces <paramref name="path"/>. A process that runs or reads the old file keeps the old content.</summary>
     public void Write(string path, byte[] content, UnixFileMode mode)
     {
         var before = File.Exists(path) ? new Before(path, File.ReadAllBytes(path), ModeOf(path)) : new Before(path, null, mode);
@@ -53,12 +53,12 @@ internal sealed class FileChanges
         _before.Clear();
     }
 
-    // The modes are set apart, since root's umask may be strict.
+    // Modes are set after creation, since root's umask may be strict.
     private static void Replace(string path, byte[] content, UnixFileMode mode)
     {
         if (Path.GetDirectoryName(path) is { } folder && !Directory.Exists(folder))
             SetMode(Directory.CreateDirectory(folder).FullName, Executable);
-        var next = path + ".written-by-install"; // an acme.yaml.new may be the administrator's
+        var next = path + ".written-by-install"; // not ".new", which could be the administrator's own file
         File.Delete(next);
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())

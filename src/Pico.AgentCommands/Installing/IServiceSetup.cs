@@ -11,24 +11,22 @@ internal interface IServiceSetup
     /// <summary>Why this process cannot set up or remove services; null if it can.</summary>
     string? FindObstacle();
 
-    /// <summary>Keeps other users from the keys that an administrator has put beside the agent, even if the installation then fails.</summary>
+    /// <summary>Denies other users access to keys that an administrator has put beside the agent, even if the installation then fails.</summary>
     void ProtectExistingFiles()
     {
     }
 
-    /// <summary>The files of a configuration that an administrator could use in the check, but the service could not. A message for each.</summary>
+    /// <summary>Returns a message for each configured file that the administrator's check can use, but the service cannot.</summary>
     List<string> FindProblems(AgentSettings settings);
 
-    /// <summary>What the service cannot promise on this machine, although it works; null if there is nothing.</summary>
+    /// <summary>Returns a warning if the service works on this machine, but with weaker guarantees; otherwise null.</summary>
     string? FindWarning(AgentSettings settings) => null;
 
     /// <summary>A file that installing <paramref name="config"/> would replace, and that <c>install</c> has not written; null if there is none.</summary>
     string? FindForeignFile(byte[] config);
 
-    /// <summary>True if the service runs.</summary>
     Task<bool> IsRunningAsync();
 
-    /// <summary>True if the service starts at each boot.</summary>
     Task<bool> StartsAtBootAsync();
 
     /// <summary>Stores the secret that this machine has made, where no other user can read it.</summary>

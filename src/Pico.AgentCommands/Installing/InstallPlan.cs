@@ -7,12 +7,12 @@ using Pico.Options.Definitions;
 
 namespace Pico.AgentCommands.Installing;
 
-/// <summary>What <c>install</c> is about to change. It shows that, and asks before access widens. Until then nothing leaves this machine.</summary>
+/// <summary>The changes that <c>install</c> is about to make. They are shown, and wider access is confirmed, before anything leaves this machine.</summary>
 /// <param name="Changes">The differences from what is installed.</param>
 /// <param name="Previous">The file that is replaced; null if there is none, or it stays the same.</param>
 internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previous)
 {
-    /// <summary>All that the file permits, if there is no earlier one to compare it with. Else it is empty.</summary>
+    /// <summary>Lists everything that the file permits. Empty if there is an earlier file to compare with.</summary>
     public IReadOnlyList<string> Overview { get; private init; } = [];
 
     /// <summary>What else the administrator should know before answering.</summary>
@@ -48,8 +48,8 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
     }
 
     /// <summary>
-    /// True if the failures of the check are no reason to keep the earlier agent. A narrower file ends access, which must not wait for any
-    /// service or server. And a service that is down is no fault of a file that, beside narrowing, at most has a new secret.
+    /// True if the installation should proceed despite failed checks. A file that only narrows access must not wait for any service or server.
+    /// A service that is down does not block a file that only narrows access or replaces the secret.
     /// </summary>
     public bool Outweighs(CheckReport report)
     {
@@ -67,7 +67,7 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
         else if (Overview.Count == 0)
             lines.Add($"The settings of {agent.Service} stay the same.");
         lines.AddRange(Changes.OrderByDescending(change => change.Effect).Select(change => $"  {change}"));
-        // The check says this too, but only after the question.
+        // The notes are printed here because the check, which also prints them, runs only after the prompt.
         var mayAsk = Widens && ifWider != IfWider.Install;
         lines.AddRange(mayAsk ? Notes.Select(note => $"  {"note",-9}{note}") : []);
         foreach (var line in lines.Append(""))
@@ -79,7 +79,7 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
 
     private static async Task<InstallPlan> OfUpdateAsync(InstalledAgent agent, IServiceSetup setup, AgentSettings settings, byte[] content, DateTimeOffset now)
     {
-        // The installed file may have edits that the service has not read. A limit of either must not be lost unseen.
+        // Compare with both the installed file and the copy that the service loaded. They may differ, and no restriction in either may be dropped unnoticed.
         string[] files = Array.FindAll([agent.Config, agent.ConfigInForce], File.Exists);
         var others = Array.FindAll(files, file => FileChanges.WouldReplace(file, content));
         var unknown = new Change(Effect.Widens, $"{agent.Config} is missing or has a mistake, so any of its limits may be lost");

@@ -9,7 +9,7 @@ internal enum IfWider
     /// <summary>Asks at a terminal. Without one it warns, and installs.</summary>
     Ask,
 
-    /// <summary>Installs.</summary>
+    /// <summary>Installs without asking.</summary>
     Install,
 
     /// <summary>Changes nothing, and fails.</summary>
@@ -36,12 +36,11 @@ internal sealed class InstallSettings
     /// <summary>The agent's configuration.</summary>
     public string File { get; set; } = "";
 
-    /// <summary>True installs although the check fails.</summary>
+    /// <summary>Whether to install even if the check fails.</summary>
     public bool IsForced { get; set; }
 
-    /// <summary>True replaces an agent that has other servers.</summary>
+    /// <summary>Whether to replace an installed agent that uses other servers.</summary>
     public bool Replaces { get; set; }
 
-    /// <summary>What to do if access would widen.</summary>
     public IfWider IfWider { get; set; }
 }

@@ -9,7 +9,7 @@ namespace Pico.AgentCommands.Installing;
 
 /// <summary>
 /// Where the parts of one installed agent are on this system, and the commands that people type for it.
-/// Each has its own copy of the program, so the agents of two vendors never touch each other.
+/// Each agent has its own copy of the program, so two vendors' agents never affect each other.
 /// </summary>
 /// <param name="name">The name of its configuration file, without the extension.</param>
 internal abstract class InstalledAgent(string name)
@@ -22,7 +22,7 @@ internal abstract class InstalledAgent(string name)
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A name as an argument.</summary>
+    /// <summary>The option type for an agent's name.</summary>
     public static OptionType<string> NameType { get; } = OptionTypes.Matching("name", $"an agent's name, such as acme: {EndpointId.Rule}", IsName);
 
     /// <summary>The name of its configuration file, without the extension.</summary>
@@ -31,34 +31,34 @@ internal abstract class InstalledAgent(string name)
     /// <summary>The name that the service manager knows it by.</summary>
     public virtual string Service => Prefix + Name;
 
-    /// <summary>True if the service manager knows it.</summary>
+    /// <summary>True if the agent is registered with the service manager.</summary>
     public abstract bool IsInstalled { get; }
 
-    /// <summary>True if anything that <c>install</c> sets up for it is there.</summary>
+    /// <summary>True if any part of the agent's installation exists.</summary>
     public abstract bool HasParts { get; }
 
-    /// <summary>Its configuration.</summary>
+    /// <summary>The configuration file's path.</summary>
     public abstract string Config { get; }
 
     /// <summary>The configuration that the last change has replaced. It has the same name, so that it can be installed again.</summary>
     public abstract string PreviousConfig { get; }
 
-    /// <summary>The hashes of the tokens that it had before (<see cref="EarlierSecrets"/>).</summary>
+    /// <summary>The file with the hashes of the agent's former tokens (<see cref="EarlierSecrets"/>).</summary>
     public string EarlierHashes => Path.ChangeExtension(PreviousConfig, "sha256");
 
     /// <summary>A copy of <see cref="Config"/> as the agent has read it. It may be missing.</summary>
     public abstract string ConfigInForce { get; }
 
-    /// <summary>Where it answers <c>status</c>.</summary>
+    /// <summary>The socket or pipe that <c>status</c> queries.</summary>
     public abstract string StatusSocket { get; }
 
-    /// <summary>The command that starts it after <c>stop</c>, now and at each boot.</summary>
+    /// <summary>The command that starts the agent after <c>stop</c>, now and at each boot.</summary>
     public abstract string StartAgain { get; }
 
-    /// <summary>The command that restarts it.</summary>
+    /// <summary>The command that restarts the agent.</summary>
     public abstract string Restart { get; }
 
-    /// <summary>What tells why it does not run: a command or a file.</summary>
+    /// <summary>The command or file that shows why the agent is not running.</summary>
     public abstract string Inspect { get; }
 
     /// <summary>The agent of that name, whether it is installed or not.</summary>
@@ -68,7 +68,7 @@ internal abstract class InstalledAgent(string name)
     public static InstalledAgent? OfFile(string path) =>
         Path.GetFileNameWithoutExtension(path).ToLowerInvariant() is var name && IsName(name) ? Named(name) : null;
 
-    /// <summary>Those that are installed, by name.</summary>
+    /// <summary>Returns the installed agents, sorted by name.</summary>
     public static InstalledAgent[] All()
     {
         var names = Array.FindAll(OperatingSystem.IsWindows() ? WindowsAgent.FindNames() : SystemdAgent.FindNames(), IsName);
@@ -76,22 +76,21 @@ internal abstract class InstalledAgent(string name)
         return Array.ConvertAll(names, Named);
     }
 
-    /// <summary>Says that none has that name, and which there are.</summary>
+    /// <summary>Returns the message for an unknown name, which lists the installed agents.</summary>
     public static string Missing(string name) =>
         $"no agent {name} is installed; " + (All() is [_, ..] all ? $"there is: {string.Join(", ", all.Select(agent => agent.Name))}" : "there is none");
 
     /// <summary>The command that runs <c>pico-agent</c> with <paramref name="arguments"/>, and with the rights to change this agent.</summary>
     public abstract string CommandLine(string arguments);
 
-    /// <summary>True if its service can use the secret, key or client certificate at <paramref name="path"/>, should its configuration name it.</summary>
+    /// <summary>True if the agent's service could use the secret, key or client certificate at <paramref name="path"/>, if configured to.</summary>
     public virtual bool HandsOver(string path) => true;
 
-    /// <summary>What changes its service.</summary>
     public abstract IServiceSetup CreateSetup(TimeProvider time);
 
     /// <summary>
-    /// The secret that this machine makes for <paramref name="servers"/>. Each vendor names its file after the customer,
-    /// so the name alone would send one vendor's secret to another.
+    /// Returns the path of the locally generated secret for <paramref name="servers"/>.
+    /// The path includes their hash, because every vendor names its file after the customer. With the name alone, one vendor's secret could be sent to another.
     /// </summary>
     public string SecretFor(IEnumerable<Uri> servers)
     {
@@ -99,16 +98,16 @@ internal abstract class InstalledAgent(string name)
         return Path.ChangeExtension(Config, $"{CustomerSecret.Hash(urls)[..16]}.secret");
     }
 
-    /// <summary>Says what is left after a failed update from <paramref name="previous"/> to <paramref name="config"/> has been undone.</summary>
+    /// <summary>Describes the state after a failed update from <paramref name="previous"/> to <paramref name="config"/> was rolled back.</summary>
     public string DescribeUndo(byte[] config, byte[]? previous) =>
         previous is not null && File.Exists(Config) && File.ReadAllBytes(Config).AsSpan().SequenceEqual(config)
             ? $"{Config} was edited in place, and still has your edits. The agent may stay down until you correct that file and install it again."
             : "The earlier program and file are in place again.";
 
-    /// <summary>What the agent says now; null if it does not run.</summary>
+    /// <summary>Returns the agent's state, or null if it is not running.</summary>
     public Task<AgentState?> AskAsync() => AgentState.TryAskAsync(StatusSocket, CancellationToken.None);
 
-    /// <summary>Asks until <paramref name="isStarted"/> holds. Null if it does not within <see cref="StartTimeout"/>.</summary>
+    /// <summary>Polls the agent's state until <paramref name="isStarted"/> holds. Returns null after <see cref="StartTimeout"/>.</summary>
     public async Task<AgentState?> WaitAsync(Predicate<AgentState> isStarted, TimeProvider time)
     {
         var began = time.GetTimestamp();

@@ -7,14 +7,15 @@ using Pico.Options.Files;
 namespace Pico.AgentCommands.Installing;
 
 /// <summary>
-/// The vendor writes the configuration and chooses its name. So each file that it names is new access, unless it is (1) in use for the same
-/// purpose and the same servers, (2) the secret that <c>install</c> has made for this name and these servers, or (3) the customer's own NAME.secret.
+/// Decides which files named by a configuration widen access.
+/// The vendor writes and names the configuration, so every file does, unless it is (1) in use for the same purpose and servers, (2) the secret that
+/// <c>install</c> generated for this name and these servers, or (3) the customer's own NAME.secret.
 /// </summary>
 internal static class KnownFiles
 {
-    /// <summary>The files of <paramref name="config"/> that are new access.</summary>
+    /// <summary>Returns the files of <paramref name="config"/> that widen access.</summary>
     /// <param name="config">What is to be installed or checked.</param>
-    /// <param name="earlier">The configurations in force whose files it may use too.</param>
+    /// <param name="earlier">The configurations in force whose files count as already approved.</param>
     /// <param name="installed">The configurations in force of all installed agents.</param>
     public static List<NamedFile> FindNew(AgentConfig config, IReadOnlyList<AgentConfig> earlier, IReadOnlyList<AgentConfig> installed) =>
     [
@@ -39,7 +40,7 @@ internal static class KnownFiles
         file == config.SecretFile && config.MadeSecret is { } made && file.IsAt(made)
         && ReachesNobodyNew(new() { Servers = config.Settings.Agent.Servers }, config.Settings.Agent);
 
-    // (3) The vendor may also name its file after a db.secret that lies in the same folder, so only a secret of Pico's form counts.
+    // (3) A vendor could name its file db.yaml to obtain an unrelated db.secret in the same folder. So only a secret in Pico's format counts.
     private static bool IsOwnSecret(NamedFile file, AgentConfig config, IReadOnlyList<AgentConfig> installed)
     {
         var beside = Path.ChangeExtension(Path.GetFullPath(config.Path), "secret");

@@ -38,11 +38,11 @@ internal sealed record NamedFile(string Option, string Path, FileUse Use, Endpoi
     public static IEnumerable<NamedFile> ListClientFiles(AgentSettings settings) =>
         ListIn(settings).Where(file => file is { Endpoint: not null, Use: FileUse.Login });
 
-    /// <summary>True if <paramref name="path"/> is this file's.</summary>
+    /// <summary>True if <paramref name="path"/> refers to this file.</summary>
     public bool IsAt(string path) =>
         Resolve(Path).Equals(Resolve(path), OperatingSystem.IsWindows() ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal);
 
-    /// <summary>What happens with it, for an administrator who does not know the option.</summary>
+    /// <summary>Describes the file's use, for an administrator who does not know the option.</summary>
     public string Describe(IEnumerable<Uri> servers)
     {
         var vendor = ConfigChanges.Describe(servers);
@@ -57,7 +57,7 @@ internal sealed record NamedFile(string Option, string Path, FileUse Use, Endpoi
         };
     }
 
-    // After a link, .. leads the kernel to another folder than .NET. So such a path equals only itself.
+    // The kernel and .NET resolve ".." differently after a symbolic link, so such paths are compared literally.
     private static string Resolve(string path) =>
         path.Length == 0 || path.Contains("..", StringComparison.Ordinal) || path.Contains('\0', StringComparison.Ordinal) || NetworkPath.Is(path)
             ? path
