@@ -8,7 +8,7 @@ using Pico.Options.Net;
 
 namespace Pico.AgentCommands;
 
-/// <summary>Asks the agent on this host (in this pod) at its own port.</summary>
+/// <summary>Sends HTTP requests to the status port or socket of an agent on this host or in this pod.</summary>
 internal static class OwnPort
 {
     // "HTTP/1.1 200"
@@ -16,18 +16,18 @@ internal static class OwnPort
 
     private const int MaxAnswerLength = 2048;
 
-    // The status of an agent with 1,000 endpoints that two nodes refuse has about half of it.
+    // This is about twice the status page of an agent whose 1,000 endpoints are refused by two nodes.
     private const int MaxPageLength = 2 * 1024 * 1024;
 
     private static readonly TimeSpan PageTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan StartPause = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Sends one request, and returns the command's exit code: clean for the status 200.</summary>
+    /// <summary>Sends one request and returns the command's exit code, which is 0 for status 200.</summary>
     /// <param name="bindAddress">The agent's <c>--bind-addr</c>.</param>
     /// <param name="request">The method and the target.</param>
     /// <param name="limit">How long the answer may take.</param>
-    /// <param name="awaited">What the agent has not done if that time passes, such as "drained".</param>
-    /// <param name="context">Where a failure is told.</param>
+    /// <param name="awaited">The word for the time-out message, such as "drained" in "has not drained".</param>
+    /// <param name="context">Receives error messages.</param>
     /// <param name="startTime">How long the agent may take to open its port.</param>
     public static async Task<int> AskAsync(
         string bindAddress, string request, TimeSpan limit, string awaited, VerbContext context, TimeSpan startTime = default)
@@ -54,7 +54,7 @@ internal static class OwnPort
         }
     }
 
-    /// <summary>Where this host reaches an agent that has that <c>--bind-addr</c>; null if it is no address.</summary>
+    /// <summary>Returns the local address at which to reach an agent with this <c>--bind-addr</c>, or null if the value is invalid.</summary>
     public static IPEndPoint? AddressOf(string bindAddress)
     {
         if (!BindAddress.TryParse(bindAddress, out var bind))
@@ -63,7 +63,7 @@ internal static class OwnPort
         return isAny ? new IPEndPoint(Loopback.Address, bind.EndPoint.Port) : bind.EndPoint;
     }
 
-    /// <summary>The body of a page. Throws <see cref="IOException"/> with the reason if there is none.</summary>
+    /// <summary>Returns a page's body. Throws <see cref="IOException"/> with the reason if the request fails.</summary>
     public static async Task<string> GetAsync(EndPoint address, string path, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(PageTimeout, TimeProvider.System);
@@ -105,7 +105,7 @@ internal static class OwnPort
         }
     }
 
-    /// <summary>Sends one request, and gives the answer up to <paramref name="maxLength"/> bytes.</summary>
+    /// <summary>Sends one request, and returns the response, up to <paramref name="maxLength"/> bytes.</summary>
     private static async Task<string> ExchangeAsync(EndPoint address, string request, int maxLength, CancellationToken cancellationToken)
     {
         await using var stream = await ConnectAsync(address, cancellationToken);

@@ -4,10 +4,10 @@ using Pico.Options.Net;
 
 namespace Pico.AgentCommands;
 
-/// <summary>Shows at the start what the machine's <c>openssl.cnf</c> means for a program that is going to speak TLS.</summary>
+/// <summary>Reports problems with the machine's <c>openssl.cnf</c> at the start of a program that will use TLS.</summary>
 public static partial class TlsStart
 {
-    /// <summary>True if the way to <paramref name="server"/> has TLS, as far as the options tell.</summary>
+    /// <summary>True if the options show that <paramref name="server"/> or the HTTP proxy uses TLS.</summary>
     public static bool IsNeededFor(Uri server, HttpProxySettings proxy)
     {
         ArgumentNullException.ThrowIfNull(server);
@@ -15,7 +15,7 @@ public static partial class TlsStart
         return server.Scheme is "wss" or "https" || proxy.Url.StartsWith("https:", StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <summary>Warns of what is passed over. Returns the error with which the program has to end, or null.</summary>
+    /// <summary>Logs a warning about ignored parts of <c>openssl.cnf</c>. Returns a fatal error's message, or null.</summary>
     public static string? FindError(ILoggerFactory loggers)
     {
         ArgumentNullException.ThrowIfNull(loggers);

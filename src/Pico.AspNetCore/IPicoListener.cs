@@ -14,12 +14,12 @@ public interface IPicoListener
 
     /// <summary>
     /// Withdraws all endpoints, lets open requests finish within the host's shutdown time-out, and closes the tunnels. The application's own ports
-    /// stay open. A request that came by the tunnel must not await this, since this waits for that request.
+    /// stay open. A request that came by the tunnel must not await this method, which waits for that request.
     /// </summary>
     /// <param name="cancellationToken">Ends the waiting: open requests are then aborted, and the method returns without an exception.</param>
     Task StopAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>Gives the present state, and then each new one. A slow reader gets the latest state and misses those before it.</summary>
+    /// <summary>Yields the current state, and then each new one. A slow reader gets the latest state and misses those before it.</summary>
     /// <param name="cancellationToken">Ends the sequence with <see cref="OperationCanceledException"/>. It has no other end.</param>
     IAsyncEnumerable<PicoState> WatchAsync(CancellationToken cancellationToken = default);
 }

@@ -2,7 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Pico.AspNetCore;
 
-/// <summary>All log events of this assembly. The generator writes several classes in a random order, which would change the symbols with each build.</summary>
+/// <summary>
+/// All log events of this assembly. They share one class because the generator emits classes in random order, which would make builds irreproducible.
+/// </summary>
 internal static partial class Log
 {
     /// <summary>The category of these events. The tunnels log as <c>Pico.Agent</c>.</summary>

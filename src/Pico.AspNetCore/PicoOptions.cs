@@ -1,8 +1,8 @@
 namespace Pico.AspNetCore;
 
 /// <summary>
-/// The options of one endpoint; their name is the endpoint's ID. They are read once, when the application starts: first from the configuration section
-/// <c>Pico</c>, then from <c>Pico:Endpoints:ID</c>, then from the code. Endpoints that connect in the same way share their tunnels.
+/// The options of one endpoint, named by its ID. They are read once at startup, first from the configuration section <c>Pico</c>,
+/// then from <c>Pico:Endpoints:ID</c>, then from code. Endpoints with identical connection options share their tunnels.
 /// </summary>
 public sealed class PicoOptions
 {
@@ -18,7 +18,7 @@ public sealed class PicoOptions
         }
     }
 
-    /// <summary>All servers. Each try to connect takes the next one.</summary>
+    /// <summary>The URLs of all servers. If a tunnel cannot connect to one server, it tries the next.</summary>
     public IList<Uri> Servers { get; } = [];
 
     /// <summary>The token for the server. Give at most one of this, <see cref="TokenFile"/> and <see cref="TokenProvider"/>.</summary>
@@ -28,7 +28,7 @@ public sealed class PicoOptions
     public string? TokenFile { get; set; }
 
     /// <summary>
-    /// Gives the token, within 30 s. It is called before the first connect, when half of a JWT's remaining time is over, and after a server has rejected
+    /// Must return the token within 30 s. It is called before the first connect, when half of a JWT's remaining time is over, and after a server has rejected
     /// the token. A new token replaces the tunnels without a gap. After an exception it is called again later.
     /// </summary>
     public Func<CancellationToken, ValueTask<string>>? TokenProvider { get; set; }
@@ -60,17 +60,17 @@ public sealed class PicoOptions
     /// <summary>TCP's congestion control for the tunnels, where Linux permits it. <c>system</c> leaves the kernel's choice. Default <c>bbr</c>.</summary>
     public string CongestionControl { get; set; } = Tunnel.Lines.CongestionControl.Default;
 
-    /// <summary>What the nodes speak with the application. Default <see cref="PicoProtocol.Http"/>.</summary>
+    /// <summary>The protocol between the nodes and the application. Default <see cref="PicoProtocol.Http"/>.</summary>
     public PicoProtocol Protocol { get; set; }
 
     /// <summary>
-    /// If it has entries, the tunnel reaches only these paths and those below them; other requests get 404 before any middleware runs.
-    /// An entry such as <c>/api</c> matches whole segments, in any case. Default: all paths.
+    /// If the list has entries, the tunnel reaches only these paths and those below them; other requests get 404 before any middleware runs.
+    /// An entry such as <c>/api</c> matches whole segments, ignoring case. Default: all paths.
     /// </summary>
     public IList<string> PathPrefixes { get; } = [];
 
     /// <summary>
-    /// What the nodes do for this endpoint: <c>access</c>, <c>session</c>, <c>response-timeout</c>, <c>idle-timeout</c> and <c>max-streams</c>.
+    /// The settings that the nodes apply to this endpoint: <c>access</c>, <c>session</c>, <c>response-timeout</c>, <c>idle-timeout</c> and <c>max-streams</c>.
     /// The values are those of an agent's endpoint, such as <c>Settings["session"] = "cookie"</c>.
     /// </summary>
     public IDictionary<string, string> Settings { get; } = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
@@ -81,6 +81,6 @@ public sealed class PicoOptions
     /// <summary>If false for any endpoint, the application opens none of its own ports. Default true.</summary>
     public bool OpenPorts { get; set; } = true;
 
-    /// <summary>What was wrong in the configuration. It is reported together with the other errors.</summary>
+    /// <summary>Errors from binding the configuration, which are reported together with validation errors.</summary>
     internal List<string> BindingErrors { get; } = [];
 }

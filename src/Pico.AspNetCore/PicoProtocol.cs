@@ -1,6 +1,6 @@
 namespace Pico.AspNetCore;
 
-/// <summary>What the nodes speak with the application on an endpoint. Clients can use any version of HTTP with both.</summary>
+/// <summary>The protocol between the nodes and the application. With either value, clients can use any HTTP version.</summary>
 public enum PicoProtocol
 {
     /// <summary>HTTP/1.1, with WebSockets and Server-Sent Events.</summary>

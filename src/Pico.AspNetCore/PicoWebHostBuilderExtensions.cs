@@ -49,7 +49,7 @@ public static class PicoWebHostBuilderExtensions
         services.AddSingleton<IPicoListener>(provider => provider.GetRequiredService<PicoListener>());
         services.AddSingleton<PicoMeter>();
         services.AddSingleton<MatcherPolicy, PicoMatcherPolicy>();
-        // The first filter is the outermost, so no middleware sees a request for a closed path.
+        // The first filter is the outermost, so no middleware sees a request for a path outside PathPrefixes.
         services.Insert(0, ServiceDescriptor.Singleton<IStartupFilter, PicoStartupFilter>());
         IisBypass.Decorate(services);
         PicoServer.Decorate(services);

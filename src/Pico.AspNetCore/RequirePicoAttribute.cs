@@ -4,14 +4,14 @@ namespace Pico.AspNetCore;
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
 public sealed class RequirePicoAttribute : Attribute
 {
-    /// <summary>Requires the tunnel, and optionally one of some endpoints.</summary>
-    /// <param name="endpointIds">The endpoints that reach the route. Without any, all do.</param>
+    /// <summary>Requires the tunnel, optionally through specific endpoints.</summary>
+    /// <param name="endpointIds">The Pico endpoints that may reach the route, or none to allow all.</param>
     public RequirePicoAttribute(params string[] endpointIds)
     {
         ArgumentNullException.ThrowIfNull(endpointIds);
         EndpointIds = Array.ConvertAll(endpointIds, Configuration.EndpointName.Normalize);
     }
 
-    /// <summary>The endpoints that reach the route, in lower case. Empty: all.</summary>
+    /// <summary>The lower-case IDs of the endpoints that may reach the route. An empty list allows all.</summary>
     public IReadOnlyList<string> EndpointIds { get; }
 }

@@ -8,7 +8,7 @@ namespace Pico.AgentCommands.Installing;
 /// <summary>A file with only a secret, as <c>pico invite --new-secret</c> writes it. Installing it changes the <c>token</c>, and nothing else.</summary>
 internal static class NewSecret
 {
-    /// <summary>The secret in <paramref name="file"/>; null if the file is something else. It may be damaged.</summary>
+    /// <summary>Returns the secret in <paramref name="file"/>, which may be malformed, or null if the file is not a secret file.</summary>
     public static string? Find(byte[] file) => TokenFile.Unwrap(InputFile.Decode(file)) is var text && CustomerSecret.HasPrefix(text) ? text : null;
 
     /// <summary>Why <paramref name="secret"/> cannot take the place of the token of <paramref name="installed"/>; null if it can.</summary>
@@ -21,11 +21,11 @@ internal static class NewSecret
         _ => null,
     };
 
-    /// <summary>The installed <paramref name="config"/> with <paramref name="secret"/> for its <paramref name="token"/>.</summary>
+    /// <summary>Returns <paramref name="config"/> with each occurrence of <paramref name="token"/> replaced by <paramref name="secret"/>.</summary>
     public static byte[] Replace(byte[] config, string token, string secret) =>
         Encoding.UTF8.GetBytes(InputFile.Decode(config).Replace(token, secret, StringComparison.Ordinal));
 
-    // The vendor has chosen the old token too. If its text also stands elsewhere in the file, replacing it changes more.
+    // The vendor chose the old token too. If its text also occurs elsewhere in the file, the replacement could change other options.
     private static bool ChangesOnlyToken(byte[] config, AgentSettings installed, string secret)
     {
         var next = OptionsFile.Read(AgentSettings.Definitions, "config", out var mistakes, Replace(config, installed.Agent.Token, secret));

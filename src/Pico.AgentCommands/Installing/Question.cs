@@ -5,10 +5,10 @@ namespace Pico.AgentCommands.Installing;
 /// <summary>Asks the administrator before a vendor's file gets more access.</summary>
 internal static class Question
 {
-    /// <summary>True if the answer is yes. Without a terminal it gives <paramref name="warning"/>, and true.</summary>
+    /// <summary>Returns true if the answer is yes. Without a terminal, prints <paramref name="warning"/> and returns true.</summary>
     public static async Task<bool> AskAsync(VerbContext context, string question, string warning)
     {
-        // A program that runs the verb with writers of its own has no terminal either.
+        // A caller that supplies its own writers counts as having no terminal.
         if (Console.IsInputRedirected || Console.IsErrorRedirected || context.Error != Console.Error)
         {
             context.Warn(warning);

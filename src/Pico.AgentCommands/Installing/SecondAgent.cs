@@ -6,7 +6,10 @@ namespace Pico.AgentCommands.Installing;
 /// <summary>A vendor's file under a new name starts a second agent, which has none of the first one's limits, and outlives its <c>stop</c>.</summary>
 internal static class SecondAgent
 {
-    /// <summary>What widens if <paramref name="config"/> is installed beside <paramref name="installed"/>. Nothing, if that is another vendor's.</summary>
+    /// <summary>
+    /// Lists how access widens if <paramref name="config"/> is installed beside <paramref name="installed"/>.
+    /// The list is empty if the two seem to come from different vendors.
+    /// </summary>
     /// <param name="config">The file under the new name.</param>
     /// <param name="secret">Its secret; null if it has none, or may not be read yet.</param>
     /// <param name="installed">The configuration in force of another agent.</param>
@@ -38,6 +41,6 @@ internal static class SecondAgent
             : null;
     }
 
-    // Another path or a final dot makes no other server.
+    // URLs that differ only in their path, or in the host's trailing dot, name the same server.
     private static (string, int) PlaceOf(Uri server) => (server.IdnHost.TrimEnd('.'), server.Port);
 }

@@ -6,7 +6,6 @@ namespace Pico.AgentCommands.Installing;
 /// <summary><c>stop</c>: ends all access through one installed agent at once, and keeps its files.</summary>
 internal static class StopVerb
 {
-    /// <summary>Makes the verb for <paramref name="program"/>.</summary>
     public static Verb Create(string program) => new Verb<Settings>(
         new VerbText
         {

@@ -6,7 +6,6 @@ namespace Pico.AgentCommands.Installing;
 /// <summary><c>uninstall</c>: removes all that <c>install</c> has set up for one agent.</summary>
 internal static class UninstallVerb
 {
-    /// <summary>Makes the verb for <paramref name="program"/>.</summary>
     public static Verb Create(string program) => new Verb<Settings>(
         new VerbText
         {

@@ -5,7 +5,9 @@ namespace Pico.AgentCommands.Logs;
 /// <summary>systemd's journal, which stores a line as information unless it begins with a level (systemd.exec, <c>SyslogLevelPrefix</c>).</summary>
 internal static class Journal
 {
-    /// <summary>True if standard error leads to the journal. The variable alone does not tell: a child inherits it, whatever output it gets.</summary>
+    /// <summary>
+    /// True if standard error goes to the journal. <c>JOURNAL_STREAM</c> alone is no proof, because a child with redirected output inherits it too.
+    /// </summary>
     public static bool TakesStandardError()
     {
         try
@@ -19,7 +21,7 @@ internal static class Journal
         }
     }
 
-    /// <summary>The level as syslog numbers it. The journal removes it from the line.</summary>
+    /// <summary>Returns the level's syslog priority prefix, which the journal strips from the line.</summary>
     public static ReadOnlySpan<byte> PrefixOf(LogLevel level) => level switch
     {
         LogLevel.Trace or LogLevel.Debug => "<7>"u8,

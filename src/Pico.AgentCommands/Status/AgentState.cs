@@ -6,7 +6,7 @@ using Pico.Options;
 
 namespace Pico.AgentCommands.Status;
 
-/// <summary>What a running agent says of itself, for people. An older agent lacks some fields, which then count as empty.</summary>
+/// <summary>A running agent's status report, formatted for display. Fields that an older agent omits count as empty.</summary>
 internal sealed class AgentState
 {
     private readonly List<string> _lines = [];
@@ -41,22 +41,22 @@ internal sealed class AgentState
             Config = new(file, digest);
     }
 
-    /// <summary>The file that it has read; null if it has none, or does not tell.</summary>
+    /// <summary>The configuration file that the agent loaded; null if it reports none.</summary>
     public LoadedConfig? Config { get; }
 
-    /// <summary>The agent's answer as it came.</summary>
+    /// <summary>The agent's unmodified response.</summary>
     public string Json { get; }
 
-    /// <summary>True if it has a tunnel.</summary>
+    /// <summary>True if the agent has a tunnel.</summary>
     public bool IsConnected { get; }
 
-    /// <summary>True if it is connected, does not stop, and a node has accepted each endpoint.</summary>
+    /// <summary>True if the agent is connected and not draining, and a node has accepted each endpoint.</summary>
     public bool IsRegistered => IsConnected && !_isDraining && !_hasUnregistered;
 
-    /// <summary>True if it is registered, each service answers, and it has no other problem.</summary>
+    /// <summary>True if the agent is registered, each service answers, and it has no other problem.</summary>
     public bool IsWell => IsRegistered && !_hasUnreachable && _problems.Count == 0;
 
-    /// <summary>Asks for the page at <paramref name="path"/>. Throws <see cref="IOException"/> with the reason if no agent gives it.</summary>
+    /// <summary>Asks for the page at <paramref name="path"/>. Throws <see cref="IOException"/> with the reason if no agent answers.</summary>
     public static async Task<AgentState> AskAsync(EndPoint address, string path, CancellationToken cancellationToken)
     {
         var json = await OwnPort.GetAsync(address, path, cancellationToken);
@@ -71,12 +71,12 @@ internal sealed class AgentState
         }
     }
 
-    /// <summary>What the agent at the status socket <paramref name="path"/> says now; null if none answers there.</summary>
+    /// <summary>Queries the agent at the status socket <paramref name="path"/>. Returns null if no agent answers.</summary>
     public static async Task<AgentState?> TryAskAsync(string path, CancellationToken cancellationToken)
     {
         try
         {
-            // To look for a pipe would connect to it.
+            // On Windows, File.Exists would connect to the named pipe.
             var mayAnswer = OperatingSystem.IsWindows() ? path.Length > 0 : File.Exists(path);
             return mayAnswer ? await AskAsync(StatusSocket.AddressOf(path), "/status", cancellationToken) : null;
         }

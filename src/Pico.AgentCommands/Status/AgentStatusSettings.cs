@@ -16,15 +16,14 @@ internal sealed class AgentStatusSettings
             "The --status-socket of such an agent.")
         .Add("json", OptionTypes.Switch, s => s.PrintsJson, (s, v) => s.PrintsJson = v, "Print each agent's answer as JSON.");
 
-    /// <summary>The installed agent to ask. Empty: all of them.</summary>
+    /// <summary>The installed agent to query, or empty for all.</summary>
     public string Name { get; set; } = "";
 
-    /// <summary>The own port of the agent to ask. Empty: none.</summary>
+    /// <summary>The <c>--bind-addr</c> of the agent to query, or empty.</summary>
     public string BindAddress { get; set; } = "";
 
-    /// <summary>The status socket of the agent to ask. Empty: none.</summary>
+    /// <summary>The status socket of the agent to query, or empty.</summary>
     public string StatusSocket { get; set; } = "";
 
-    /// <summary>True prints JSON, and no text for people.</summary>
     public bool PrintsJson { get; set; }
 }

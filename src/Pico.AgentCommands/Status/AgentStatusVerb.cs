@@ -8,10 +8,9 @@ namespace Pico.AgentCommands.Status;
 /// <summary><c>status</c>: asks the agents that run on this machine.</summary>
 internal static class AgentStatusVerb
 {
-    // Unlike /status, this page tries the services.
+    // Unlike /status, this page tests whether the services are reachable.
     private const string Page = "/check";
 
-    /// <summary>Makes the verb for <paramref name="program"/>.</summary>
     public static Verb Create(string program) => new Verb<AgentStatusSettings>(
         new VerbText
         {
@@ -73,7 +72,7 @@ internal static class AgentStatusVerb
             if (FileInForce.FindDifference(agent, state) is { } difference)
             {
                 state.AddProblem(difference);
-                // The JSON is the agent's own, and the agent does not know of this.
+                // Warn separately, because the JSON comes from the agent, which does not know that its file has changed.
                 if (settings.PrintsJson)
                     context.Warn(difference);
             }

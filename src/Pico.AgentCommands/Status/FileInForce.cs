@@ -5,17 +5,17 @@ using Pico.Options.Files;
 
 namespace Pico.AgentCommands.Status;
 
-/// <summary>An agent reads its configuration once. This finds out whether a file is still the one that it has read.</summary>
+/// <summary>Detects whether a configuration file has changed since the agent read it, which happens only at startup.</summary>
 internal static class FileInForce
 {
     /// <summary>The digest of the file that an installed agent runs with; null if that is not known.</summary>
     public static string? DigestOf(InstalledAgent agent, AgentState state) =>
-        // An agent of 0.2.0 does not tell, but systemd still has the copy that it has handed over.
+        // A 0.2.0 agent reports no digest, so hash the copy that systemd passed to it.
         state.Config?.Digest ?? ReadDigest(agent.ConfigInForce);
 
-    /// <summary>Says that the agent's file has changed since its start, and how to apply it; null if it has not, or that is not known.</summary>
+    /// <summary>Returns a message that the configuration file has changed since startup, and how to apply it. Returns null if no change is known.</summary>
     /// <param name="agent">The installed agent; null for one that <c>install</c> has not set up.</param>
-    /// <param name="state">What it says of itself.</param>
+    /// <param name="state">The agent's status report.</param>
     public static string? FindDifference(InstalledAgent? agent, AgentState state)
     {
         var (file, digest) = agent is null ? (state.Config?.File, state.Config?.Digest) : (agent.Config, DigestOf(agent, state));
@@ -24,14 +24,14 @@ internal static class FileInForce
         return $"{file} has changed since the agent's start, and is NOT IN FORCE. {(agent is null ? "Restart the agent" : HowToApply(agent, file))}";
     }
 
-    /// <summary>What puts <paramref name="file"/> in force for an installed agent.</summary>
+    /// <summary>Returns the instruction for applying <paramref name="file"/> to an installed agent.</summary>
     public static string HowToApply(InstalledAgent agent, string file) => $"To apply it: {agent.CommandLine($"install {file}")}";
 
     private static string? ReadDigest(string path)
     {
         try
         {
-            // A pipe has no length. It gives its content once, and a second reader would wait.
+            // The length check skips pipes, which can be read only once and would block a second reader.
             var file = File.ResolveLinkTarget(path, returnFinalTarget: true) ?? new FileInfo(path);
             return file is FileInfo { Exists: true, Length: > 0 } ? ConfigDigest.Of(InputFile.ReadBytes(path, YamlText.MaxSize)) : null;
         }

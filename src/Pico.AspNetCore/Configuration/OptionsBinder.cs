@@ -16,7 +16,7 @@ internal static class OptionsBinder
     /// <summary>The section that has a section for each endpoint.</summary>
     public const string EndpointsSection = "Pico:Endpoints";
 
-    // Each gives null, or what is wrong with the value.
+    // Each setter returns an error message, or null on success.
     private static readonly Dictionary<string, Func<PicoOptions, IConfigurationSection, string?>> Keys = new(StringComparer.OrdinalIgnoreCase)
     {
         [nameof(PicoOptions.Server)] = SetServers,
@@ -39,7 +39,7 @@ internal static class OptionsBinder
         [nameof(PicoOptions.OpenPorts)] = (o, s) => SetSwitch(s, v => o.OpenPorts = v),
     };
 
-    /// <summary>Applies the shared section, and then the endpoint's own. What is wrong goes to <see cref="PicoOptions.BindingErrors"/>.</summary>
+    /// <summary>Applies the shared section, and then the endpoint's own. Errors go to <see cref="PicoOptions.BindingErrors"/>.</summary>
     public static void Bind(PicoOptions options, IConfiguration configuration, string endpointId)
     {
         var shared = configuration.GetSection(Section).GetChildren().Where(key => !key.Path.Equals(EndpointsSection, StringComparison.OrdinalIgnoreCase));
@@ -110,7 +110,7 @@ internal static class OptionsBinder
         return string.IsNullOrEmpty(key.Value) ? null : $"Give a key for each setting, such as {key.Path}:session.";
     }
 
-    // A variable or an argument gives one value with commas. It replaces the list of a file.
+    // An environment variable or argument supplies one comma-separated value, which overrides a list from a file.
     private static IEnumerable<string> ListOf(IConfigurationSection key) =>
         string.IsNullOrEmpty(key.Value) ? key.GetChildren().Select(item => item.Value ?? "") : key.Value.Split(',', StringSplitOptions.TrimEntries);
 }

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Configuration;
 namespace Pico.AspNetCore.Configuration;
 
 /// <summary>
-/// Finds restrictions that stand just outside the section <c>Pico</c>, such as the variable <c>PICO_PATHPREFIXES</c> with one underscore.
-/// <see cref="OptionsBinder"/> never sees them, so every path would be open. They may belong to another library, so they do not stop the start.
+/// Finds access restrictions that were misplaced outside the section <c>Pico</c>, such as the variable <c>PICO_PATHPREFIXES</c> with one underscore.
+/// <see cref="OptionsBinder"/> never sees such keys, so every path would be open. They cause only a warning, because they may belong to another library.
 /// </summary>
 internal static class StrayKeys
 {

@@ -19,7 +19,7 @@ internal sealed class HostedAgent
     private volatile bool _hasEnded;
 
     /// <summary>Starts the agent.</summary>
-    /// <param name="endpoints">Endpoints that connect in the same way.</param>
+    /// <param name="endpoints">Endpoints with identical connection options.</param>
     /// <param name="gracePeriod">How long open requests may take when the agent stops.</param>
     /// <param name="loggers">The application's logging.</param>
     /// <param name="onChanged">Called when the state may have changed. It must return at once.</param>
@@ -49,10 +49,9 @@ internal sealed class HostedAgent
     /// <summary>The IDs of its endpoints, separated by commas.</summary>
     public string Endpoints { get; }
 
-    /// <summary>Reads its metrics.</summary>
     public AgentMetrics Metrics { get; }
 
-    /// <summary>Completes when it has ended. It never fails.</summary>
+    /// <summary>Completes when the agent has stopped. The task never faults.</summary>
     public Task Completion { get; }
 
     /// <summary>True once its tunnels are closed for good.</summary>
@@ -61,7 +60,7 @@ internal sealed class HostedAgent
     /// <summary>How many of its tunnels are open.</summary>
     public int Tunnels => OpenSessions().Length;
 
-    /// <summary>Gives a sentence for each endpoint that is registered at no node.</summary>
+    /// <summary>Returns a message for each endpoint that is not registered at any node.</summary>
     public IEnumerable<string> FindProblems()
     {
         var sessions = OpenSessions();
@@ -79,11 +78,11 @@ internal sealed class HostedAgent
         }
     }
 
-    /// <summary>Begins to stop in order.</summary>
-    /// <param name="expectsRestart">If true, an agent that nobody replaces still takes new requests while earlier ones finish.</param>
+    /// <summary>Begins a graceful shutdown.</summary>
+    /// <param name="expectsRestart">If true, the agent accepts new requests while earlier ones finish, unless another agent takes over.</param>
     public void Drain(bool expectsRestart) => _drain.TrySetResult(expectsRestart);
 
-    /// <summary>After <see cref="Drain"/>: closes the tunnels now, which aborts their requests.</summary>
+    /// <summary>Closes the tunnels now, which aborts their requests. Takes effect only after <see cref="Drain"/>.</summary>
     public void Abort() => _abort.TrySetResult();
 
     private TunnelSession[] OpenSessions() =>

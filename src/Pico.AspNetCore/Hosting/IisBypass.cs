@@ -6,13 +6,13 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Pico.AspNetCore.Hosting;
 
 /// <summary>
-/// Leads the tunnel's requests around the middleware that serves IIS out of process. That middleware refuses every request without IIS's token.
-/// Giving them the token would not do: it would then believe their headers about logins, certificates and shutdown.
+/// Routes tunnel requests around IIS's out-of-process middleware, which refuses every request without IIS's token.
+/// Adding the token would be unsafe, because the middleware would then trust client headers about logins, certificates and shutdown.
 /// </summary>
 /// <param name="iis">The filter that adds IIS's middleware.</param>
 internal sealed class IisBypass(IStartupFilter iis) : IStartupFilter
 {
-    // The filters' types are internal.
+    // IIS's filter types are internal, so they are recognized by namespace.
     private const string OutOfProcess = "Microsoft.AspNetCore.Server.IISIntegration";
     private const string InProcess = "Microsoft.AspNetCore.Server.IIS.Core";
 
@@ -46,10 +46,13 @@ internal sealed class IisBypass(IStartupFilter iis) : IStartupFilter
     }
 
     /// <inheritdoc/>
-    /// <remarks>A branch of <c>UseWhen</c> would hide IIS's <c>UseForwardedHeaders</c> from a later call, so that it would run twice.</remarks>
+    /// <remarks>
+    /// This avoids <c>UseWhen</c>.
+    /// If IIS called <c>UseForwardedHeaders</c> inside a branch, a later call would not notice, and that middleware would run twice.
+    /// </remarks>
     public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => application =>
     {
-        // A pipeline is built from its end, so this is set before it is read.
+        // A pipeline is built from its end, so afterIis is set before it is read.
         RequestDelegate? afterIis = null;
         application.Use(throughIis => Choose(throughIis, afterIis!));
         iis.Configure(rest => next(rest.Use(following => afterIis = following)))(application);
@@ -63,7 +66,7 @@ internal sealed class IisBypass(IStartupFilter iis) : IStartupFilter
         return afterIis(context);
     };
 
-    // Behind IIS, the application's own code may believe them too.
+    // An application behind IIS may trust these headers in its own code too.
     private static void RemoveIisHeaders(IHeaderDictionary headers)
     {
         foreach (var name in headers.Keys.Where(name => name.StartsWith(HeaderPrefix, StringComparison.OrdinalIgnoreCase)).ToArray())

@@ -7,10 +7,10 @@ using Pico.Options;
 
 namespace Pico.AspNetCore.Hosting;
 
-/// <summary>Starts and stops the application's agents: one for each group of endpoints that connect in the same way. Each start makes new ones.</summary>
+/// <summary>Starts and stops the application's agents. Each start creates a new agent for each group of endpoints with identical connection options.</summary>
 internal sealed class PicoListener(IHostApplicationLifetime lifetime, IOptions<HostOptions> host, ILoggerFactory loggers) : IPicoListener
 {
-    /// <summary>How long a stop that was cancelled still waits for the tunnels to close. Kestrel gives aborted connections as much.</summary>
+    /// <summary>How long a stop that was cancelled still waits for the tunnels to close. Kestrel gives aborted connections equally long.</summary>
     private static readonly TimeSpan AbortTime = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan LongestGracePeriod = TimeSpan.FromDays(1);
@@ -18,11 +18,11 @@ internal sealed class PicoListener(IHostApplicationLifetime lifetime, IOptions<H
     private readonly Lock _lock = new();
     private readonly ChangeSignal _changed = new();
 
-    // Under _lock.
+    // _lock guards these fields.
     private readonly List<HostedAgent> _draining = [];
     private HostedAgent[] _serving = [];
     private ListenedEndpoint[] _endpoints = [];
-    private bool? _isWanted; // null: as the options say
+    private bool? _isWanted; // if null, AutoStart decides
     private bool _isClosed;
 
     /// <inheritdoc/>
@@ -50,10 +50,13 @@ internal sealed class PicoListener(IHostApplicationLifetime lifetime, IOptions<H
         }
     }
 
-    /// <summary>Tells that the server takes the streams of <paramref name="endpoints"/> now. The agents start if they are wanted.</summary>
+    /// <summary>
+    /// Called once the server accepts streams for <paramref name="endpoints"/>.
+    /// Starts the agents if all endpoints have <c>AutoStart</c>. An earlier call to <c>Start</c> or <c>StopAsync</c> overrides that option.
+    /// </summary>
     public void Attach(ListenedEndpoint[] endpoints)
     {
-        // The drain begins at once, and not only when the host has stopped the services that come before the server.
+        // Drain as soon as shutdown begins. The host may stop other services before it stops the server.
         lifetime.ApplicationStopping.Register(Close);
         lock (_lock)
         {
@@ -108,7 +111,7 @@ internal sealed class PicoListener(IHostApplicationLifetime lifetime, IOptions<H
         }
     }
 
-    /// <summary>Begins to drain, and lets nothing start again.</summary>
+    /// <summary>Begins to drain, and prevents further starts.</summary>
     public void Close()
     {
         lock (_lock)
@@ -123,7 +126,7 @@ internal sealed class PicoListener(IHostApplicationLifetime lifetime, IOptions<H
         Array.ForEach(Snapshot().Draining, agent => agent.Abort());
     }
 
-    /// <summary>Gives all agents that drain now, also those of earlier stops.</summary>
+    /// <summary>Begins to drain the serving agents. Returns all draining agents, including those from earlier stops.</summary>
     private HostedAgent[] Drain(bool expectsRestart)
     {
         lock (_lock)

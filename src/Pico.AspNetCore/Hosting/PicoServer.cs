@@ -8,8 +8,8 @@ using Pico.AspNetCore.Observing;
 namespace Pico.AspNetCore.Hosting;
 
 /// <summary>
-/// The application's server, with a second one beside it.
-/// An endpoint in the first one's options would switch off <c>ASPNETCORE_URLS</c> and the launch profile.
+/// Wraps the application's server, and runs a second server for the tunnels.
+/// Adding a listener to the application's own server instead would override <c>ASPNETCORE_URLS</c> and the launch profile.
 /// <code>
 ///   own ports ──▶ (1) the application's own server ───────────────────────────▶ the application
 ///   tunnels ──▶ (3) agent ──▶ a stream is a connection ──▶ (2) TunnelServer ──▶ the same application
@@ -26,7 +26,7 @@ internal sealed class PicoServer(IServer? own, IServiceProvider services) : ISer
     /// <inheritdoc/>
     public IFeatureCollection Features { get; } = own?.Features ?? new FeatureCollection();
 
-    /// <summary>Puts a <see cref="PicoServer"/> in the place of the registered server. The container still makes that one, and disposes of it.</summary>
+    /// <summary>Replaces the registered server with a <see cref="PicoServer"/>. The container still creates and disposes the original server.</summary>
     public static void Decorate(IServiceCollection services)
     {
         var key = typeof(PicoServer);
@@ -76,7 +76,7 @@ internal sealed class PicoServer(IServer? own, IServiceProvider services) : ISer
         _tunnel?.Dispose();
     }
 
-    // The agent drains first. If Kestrel closed a kept stream, a request on its way to that stream would fail.
+    // Drain the agent before stopping Kestrel. Otherwise Kestrel could close a keep-alive stream while a request is in transit, and that request would fail.
     private async Task StopTunnelAsync(CancellationToken cancellationToken)
     {
         _listener.Close();

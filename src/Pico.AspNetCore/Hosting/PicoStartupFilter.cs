@@ -10,7 +10,7 @@ using Pico.AspNetCore.Requests;
 
 namespace Pico.AspNetCore.Hosting;
 
-/// <summary>Makes sure that the tunnel has a server, and keeps its requests within their path prefixes.</summary>
+/// <summary>Verifies that the web server supports tunnels, and answers 404 to tunnel requests outside the allowed path prefixes.</summary>
 internal sealed class PicoStartupFilter(IServer server, ILoggerFactory loggers) : IStartupFilter
 {
     /// <inheritdoc/>

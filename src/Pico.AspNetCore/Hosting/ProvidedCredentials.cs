@@ -6,8 +6,8 @@ using Pico.Tunnel.Protocol;
 namespace Pico.AspNetCore.Hosting;
 
 /// <summary>
-/// The credential that <see cref="PicoOptions.TokenProvider"/> gives. A provider may mint a new token at each call, and a new token replaces the tunnels.
-/// So it is asked only with a reason: there is no token, half of the token's time is over, or a server has rejected it.
+/// Gets credentials from <see cref="PicoOptions.TokenProvider"/>. A provider may mint a new token at each call, and each new token forces new tunnels.
+/// So the provider is called only if there is no token, half of the token's remaining lifetime has passed, or a server has rejected the token.
 /// </summary>
 internal sealed class ProvidedCredentials(Func<CancellationToken, ValueTask<string>> provider, TimeProvider time, ILogger logger) : ICredentialSource
 {
@@ -24,7 +24,7 @@ internal sealed class ProvidedCredentials(Func<CancellationToken, ValueTask<stri
     {
         if (_current is { } current)
             return current;
-        // Two slots may ask at once. Both then use the token that came first.
+        // Two tunnels may request a token concurrently. Both use the token that arrives first.
         var given = new Credential(await AskAsync(cancellationToken));
         current = Interlocked.CompareExchange(ref _current, given, null) ?? given;
         _first.TrySetResult(current);
@@ -42,7 +42,7 @@ internal sealed class ProvidedCredentials(Func<CancellationToken, ValueTask<stri
             {
                 await Task.Delay(pause, time, stop);
                 await current.Rejected.WaitAsync(UntilRenewal(current), time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                // A provider whose tokens are always rejected, or have expired, must not be asked in a loop.
+                // Back off if the provider keeps returning rejected or expired tokens.
                 var isUseless = current.Rejected.IsCompleted || current.Expires <= time.GetUtcNow();
                 pause = !isUseless ? ShortestPause : pause * 2 < LongestPause ? pause * 2 : LongestPause;
                 current = await RenewAsync(current, stop);

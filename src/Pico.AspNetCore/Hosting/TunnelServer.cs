@@ -14,7 +14,7 @@ namespace Pico.AspNetCore.Hosting;
 /// <summary>A Kestrel whose connections are the tunnels' streams. It runs as long as the application, also while no tunnel is open.</summary>
 internal sealed class TunnelServer : IDisposable
 {
-    // It is not infinite: Kestrel's deadline would overflow, and be over at once.
+    // An infinite time-out would overflow Kestrel's deadline, which would then expire at once.
     private static readonly TimeSpan LongestWait = TimeSpan.FromDays(2);
 
     private readonly MemoryPool<byte> _pool;
@@ -54,7 +54,7 @@ internal sealed class TunnelServer : IDisposable
         _pool.Dispose();
     }
 
-    /// <summary>Takes over the application's limits and its rules for HTTP, but no port, certificate or time-out.</summary>
+    /// <summary>Copies the application's limits and HTTP options, but not its ports, certificates or time-outs.</summary>
     private static KestrelServerOptions Derive(KestrelServerOptions own) => new()
     {
         AddServerHeader = own.AddServerHeader,
@@ -75,7 +75,7 @@ internal sealed class TunnelServer : IDisposable
             MaxRequestLineSize = own.Limits.MaxRequestLineSize,
             MaxResponseBufferSize = own.Limits.MaxResponseBufferSize,
 
-            // The node times the clients, and closes idle streams. A time-out here would abort streams while their tunnel resumes.
+            // The node enforces client time-outs, and closes idle streams. A time-out here would abort streams while their tunnel resumes.
             KeepAliveTimeout = LongestWait,
             RequestHeadersTimeout = LongestWait,
             MinRequestBodyDataRate = null,

@@ -13,7 +13,7 @@ internal sealed class PicoMeter(IMeterFactory meters, PicoListener listener)
     private const string Name = "Pico.AspNetCore";
     private const string Prefix = "pico_agent_";
 
-    // They describe the agent's own port, and services that are reached by a socket.
+    // These metrics do not apply in-process. They describe the agent's status port and services behind sockets.
     private static readonly string[] LeftOut = ["pico_agent_ready", "pico_agent_endpoints_unhealthy", "pico_agent_streams_refused_total"];
 
     /// <summary>Creates the instruments. Call it once.</summary>

@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Pico.AspNetCore.Requests;
 
 /// <summary>
-/// Gives a request the client's address and scheme, from the fields that the node has written. A stream carries many clients' requests, so this holds for
-/// one request only. <c>Host</c> is the client's already. A balancer may pass a client's <c>X-Forwarded-Host</c> on, so that is left to the application.
+/// Sets a request's client address and scheme from the node's forwarding headers. This happens per request, because a stream carries many clients' requests.
+/// <c>Host</c> already has the client's value. <c>X-Forwarded-Host</c> is left to the application, because a load balancer may pass it on from the client.
 /// </summary>
 internal static class ForwardedFields
 {
@@ -13,20 +13,19 @@ internal static class ForwardedFields
     private const string Proto = "X-Forwarded-Proto";
     private const string Forwarded = "Forwarded";
 
-    /// <summary>Applies the fields of <paramref name="request"/>.</summary>
     public static void Apply(IHttpRequestFeature request, IHttpConnectionFeature connection)
     {
         var headers = request.Headers;
         if (headers[For].ToString() is not { Length: > 0 } addresses)
         {
-            // If a trusted proxy has sent only Forwarded (RFC 7239), the node continues only that.
+            // If a trusted proxy has sent only Forwarded (RFC 7239), the node appends only to that header.
             var elements = headers[Forwarded].ToString();
             connection.RemoteIpAddress = ParseAddress(FindParameter(elements.AsSpan(elements.LastIndexOf(',') + 1), "for="));
             ApplyScheme(request, FindParameter(elements, "proto="));
             return;
         }
 
-        // Only the last entry is the node's word. It is removed, as the forwarded headers middleware would do, which then decides about the others.
+        // The node wrote only the last entry. Consume it as the forwarded headers middleware would, and leave the other entries to that middleware.
         var comma = addresses.LastIndexOf(',');
         connection.RemoteIpAddress = ParseAddress(addresses.AsSpan(comma + 1).Trim());
         if (comma < 0)

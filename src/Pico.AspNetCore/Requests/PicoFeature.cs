@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Pico.AspNetCore.Requests;
 
-/// <summary>What all requests of one endpoint share. Kestrel finds it among the connection's features, so a request pays nothing for it.</summary>
+/// <summary>The feature that all requests of one endpoint share. It is set on the connection, so it costs nothing per request.</summary>
 internal sealed class PicoFeature(string endpointId, IEnumerable<string> pathPrefixes) : IPicoFeature
 {
     private readonly PathString[] _prefixes = [.. pathPrefixes.Select(prefix => new PathString(prefix.TrimEnd('/')))];
@@ -22,7 +22,7 @@ internal sealed class PicoFeature(string endpointId, IEnumerable<string> pathPre
         return _prefixes.Length == 0;
     }
 
-    // Kestrel leaves these as they are. But a file provider on Windows, or a service behind the application, would go up a folder.
+    // Kestrel does not normalize these sequences, but a Windows file provider or a downstream service would resolve them to the parent folder.
     private static bool MayLeavePrefix(ReadOnlySpan<char> path) =>
         path.Contains("..\\", StringComparison.Ordinal) || path.Contains("\\..", StringComparison.Ordinal)
         || path.Contains("..%2F", StringComparison.OrdinalIgnoreCase) || path.Contains("%2F..", StringComparison.OrdinalIgnoreCase);

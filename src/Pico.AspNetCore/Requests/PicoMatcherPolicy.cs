@@ -5,16 +5,16 @@ using Microsoft.AspNetCore.Routing.Matching;
 namespace Pico.AspNetCore.Requests;
 
 /// <summary>
-/// Applies <see cref="RequirePicoAttribute"/> and <see cref="RefusePicoAttribute"/> while a route is chosen, so before authorization and the handler.
-/// All of a route's rules must hold: a route cannot open what its group has closed. The matcher gets a branch for each way in, which is an endpoint's ID
-/// or one of the two constants. Dynamic routes are known only with the request, and are checked then.
+/// Applies <see cref="RequirePicoAttribute"/> and <see cref="RefusePicoAttribute"/> during route matching, before authorization and the handler.
+/// All rules must hold, so a route cannot allow requests that its group refuses. The matcher branches on the request's origin (<c>way</c>),
+/// which is a Pico endpoint ID, <c>OwnPort</c> or <c>OtherEndpoint</c>. Dynamic routes are not known in advance, so they are checked per request.
 /// </summary>
 internal sealed class PicoMatcherPolicy : MatcherPolicy, INodeBuilderPolicy, IEndpointSelectorPolicy
 {
     private const string OwnPort = "";
     private const string OtherEndpoint = "*";
 
-    /// <summary>It comes before the policy for methods (-1000), whose 405 would reveal a closed route.</summary>
+    /// <summary>Runs before the HTTP method policy (-1000), whose 405 would reveal a hidden route.</summary>
     public override int Order => -2000;
 
     /// <inheritdoc/>

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Pico.AspNetCore.Requests;
 
-/// <summary>The application as the tunnel's server runs it. Each request gets its client first, so the host's logs and traces show it too.</summary>
+/// <summary>Wraps the application to set each tunnel request's client address and scheme early, so that the host's logs and traces show them.</summary>
 internal sealed class TunnelApplication<TContext>(IHttpApplication<TContext> application) : IHttpApplication<TContext>
     where TContext : notnull
 {

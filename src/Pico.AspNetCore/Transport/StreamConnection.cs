@@ -10,21 +10,24 @@ using Pico.Tunnel.Streams;
 
 namespace Pico.AspNetCore.Transport;
 
-/// <summary>A stream as a connection of Kestrel. The node's end or reset cancels <c>RequestAborted</c>, and Kestrel's abort becomes a reset.</summary>
+/// <summary>
+/// Adapts a tunnel stream to a Kestrel connection. The node's FIN or RESET cancels <c>RequestAborted</c>, and Kestrel's abort resets the stream.
+/// </summary>
 internal sealed class StreamConnection : ConnectionContext, IConnectionItemsFeature, IMemoryPoolFeature
 {
     private readonly TunnelStream _stream;
     private readonly PipedStream _pipes;
     private IDictionary<object, object?>? _items;
 
-    /// <summary>A connection on <paramref name="stream"/>. The caller keeps <paramref name="closed"/> until <see cref="RunAsync"/> has ended.</summary>
+    /// <summary>Wraps <paramref name="stream"/>. The caller must not dispose <paramref name="closed"/> until <see cref="RunAsync"/> has completed.</summary>
     public StreamConnection(TunnelStream stream, MemoryPool<byte> pool, CancellationTokenSource closed)
     {
         (_stream, MemoryPool) = (stream, pool);
         Transport = _pipes = new PipedStream(stream, pool, closed, static e => new ConnectionResetException(e.Message, e));
         ConnectionClosed = closed.Token;
         Features.Set<IMemoryPoolFeature>(this);
-        // Negotiate keeps a login in the items. That is safe only if the node gives such a client a stream of its own, as all do that know policies.
+        // Negotiate authentication stores the login in the connection items. That is safe only if the client has a dedicated stream,
+        // which every node with KnowsPolicies ensures.
         if (stream.Tunnel.Remote.KnowsPolicies)
             Features.Set<IConnectionItemsFeature>(this);
     }
@@ -54,7 +57,7 @@ internal sealed class StreamConnection : ConnectionContext, IConnectionItemsFeat
     /// <inheritdoc/>
     public override void Abort(ConnectionAbortedException? abortReason)
     {
-        // Kestrel gives no reason when it only answers the node's end.
+        // The reason is null when Kestrel is only reacting to the node closing the stream.
         if (abortReason is not null)
             _stream.Abort(StreamError.ServiceReset);
         _pipes.StopSending();

@@ -8,10 +8,10 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.AspNetCore.Transport;
 
-/// <summary>One endpoint as Kestrel listens on it. The agent puts streams in, and Kestrel takes them out as connections.</summary>
+/// <summary>Kestrel's listener for one endpoint. The agent queues streams, and Kestrel accepts them as connections.</summary>
 internal sealed class StreamListener : IConnectionListener, IInProcessService
 {
-    // The tunnels' limit of streams bounds it.
+    // The tunnels' stream limit bounds this queue.
     private readonly Channel<StreamConnection> _waiting = Channel.CreateUnbounded<StreamConnection>(new UnboundedChannelOptions { SingleReader = true });
     private readonly IPicoFeature _feature;
     private readonly MemoryPool<byte> _pool;
@@ -60,7 +60,7 @@ internal sealed class StreamListener : IConnectionListener, IInProcessService
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Kestrel's transport. It gives the listener that an <see cref="EndPoint"/> belongs to.</summary>
+    /// <summary>Kestrel's transport. It returns the listener that an <see cref="EndPoint"/> belongs to.</summary>
     internal sealed class Factory : IConnectionListenerFactory
     {
         /// <inheritdoc/>

@@ -13,11 +13,10 @@ namespace Pico.Cli.Demo;
 
 /// <summary>
 /// The demo's customer, with a record and an invitation as <c>pico invite</c> makes them.
-/// The record is in no customers file, since the server would then ask the user's own agents for tokens.
+/// The record stays in memory, because a customers file would make the server require tokens from the user's own agents.
 /// </summary>
 internal sealed class DemoCustomer : ICustomerSource, IDisposable
 {
-    /// <summary>The customer's name.</summary>
     public const string Name = "acme";
 
     /// <summary>The ID of its endpoint.</summary>
@@ -42,7 +41,7 @@ internal sealed class DemoCustomer : ICustomerSource, IDisposable
     /// <inheritdoc/>
     public Task RunAsync(Action<IReadOnlyCollection<CustomerRecord>> apply, CancellationToken stop)
     {
-        // Public, because forward has no ServiceAccount here, and keys for tokens would close the proxy port to the user's own requests.
+        // The endpoint is public because forward has no ServiceAccount here. Configuring token keys would make the proxy port reject the user's own requests.
         var spec = $$"""{ "credentials": [{ "sha256": "{{CustomerSecret.Hash(_secret)}}" }], "endpoints": [{ "name": "{{Entry}}", "public": true }] }""";
         apply([CustomerRules.Read(Name, JsonElement.Parse(spec))]);
         return Task.CompletedTask;
@@ -67,7 +66,7 @@ internal sealed class DemoCustomer : ICustomerSource, IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // A container may have no folder to write to. The demo then only has no file to show.
+            // A container may have no writable folder. The demo then runs without the invitation file.
         }
     }
 

@@ -4,7 +4,7 @@ using Pico.Server.Hosting;
 
 namespace Pico.Cli.Demo;
 
-/// <summary>What the demo invites its user to try.</summary>
+/// <summary>The next steps that the demo suggests.</summary>
 internal static class DemoHints
 {
     /// <summary>The status page's address and the next commands, for a server with these addresses.</summary>
@@ -25,7 +25,7 @@ internal static class DemoHints
     public static IPEndPoint Reachable(IPEndPoint bound) =>
         bound.Address.Equals(IPAddress.Any) || bound.Address.Equals(IPAddress.IPv6Any) ? new(Loopback.Address, bound.Port) : bound;
 
-    /// <summary>The same as an address for agents and <c>forward</c>.</summary>
+    /// <summary>Returns the URL at which local agents and <c>forward</c> reach <paramref name="bound"/>.</summary>
     public static Uri UrlOf(IPEndPoint bound) => new($"ws://{Reachable(bound)}");
 
     private static string ShowInvitation(string? file) => file is null ? "" : $"\nRead the invitation, the one file that a customer gets:\n  cat \"{file}\"";

@@ -11,7 +11,7 @@ internal static class AuthorityFile
     /// <summary>The certificates of a file, as PEM text. Throws <see cref="FormatException"/> if it has none, or all have expired.</summary>
     /// <param name="path">The value of <c>--ca-file</c>.</param>
     /// <param name="now">The present time.</param>
-    /// <param name="warn">Is told if none is valid for another year.</param>
+    /// <param name="warn">Receives a warning if all certificates expire within a year.</param>
     public static string Read(string path, DateTimeOffset now, Action<string> warn)
     {
         try
@@ -22,7 +22,7 @@ internal static class AuthorityFile
                 throw new FormatException($"its last certificate expired at {Timestamp.Format(end)}, so the agent would trust no server; {Remedy}");
             if (end < now.AddYears(1))
                 warn($"--ca-file {path}: its last certificate expires at {Timestamp.Format(end)}, and the customer then needs a new file; {Remedy}");
-            // They are written anew, so that a key that stands beside them never reaches the customer.
+            // Export the certificates again, so that a private key in the same file never reaches the customer.
             return string.Concat(certificates.Select(certificate => certificate.ExportCertificatePem() + "\n"));
         }
         catch (FormatException e)

@@ -5,7 +5,7 @@ namespace Pico.Cli.Invitations;
 /// <summary>An invitation as a Docker Compose file.</summary>
 internal static class ComposeInvitation
 {
-    /// <summary>The whole file.</summary>
+    /// <summary>Returns the file's content.</summary>
     public static string Write(Invitation invitation)
     {
         var (compose, secretFile) = ($"docker compose -f {invitation.FileName}", $"{invitation.Name}.env");
@@ -51,6 +51,6 @@ internal static class ComposeInvitation
         return invitation.Introduce(steps) + Invitation.Yaml(document);
     }
 
-    /// <summary>The text as Compose and Kubernetes need it, which would take $ for the start of a variable.</summary>
+    /// <summary>Escapes $, which Compose and Kubernetes would read as the start of a variable.</summary>
     public static string Literal(string text) => text.Replace("$", "$$", StringComparison.Ordinal);
 }

@@ -3,8 +3,10 @@ using Pico.Agent.Endpoints;
 
 namespace Pico.Cli.Invitations;
 
-/// <summary>What a customer adds to the file that it has, which then keeps its secret, its limits and its certificate authority.</summary>
-/// <param name="Place">Where it goes in that file.</param>
+/// <summary>
+/// Text for a customer to add to its existing file. Unlike a new file, this preserves the customer's secret, limits and certificate authority.
+/// </summary>
+/// <param name="Place">Describes where to insert the text.</param>
 /// <param name="Text">Whole lines, indented as in an invitation of the same form.</param>
 internal sealed record FileAddition(string Place, string Text)
 {

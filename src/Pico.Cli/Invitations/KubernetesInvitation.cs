@@ -3,28 +3,28 @@ using System.Text.Json.Nodes;
 namespace Pico.Cli.Invitations;
 
 /// <summary>
-/// An invitation as Kubernetes manifests: two agents that restricted Pod Security admits.
-/// What an agent reads only at its start is in the pods' template. So each change of it is a rollout, which leaves the running pods as they are.
-/// What it reads again, the endpoints and the secret, is in files.
+/// Writes an invitation as Kubernetes manifests for two agents that meet the restricted Pod Security Standard.
+/// Settings that are read only at startup are in the pod template, so a change causes a rollout and does not alter running pods.
+/// The endpoints and the secret are in mounted files, which agents reload.
 /// </summary>
 internal static class KubernetesInvitation
 {
-    /// <summary>The label by which the steps for a new secret find the Deployment. Its value is the customer.</summary>
+    /// <summary>The label by which the commands for rotating a secret find the Deployment. Its value is the customer's name.</summary>
     public const string CustomerLabel = "pico.dev/invitation";
 
-    /// <summary>The whole file.</summary>
+    /// <summary>Returns the file's content.</summary>
     public static string Write(Invitation invitation) => invitation.Introduce(Steps(invitation)) + Agents(invitation) + Secret(invitation);
 
     /// <summary>The shell command that applies the file, and fails unless its agents connect.</summary>
     public static string InstallCommand(Invitation invitation) =>
         $"kubectl apply -f {invitation.FileName} && kubectl rollout status deployment/{invitation.Name} --timeout 2m";
 
-    /// <summary>The shell command that gives the agents <paramref name="name"/> the secret in <c>CUSTOMER.token</c>.</summary>
+    /// <summary>The shell command that replaces the Secret of the Deployment <paramref name="name"/> with the content of <c>CUSTOMER.token</c>.</summary>
     /// <remarks>Unlike <c>apply</c>, it fails in a wrong namespace, and for agents that have no such Secret.</remarks>
     public static string ReplaceSecretCommand(string name, string customer) =>
         $"{CreateSecretCommand(name, customer)} --dry-run=client -o yaml | kubectl replace -f -";
 
-    /// <summary>Indents all lines but the first, as those of a file in the ConfigMap.</summary>
+    /// <summary>Indents all lines but the first. The default width suits a file in the ConfigMap.</summary>
     public static string Indent(string yaml, int width = 4) => yaml.TrimEnd().Replace("\n", "\n" + new string(' ', width), StringComparison.Ordinal);
 
     private static string CreateSecretCommand(string name, string customer) => $"kubectl create secret generic {name}-token --from-file=token={customer}.token";

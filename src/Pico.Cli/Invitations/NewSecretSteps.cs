@@ -1,13 +1,13 @@
 namespace Pico.Cli.Invitations;
 
-/// <summary>What a customer who already runs the agent does with a new secret, in words for the vendor to pass on.</summary>
+/// <summary>Instructions for applying a new secret to a running agent. The vendor passes them on to the customer.</summary>
 internal static class NewSecretSteps
 {
     /// <summary>The steps for a file that holds only the secret.</summary>
     public static string[] OfSecret(string customer, InvitationForm form, string fileName) =>
         fileName == $"{customer}.token" ? OfSecret(customer, form) : [$"The customer saves it as {customer}.token.", .. OfSecret(customer, form)];
 
-    /// <summary>The steps for a whole file that takes the place of the customer's.</summary>
+    /// <summary>The steps for a complete invitation that replaces the customer's file.</summary>
     public static string[] OfFile(Invitation invitation, InvitationForm form) => form switch
     {
         InvitationForm.Kubernetes =>
@@ -27,7 +27,7 @@ internal static class NewSecretSteps
             $"  docker compose -f {customer}.yaml run --rm pico-agent check && docker compose -f {customer}.yaml up -d",
             "That restarts the agent, and so ends its open connections.",
         ],
-        // The agents' name depends on the server, which the record does not tell.
+        // Find the Deployment by label, because its name depends on the server, which is not in the record.
         InvitationForm.Kubernetes =>
         [
             "The customer runs this in the namespace of its agents, which need no restart:",

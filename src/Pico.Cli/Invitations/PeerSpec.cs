@@ -7,13 +7,13 @@ namespace Pico.Cli.Invitations;
 /// <summary>The short form of a NetworkPolicy's peer: <c>shop</c>, <c>shop/app=etl+tier=batch</c> or <c>10.0.0.0/8</c>.</summary>
 internal static partial class PeerSpec
 {
-    /// <summary>What it must be like.</summary>
+    /// <summary>Describes the valid forms, for messages.</summary>
     public const string Rule = "a namespace such as shop, pods in it such as shop/app=etl+tier=batch, or a network such as 10.0.0.0/8";
 
-    /// <summary>The most peers of an entry, and the most labels of a peer, that the record's schema takes.</summary>
+    /// <summary>The record schema's limits on peers per entry and labels per peer.</summary>
     public const int MaxPeers = 64, MaxLabels = 32;
 
-    /// <summary>The peer as a record has it; null unless <paramref name="text"/> follows <see cref="Rule"/>.</summary>
+    /// <summary>Returns the peer's JSON for a record; null unless <paramref name="text"/> follows <see cref="Rule"/>.</summary>
     public static JsonObject? Parse(string text)
     {
         if (IPNetwork.TryParse(text, out var network))

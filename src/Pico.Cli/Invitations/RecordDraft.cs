@@ -8,7 +8,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Cli.Invitations;
 
-/// <summary>The record that <c>pico invite</c> prints: a new one, or an existing one with more in it. Mistakes throw <see cref="FormatException"/>.</summary>
+/// <summary>The record that <c>pico invite</c> prints: a new one, or an extended existing one. Mistakes throw <see cref="FormatException"/>.</summary>
 internal sealed class RecordDraft
 {
     private const int HttpPort = 80;
@@ -45,7 +45,6 @@ internal sealed class RecordDraft
         return new(customer, metadata, JsonObject.Create(found.Value.GetProperty("spec"))!);
     }
 
-    /// <summary>Adds a credential.</summary>
     public void AddCredential(string hash, DateTimeOffset? expires)
     {
         var credential = new JsonObject { ["sha256"] = hash };
@@ -54,7 +53,7 @@ internal sealed class RecordDraft
         ListOf("credentials").Add((JsonNode)credential);
     }
 
-    /// <summary>Lets each credential end after <paramref name="overlap"/> at the latest, and removes those that have no time left.</summary>
+    /// <summary>Makes each credential expire within <paramref name="overlap"/>, and removes expired credentials.</summary>
     public void RetireCredentials(DateTimeOffset now, TimeSpan overlap)
     {
         var credentials = ListOf("credentials");
@@ -68,7 +67,7 @@ internal sealed class RecordDraft
         }
     }
 
-    /// <summary>Adds a ServiceAccount to the clients, unless it stands there.</summary>
+    /// <summary>Adds a ServiceAccount to the clients, unless it is already listed.</summary>
     public void AddClient(string item)
     {
         if (!ListOf("clients").Any(other => $"{other}" == item))
@@ -84,7 +83,7 @@ internal sealed class RecordDraft
     /// <summary>The namespace of the record and its Services; null if it names none.</summary>
     public string? Namespace => _metadata["namespace"]?.ToString();
 
-    /// <summary>Who is in the <c>from</c> of <paramref name="entry"/>, each as <see cref="PeerSpec"/> writes it.</summary>
+    /// <summary>Returns the peers in the <c>from</c> list of <paramref name="entry"/>, formatted by <see cref="PeerSpec"/>.</summary>
     public IEnumerable<string> PeersOf(CustomerEndpoint entry)
     {
         var from = _spec["endpoints"]![entry.Index]!["from"];
@@ -95,7 +94,7 @@ internal sealed class RecordDraft
     /// <param name="endpoint">The service.</param>
     /// <param name="isPublic">True makes the entry public.</param>
     /// <param name="hasService">True gives a new entry a port.</param>
-    /// <param name="from">Who may connect to its Service (<see cref="PeerSpec"/>); if empty, the entry keeps what it has.</param>
+    /// <param name="from">Who may connect to its Service (<see cref="PeerSpec"/>); if empty, the entry keeps its current peers.</param>
     public void AddEndpoint(EndpointSpec endpoint, bool isPublic, bool hasService, IReadOnlyList<string> from)
     {
         var isTcp = endpoint.Protocol == EndpointProtocol.Tcp;

@@ -4,7 +4,7 @@ using Pico.Server.Auth.Customers;
 
 namespace Pico.Cli.Kubernetes;
 
-/// <summary>PicoCustomers as the server's records of customers.</summary>
+/// <summary>Supplies the server's customer records from PicoCustomer resources.</summary>
 internal sealed class KubernetesCustomers(CustomerRecords records) : ICustomerSource
 {
     /// <inheritdoc/>

@@ -25,7 +25,7 @@ internal static class ConnectionColumns
     ];
 
     /// <summary>
-    /// <paramref name="subject"/> as the line of a revoked list that revokes it and no other. Unless it is a plain word, that is a JSON string.
+    /// Formats <paramref name="subject"/> as a revocation list line that matches only this subject. Anything but a plain word becomes a JSON string.
     /// </summary>
     public static string AsRevokedLine(string subject)
     {

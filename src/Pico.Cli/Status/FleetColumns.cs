@@ -16,7 +16,7 @@ internal static class FleetColumns
         new("REASON", p => p.Reason ?? "") { Least = 20 },
     ];
 
-    /// <summary>The column by which they are sorted stays, however narrow the terminal is.</summary>
+    /// <summary>The customer table's columns. The sort column stays visible however narrow the terminal is.</summary>
     public static IReadOnlyList<Column<CustomerStatus>> Customers(DateTimeOffset now, string sort = "") =>
     [
         new("CUSTOMER", c => c.Name) { Least = 24 },
@@ -109,7 +109,7 @@ internal static class FleetColumns
 
     private static string IfCounted(CustomerStatus customer, string figure) => customer.ReadyEndpoints is null ? "" : figure;
 
-    // An offline customer shows what its last agent had.
+    // For an offline customer, show the value of its last agent.
     private static string Distinct(CustomerStatus customer, Func<PresentAgent, string> valueOf, string? last) =>
         customer.Agents.Count > 0 ? string.Join(',', customer.Agents.Select(valueOf).Distinct()) : last ?? "";
 

@@ -4,7 +4,7 @@ using Pico.Server.Admin.Status;
 
 namespace Pico.Cli.Status;
 
-// What only the cluster's view has: problems, customers, and nodes that did not answer.
+// This part prints the cluster-wide data: problems, customers, and nodes that did not answer.
 internal sealed partial class StatusTables
 {
     private static string Describe(Departure? last) =>

@@ -11,7 +11,7 @@ internal static class FileRights
     private const UnixFileMode OfGroup = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute;
     private const int Unchanged = -1;
 
-    // statx(2): its structure is the same on all processors.
+    // These constants are for statx(2), whose structure has the same layout on all architectures.
     private const int WorkingDirectory = -100;
     private const uint OwnerAndGroup = 0x18;
     private const int StatusSize = 256;
@@ -28,7 +28,7 @@ internal static class FileRights
     {
         var mode = File.GetUnixFileMode(from);
         var (hasOwner, hasGroup) = OperatingSystem.IsLinux() ? CopyOwners(CString(from), (int)to.DangerousGetHandle()) : (true, true);
-        // The rights of one group must not go to another.
+        // If the group could not be copied, drop the group permissions, which would apply to the wrong group.
         File.SetUnixFileMode(to, hasGroup ? mode : mode & ~OfGroup);
         return hasOwner && hasGroup;
     }

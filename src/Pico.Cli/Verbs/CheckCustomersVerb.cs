@@ -9,7 +9,6 @@ namespace Pico.Cli.Verbs;
 /// <summary><c>pico check-customers</c>: reads a customers file as a server does, and names every mistake before a server sees it.</summary>
 internal static class CheckCustomersVerb
 {
-    /// <summary>The command.</summary>
     public static Verb Create() => new Verb<Settings>(
         new VerbText
         {

@@ -1,7 +1,7 @@
 namespace Pico.Configuration.Commands;
 
 /// <summary>
-/// Writes help in lines that fit a width, and never cuts a word. The library's own layout would cut long flags in a terminal,
+/// Writes help in lines that fit a width, and never cuts a word. System.CommandLine's layout would cut long flags in a terminal,
 /// and write lines of any length into a pipe.
 /// </summary>
 internal sealed class HelpLayout(TextWriter output, int width)
@@ -12,7 +12,7 @@ internal sealed class HelpLayout(TextWriter output, int width)
     // Longer lines are hard to read, however wide the terminal is.
     private const int MaxWidth = 120;
 
-    // Below this, a column for the terms leaves too little for their texts.
+    // Below this width, a column of terms leaves too little space for their descriptions.
     private const int MinWidthForColumns = 60;
 
     private const string Indent = "  ";
@@ -22,7 +22,7 @@ internal sealed class HelpLayout(TextWriter output, int width)
     public static HelpLayout For(TextWriter output) =>
         new(output, ReferenceEquals(output, Console.Out) && FindTerminalWidth() is > 0 and var columns ? Math.Min(columns, MaxWidth) : UsualWidth);
 
-    /// <summary>Writes a line as it is. A command that is to be copied must stay in one piece.</summary>
+    /// <summary>Writes a line without wrapping, so that users can copy a command in one piece.</summary>
     public void WriteWhole(string line = "") => output.WriteLine(line);
 
     /// <summary>Writes a text, with <paramref name="prefix"/> before each line.</summary>
@@ -36,7 +36,7 @@ internal sealed class HelpLayout(TextWriter output, int width)
         output.WriteLine();
     }
 
-    /// <summary>The same for terms and their texts, unless there are none. A term that is too long for its column gets a line of its own.</summary>
+    /// <summary>Writes a section of terms and descriptions, unless it is empty. A term that is too long for its column gets its own line.</summary>
     public void WriteSection(string title, IReadOnlyList<(string Term, string Text)> rows)
     {
         if (rows.Count == 0)

@@ -3,10 +3,10 @@ using System.Text;
 
 namespace Pico.Configuration.Commands;
 
-/// <summary>Names the cause when the process aborts for want of memory or threads. The runtime prints only the name of a resource then, or nothing.</summary>
+/// <summary>Prints the cause when the process runs out of memory or threads and aborts. The runtime itself prints only a resource key, or nothing.</summary>
 internal static class LastWords
 {
-    /// <summary>The runtime throws the same exception if it cannot start a thread.</summary>
+    /// <summary>The message also mentions threads, because the runtime throws <c>OutOfMemoryException</c> if it cannot start a thread.</summary>
     public const string NoMemory =
         "the system gives no more memory or threads. Raise the limit on memory, on address space (ulimit -v) or on processes (ulimit -u, TasksMax).";
 
@@ -19,7 +19,7 @@ internal static class LastWords
         var cause => cause is OutOfMemoryException,
     };
 
-    /// <summary>Makes the line now, since there may be no memory for it later.</summary>
+    /// <summary>Registers the crash handler and encodes its message now, since there may be no memory later.</summary>
     public static void Prepare(string program)
     {
         var line = Encoding.UTF8.GetBytes($"{program}: {NoMemory}\n");

@@ -7,13 +7,13 @@ namespace Pico.Configuration.Commands;
 [SupportedOSPlatform("windows")]
 internal static class WindowsConsole
 {
-    /// <summary>Call it before anything is written.</summary>
+    /// <summary>Must be called before any output.</summary>
     public static void UseUtf8()
     {
         var (before, utf8) = (Console.OutputEncoding, new UTF8Encoding(encoderShouldEmitUTF8Identifier: false));
         if (TrySet(utf8))
         {
-            // The console is the shell's, and outlives this process.
+            // Restore the encoding at exit, because the shell keeps using this console.
             AppDomain.CurrentDomain.ProcessExit += (_, _) => TrySet(before);
             return;
         }

@@ -5,7 +5,7 @@ namespace Pico.Configuration.Loading;
 
 /// <summary>
 /// A YAML text whose aliases (<c>*name</c>) and merge keys (<c>&lt;&lt;</c>) are replaced by what they stand for. A few lines of aliases can stand for
-/// gigabytes, and the library's own parser for them has no limit. Here, what all aliases add together has a bound.
+/// gigabytes, and YamlDotNet's merging parser has no limit. This parser limits the total size that aliases add.
 /// </summary>
 internal sealed class ExpandedYaml : IParser
 {
@@ -16,9 +16,13 @@ internal sealed class ExpandedYaml : IParser
     private long _added;
     private int _position = -1;
 
-    /// <summary>Reads <paramref name="text"/>, whose form is checked. Throws <see cref="YamlException"/> for a wrong alias or merge key.</summary>
+    /// <summary>
+    /// Reads <paramref name="text"/>, whose syntax was already checked. Throws <see cref="YamlException"/> for an invalid alias or merge key.
+    /// </summary>
     /// <param name="text">The text.</param>
-    /// <param name="hasTemplates">Drops top-level keys such as <c>x-tls</c> that hold an anchor at any depth. Compose files define shared parts so.</param>
+    /// <param name="hasTemplates">
+    /// True drops top-level keys such as <c>x-tls</c> that hold an anchor at any depth. Compose files use them for shared parts.
+    /// </param>
     /// <param name="maxAdded">How many characters the aliases may add.</param>
     public ExpandedYaml(string text, bool hasTemplates, long maxAdded)
     {
@@ -54,7 +58,7 @@ internal sealed class ExpandedYaml : IParser
         var node = new Node(start, start is MappingStart ? Merge(children) : children, start is Scalar ? null : _parser.Consume<ParsingEvent>());
         if (node.Depth > YamlText.MaxDepth)
             throw Mistake(start, "nested too deeply");
-        // Only now, so that nothing can contain itself.
+        // Register the anchor only after its node is complete, so that no node can contain itself.
         if (!start.Anchor.IsEmpty)
             _anchors[start.Anchor] = node;
         return node;
@@ -62,14 +66,14 @@ internal sealed class ExpandedYaml : IParser
 
     private Node Resolve(AnchorAlias alias)
     {
-        // The name is not quoted: it may be a secret that begins with a star.
+        // The message omits the alias name, which may really be a secret that begins with *.
         if (!_anchors.TryGetValue(alias.Value, out var node))
             throw Mistake(alias, "this alias (*) names no anchor (&) above; put quotes around a value that begins with *");
         _added += node.Size;
         return _added <= _maxAdded ? node : throw Mistake(alias, $"the aliases (*) stand for more than {_maxAdded / 1024} KiB");
     }
 
-    // A mapping's own keys win, and then the mapping that is named first.
+    // A mapping's own keys override merged keys. Among merged mappings, the first wins.
     private static List<Node> Merge(List<Node> children)
     {
         if (!children.Exists(IsMergeKey))
@@ -112,10 +116,10 @@ internal sealed class ExpandedYaml : IParser
             _events.Add(node.End);
     }
 
-    /// <summary>A value. An alias is the same object once more, so nothing grows before its size is known.</summary>
+    /// <summary>A YAML value. An alias shares its anchor's node, so nothing is expanded before its size is known.</summary>
     private sealed record Node(NodeEvent Start, List<Node> Children, ParsingEvent? End)
     {
-        /// <summary>About how many characters it takes when it is written out.</summary>
+        /// <summary>The approximate expanded size, in characters.</summary>
         public long Size { get; } = 2 + ((Start as Scalar)?.Value.Length ?? 0) + Children.Sum(child => child.Size);
 
         public bool HasAnchor { get; } = !Start.Anchor.IsEmpty || Children.Exists(child => child.HasAnchor);

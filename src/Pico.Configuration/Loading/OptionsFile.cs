@@ -2,12 +2,12 @@ using Pico.Options.Definitions;
 
 namespace Pico.Configuration.Loading;
 
-/// <summary>Reads a configuration file by itself, as a process would that has no flags and no variables.</summary>
+/// <summary>Reads a configuration file alone, ignoring flags and environment variables.</summary>
 public static class OptionsFile
 {
     /// <summary>
-    /// The options of the file at <paramref name="path"/>, or of <paramref name="content"/> in its place. They are meaningful if
-    /// <paramref name="problems"/> is empty.
+    /// Reads options from <paramref name="content"/> if given, or else from the file at <paramref name="path"/>.
+    /// The result is valid only if <paramref name="problems"/> is empty.
     /// </summary>
     public static T Read<T>(OptionSet<T> options, string path, out IReadOnlyList<ConfigurationProblem> problems, byte[]? content = null)
         where T : class, new()
@@ -30,7 +30,7 @@ public static class OptionsFile
                select new OptionChange(definition.Name, definition.Show(values.Before), definition.Show(values.After), option.Judge(before, after));
     }
 
-    /// <summary>The options that are set, and declare that they name a file.</summary>
+    /// <summary>Lists the options that are set and are declared as file paths.</summary>
     public static IEnumerable<(string Name, string Path, FileUse Use)> ListFiles<T>(OptionSet<T> options, T target)
         where T : class, new()
     {

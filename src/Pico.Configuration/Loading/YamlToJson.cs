@@ -7,7 +7,9 @@ using YamlDotNet.Core.Events;
 
 namespace Pico.Configuration.Loading;
 
-/// <summary>The one way from YAML to JSON. It takes a parser of <see cref="YamlText.Open"/>, so aliases are expanded and the depth has a bound.</summary>
+/// <summary>
+/// Converts YAML to JSON for all of Pico. The parser must come from <see cref="YamlText.Open"/>, so aliases are already expanded and the depth is bounded.
+/// </summary>
 public sealed partial class YamlToJson
 {
     private readonly IParser _parser;
@@ -22,20 +24,20 @@ public sealed partial class YamlToJson
     /// <summary>The value as JSON.</summary>
     public string Text => Encoding.UTF8.GetString(Json);
 
-    /// <summary>True if a key stands twice in a mapping. <see cref="Json"/> has both.</summary>
+    /// <summary>True if a key occurs twice in a mapping. <see cref="Json"/> has both.</summary>
     public bool HasRepeatedKey { get; private set; }
 
     /// <summary>True if a key is a list or a mapping. <see cref="Json"/> has an empty key in its place.</summary>
     public bool HasComplexKey { get; private set; }
 
-    /// <summary>True if every key is a word, and stands once.</summary>
+    /// <summary>True if every key is a scalar and is unique in its mapping.</summary>
     public bool HasPlainKeys => !HasRepeatedKey && !HasComplexKey;
 
-    /// <summary>Reads the value that comes next, whole.</summary>
-    /// <param name="parser">Stands before the value.</param>
+    /// <summary>Converts the next value, including its children.</summary>
+    /// <param name="parser">A parser positioned before the value.</param>
     /// <param name="hasTypes">
-    /// False: every scalar is a string, as a flag or a variable gives it. True: without quotes, null, true, false and JSON's numbers keep their type.
-    /// So <c>010</c> is a string either way.
+    /// If false, every scalar becomes a string, like a flag's or variable's value. If true, unquoted null, true, false and JSON numbers keep their type.
+    /// <c>010</c> is not a JSON number, so it is a string either way.
     /// </param>
     public static YamlToJson Read(IParser parser, bool hasTypes = false)
     {
@@ -97,7 +99,7 @@ public sealed partial class YamlToJson
         if (isTyped && text is "" or "~" or "null")
             writer.WriteNullValue();
         else if (isTyped && (text is "true" or "false" || Number().IsMatch(text)))
-            writer.WriteRawValue(text, skipInputValidation: true); // as it was written, so a hash of digits stays what it is
+            writer.WriteRawValue(text, skipInputValidation: true); // written verbatim, so an all-digit hash is not rounded
         else
             writer.WriteStringValue(text);
     }

@@ -5,7 +5,7 @@ namespace Pico.Kubernetes.Auditing;
 /// <summary>Why the API server has made a pod without asking the injector.</summary>
 /// <param name="Options">The controller's webhook.</param>
 /// <param name="IsMissing">True if its MutatingWebhookConfiguration is known not to exist.</param>
-/// <param name="Configured">When that was made; null if it is missing or cannot be read.</param>
+/// <param name="Configured">When the MutatingWebhookConfiguration was created; null if it is missing or unreadable.</param>
 internal sealed record MissedCause(WebhookOptions Options, bool IsMissing, DateTime? Configured)
 {
     /// <summary>Why no pod at all can get a sidecar now, with the remedy; null if pods can.</summary>

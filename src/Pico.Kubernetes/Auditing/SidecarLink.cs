@@ -3,15 +3,15 @@ using Pico.Kubernetes.Injecting;
 
 namespace Pico.Kubernetes.Auditing;
 
-/// <summary>How a sidecar reaches its servers. That is fixed when its pod is made, while the release can change.</summary>
+/// <summary>A sidecar's settings for reaching its servers. They are fixed at pod creation, so a later change to the Helm release can make them stale.</summary>
 /// <param name="Layout">Which sidecar it is.</param>
-/// <param name="Servers">Its URLs, separated by commas.</param>
-/// <param name="Ca">The object with its authorities (<see cref="ServerAuthorities"/>); empty if it has none.</param>
+/// <param name="Servers">The server URLs, separated by commas.</param>
+/// <param name="Ca">The object with the sidecar's CA certificates (<see cref="ServerAuthorities"/>); empty if it has none.</param>
 internal sealed record SidecarLink(SidecarLayout Layout, string Servers, string Ca)
 {
     private const string Anew = "A pod keeps the settings that it was made with, so make it anew, as kubectl rollout restart does";
 
-    /// <summary>Null if the pod has no such sidecar.</summary>
+    /// <summary>Reads the settings from the pod; null if it has no such sidecar.</summary>
     public static SidecarLink? Of(V1Pod pod, SidecarLayout layout)
     {
         if (layout.Find(pod.Spec) is not { } container)
@@ -20,7 +20,7 @@ internal sealed record SidecarLink(SidecarLayout Layout, string Servers, string 
         return new(layout, container.Env?.FirstOrDefault(e => e.Name == AgentOptionRules.Variable("server"))?.Value ?? "", ca);
     }
 
-    /// <summary>What to tell its pod if the release has switched TLS on or off since; else null.</summary>
+    /// <summary>Returns a warning if the release has switched TLS on or off since the pod was created; otherwise null.</summary>
     /// <param name="servers">The URLs that new sidecars of this kind get.</param>
     /// <param name="isAnnotated">True if the pod's annotation has chosen its server.</param>
     public string? FindMismatch(string servers, bool isAnnotated)
@@ -34,10 +34,10 @@ internal sealed record SidecarLink(SidecarLayout Layout, string Servers, string 
         return $"The container {Layout.Container} connects to {url.OriginalString} {change} there. {remedy}.";
     }
 
-    /// <summary>What the sidecar has said about its <paramref name="failure"/> to connect, with the remedy if that is about its CA.</summary>
-    /// <param name="failure">Its own words.</param>
+    /// <summary>Describes the sidecar's <paramref name="failure"/> to connect, and adds a remedy for CA errors.</summary>
+    /// <param name="failure">The sidecar's error message.</param>
     /// <param name="namespace">Its pod's namespace.</param>
-    /// <param name="caOfNewPods">The object with the authorities that it would get today; empty if there is none.</param>
+    /// <param name="caOfNewPods">The object from which new pods get their CA certificates; empty if there is none.</param>
     public string Explain(string failure, string @namespace, string caOfNewPods)
     {
         var text = $"The container {Layout.Container} cannot connect to a server: {failure.TrimEnd('.')}.";

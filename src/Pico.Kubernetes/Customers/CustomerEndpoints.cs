@@ -13,17 +13,20 @@ namespace Pico.Kubernetes.Customers;
 /// <summary>
 /// Keeps a remote PicoEndpoint for each entry of a record that has a port. It changes only those with the customer's label.
 /// The record owns its PicoEndpoints, so Kubernetes deletes them with it, also if no controller runs.
-/// If a restore lacks the record, they and their Services stay, and reach nobody until the record is restored too.
+/// If a backup is restored without the record, the PicoEndpoints and their Services remain, but reach no agent until the record is restored too.
 /// </summary>
 internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
 {
-    /// <summary>The customer that the PicoEndpoint was made for or handed to; null for any other, also for a copy under another name.</summary>
+    /// <summary>
+    /// Returns the customer in the PicoEndpoint's label. Returns null if there is no label, or the name is not <c>CUSTOMER-ENTRY</c>, as with a renamed copy.
+    /// </summary>
     public static string? CustomerOf(PicoEndpoint endpoint) =>
         endpoint.GetLabel(PicoNames.Customer) is { } customer && endpoint.Key.Name.LastIndexOf('-') == customer.Length
         && endpoint.Key.Name.StartsWith(customer, StringComparison.Ordinal) ? customer : null;
 
     /// <summary>
-    /// Deletes the PicoEndpoints whose entry or port is gone. That of a wrong entry stays, and so its Service keeps its address. The record becomes its owner.
+    /// Deletes the PicoEndpoints whose entry or port is gone.
+    /// An invalid entry's PicoEndpoint stays, so that its Service keeps its address. The record becomes that PicoEndpoint's owner.
     /// </summary>
     public async Task RemoveUnwantedAsync(PicoCustomer customer, CancellationToken stop)
     {
@@ -38,7 +41,7 @@ internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
     /// <summary>The IDs that the record holds already, and those that it may take since no workload has them.</summary>
     public List<string> IdsToHold(PicoCustomer customer) => [.. customer.Ids.Where(id => OwnerOf(customer, id) is not { IsRemote: false })];
 
-    /// <summary>Makes the entry's PicoEndpoint as it should be. Gives what stands in the way; null if nothing does.</summary>
+    /// <summary>Creates or updates the entry's PicoEndpoint. Returns the obstacle that prevents this, or null.</summary>
     public async Task<Programming?> KeepAsync(PicoCustomer customer, CustomerEndpoint entry, CancellationToken stop)
     {
         var (key, owner) = (customer.Key with { Name = entry.Id }, OwnerOf(customer, entry.Id));
@@ -62,7 +65,7 @@ internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
     private static JsonElement? Field(JsonElement entry, string name) =>
         entry.ValueKind == JsonValueKind.Object && entry.TryGetProperty(name, out var field) ? field : null;
 
-    // Nothing else writes the PicoEndpoint of a wrong entry. One that a backup has restored needs its owner, or it would outlive the record.
+    // Nothing else updates an invalid entry's PicoEndpoint. After a restore from backup, it needs a new owner reference, or it would outlive the record.
     private async Task AdoptAsync(PicoCustomer customer, HashSet<string> wanted, CancellationToken stop)
     {
         var ofWrongEntries = view.Customers.EndpointsOf(customer).Where(key => wanted.Contains(key.Name) && customer.Record.WrongIds.Contains(key.Name));
@@ -73,14 +76,14 @@ internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
         }
     }
 
-    // The index learns of a hold a moment after the cache has the record.
+    // The claims index lags behind the cached record, so ignore a workload's claim on an ID that the record already holds.
     private PicoEndpoint? OwnerOf(PicoCustomer customer, string endpointId)
     {
         var owner = view.Claims.Owner(endpointId);
         return owner is { IsRemote: false } && customer.HeldIds.Contains(endpointId) ? null : owner;
     }
 
-    // An entry has a PicoEndpoint's settings under the same names. Its port and from belong to the Service.
+    // An entry's settings have the same names as a PicoEndpoint's. Its "port" and "from" fields configure the Service.
     private PicoEndpoint Build(PicoCustomer customer, CustomerEndpoint entry, ObjectKey key)
     {
         var written = customer.Entries[entry.Index];

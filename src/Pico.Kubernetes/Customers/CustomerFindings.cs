@@ -8,29 +8,29 @@ using Pico.Model.Customers;
 
 namespace Pico.Kubernetes.Customers;
 
-/// <summary>What was found out about one entry of a record.</summary>
+/// <summary>The observed state of one entry in a record's endpoint list.</summary>
 /// <param name="Entry">The entry.</param>
-/// <param name="Obstacle">Why it cannot have its ID or its PicoEndpoint; null if it can.</param>
+/// <param name="Obstacle">Why the entry cannot get its ID or PicoEndpoint; null if it can.</param>
 /// <param name="Resource">The remote PicoEndpoint that has its ID, if any.</param>
 /// <param name="Facts">What the servers say about that resource.</param>
 internal sealed record EntryFindings(CustomerEndpoint Entry, Programming? Obstacle, PicoEndpoint? Resource, RemoteFacts Facts);
 
-/// <summary>What was found out about a customer, and the model's verdict in the words of its status: no clock and no API server in it.</summary>
+/// <summary>Turns a customer's observed state, and the model's health verdict, into a PicoCustomer status. It uses no clock or API server.</summary>
 /// <param name="Customer">The resource, with its last status.</param>
 /// <param name="Problems">What is wrong in its record.</param>
 /// <param name="Entries">Its valid entries.</param>
-/// <param name="Servers">What holds for all servers.</param>
-/// <param name="Presence">What they know of its agents.</param>
+/// <param name="Servers">The state common to all servers.</param>
+/// <param name="Presence">The servers' reports on the customer's agents.</param>
 internal sealed record CustomerFindings(
     PicoCustomer Customer, IReadOnlyList<string> Problems, IReadOnlyList<EntryFindings> Entries, ServersState Servers, CustomerPresence Presence)
 {
     /// <summary>The state of an entry that will be ready in a moment.</summary>
     public const string Pending = "Pending";
 
-    /// <summary>The reason while no agent is connected, and a server has refused one since the last was.</summary>
+    /// <summary>The condition reason while no agent is connected, and a server has refused an agent since the last connection.</summary>
     public const string Refused = "Refused";
 
-    /// <summary>The condition that a record has only while the verdict has a warning. Its reason is the most urgent cause.</summary>
+    /// <summary>The type of the condition that exists only while the health verdict has warnings. Its reason names the most urgent warning.</summary>
     public const string Warning = "Warning";
 
     /// <summary>The reason while no agent is connected, or none answers.</summary>
@@ -40,7 +40,7 @@ internal sealed record CustomerFindings(
     private const string Ready = StatusWriter.Ready;
     private const string Suspended = "Suspended";
 
-    // Its tunnels may end at a server that does not answer.
+    // True if the connection state is unknown, because the customer's tunnels may be at a server that does not answer.
     private bool IsUnknown => !Servers.IsReachable
         || (Presence is { Agents.Count: 0, TokenAgents: null } && Servers.Range is null && Entries.Any(entry => entry.Facts.Agents > 0));
 
@@ -59,7 +59,7 @@ internal sealed record CustomerFindings(
     /// <summary>The status that the resource should have.</summary>
     public PicoCustomerStatus Write(DateTimeOffset now)
     {
-        // While the servers cannot be asked, nobody has left: what was last known stands.
+        // While the servers cannot be queried, keep the last known agents instead of reporting them as gone.
         var before = Customer.Status;
         var agents = IsUnknown ? before?.Agents ?? [] : [.. Presence.Agents.Select(Describe).OrderBy(agent => agent.ToString(), StringComparer.Ordinal)];
         var lastSeen = agents.Count > 0 ? null : LastSeen(now);
@@ -68,7 +68,7 @@ internal sealed record CustomerFindings(
         var health = Assess(lastSeen, lastRefusal, now);
         var connected = Connection(health, lastSeen, lastRefusal);
         var admitted = Admission(health, connected);
-        // With an agent, each entry says for itself what it misses.
+        // If an agent is connected and admitted, each entry reports its own reason instead of the customer's.
         var whyOffline = admitted is { Status: "True" } or { Reason: Pending or NotRegistered } ? null : admitted.Reason;
         var entries = Entries.Zip(health.Endpoints, (entry, verdict) => Describe(entry, verdict, whyOffline)).ToList();
         var ready = Readiness(accepted, admitted, entries);
@@ -107,7 +107,7 @@ internal sealed record CustomerFindings(
     {
         if (accepted.Status != "True")
             return accepted;
-        // What the operator must mend comes before what the customer must.
+        // Problems that the operator must fix take priority over those that the customer must fix.
         var trouble = entries.Find(entry => entry is { State: not Pending, Message: not null });
         if (trouble is null && admitted.Status != "True")
             return admitted;
@@ -116,7 +116,7 @@ internal sealed record CustomerFindings(
             : ("True", Ready, "Every endpoint is ready.");
     }
 
-    // A server that dies takes its report along, so the controller's own word stands in.
+    // A server that dies cannot report its agents' departure, so the controller then records the departure itself.
     private Incident? LastSeen(DateTimeOffset now)
     {
         var reported = Presence.LastSeen is { } departure ? Incident(departure.At, departure.Reason, departure.Address) : null;
@@ -127,7 +127,7 @@ internal sealed record CustomerFindings(
         return reported is null || isOfEarlierTime ? Incident(now, "No server reports it any more.", agent.Address) : reported;
     }
 
-    // An agent that retries meets each server anew. The same refusal is news only after the agent has been connected in between.
+    // A retrying agent is refused by one server after another. A repeated reason counts as new only if the agent was connected in between.
     private Incident? LastRefusal(Incident? lastSeen)
     {
         var known = Customer.Status?.LastRefusal;
@@ -135,7 +135,7 @@ internal sealed record CustomerFindings(
         return known is not null && known.Reason == reported?.Reason && !(lastSeen?.At > known.At) ? known : Later(known, reported);
     }
 
-    // The status remembers the last departure and refusal longer than the servers do, so the verdict gets those.
+    // Use the last departure and refusal from the status, which keeps them longer than the servers do.
     private CustomerHealth Assess(Incident? lastSeen, Incident? lastRefusal, DateTimeOffset now)
     {
         var isOutdated = Presence.LastRefusal is { IsOutdated: true } reported && reported.At >= lastRefusal?.At;
@@ -188,10 +188,10 @@ internal sealed record CustomerFindings(
         return health.Warnings is [var first, ..] ? [Condition(Customer, Warning, ("True", $"{first.Cause}", message), now)] : [];
     }
 
-    // An agent that restarts again and again gets its time to register only once.
+    // An endpoint that is already NotRegistered gets no new grace period, so a crash-looping agent cannot keep resetting it to Pending.
     private bool WasMissing(string id) => Customer.Status?.Endpoints?.Any(known => known.Id == id && known.State == NotRegistered) == true;
 
-    // whyOffline is the reason of the condition Connected, which has the message.
+    // whyOffline is a reason that applies to the whole customer. Its message is in the customer's conditions, so the entry omits it.
     private EntryStatus Describe(EntryFindings found, EndpointHealth health, string? whyOffline)
     {
         var (id, resource) = (found.Entry.Id, found.Resource);

@@ -9,20 +9,20 @@ using Pico.Model;
 namespace Pico.Kubernetes.Customers;
 
 /// <summary>
-/// One PicoCustomer: (1) check that this release serves it, (2) keep its PicoEndpoints, (3) write the status if it differs,
-/// (4) record an Event for what turned. The servers read the record themselves, so admitting and disconnecting need no controller.
+/// Reconciles one PicoCustomer: (1) check that this release serves it, (2) update its PicoEndpoints, (3) write the status if it differs,
+/// (4) record Events for state changes. The servers read the record themselves, so they admit and disconnect agents without the controller.
 /// </summary>
 internal sealed class CustomerReconciler(KubeClient client, ClusterView view, CustomerEndpoints endpoints, EventRecorder events, TimeProvider time)
 {
     private static readonly TimeSpan UntilCached = TimeSpan.FromSeconds(1);
 
-    // Nothing tells when a permission or a quota changes.
+    // A refused write is retried periodically, because no event signals a changed permission or quota.
     private static readonly TimeSpan AfterRefusal = TimeSpan.FromSeconds(30);
 
-    // Every resource is looked at again much sooner, and a timer cannot wait for months.
+    // Later expiries need no timer, because every resource is reconciled much sooner anyway. A timer also cannot wait for months.
     private static readonly TimeSpan LongestWait = TimeSpan.FromDays(1);
 
-    /// <summary>Makes it so; gives when to look again.</summary>
+    /// <summary>Reconciles the resource. Returns the delay before the next run, or null if none is needed.</summary>
     public async Task<TimeSpan?> ReconcileAsync(ObjectKey key, CancellationToken stop)
     {
         if (view.Customers.Resources.Get(key) is not { } customer || view.Releases.OwnerOfRemote(key.Namespace, customer.Status?.Release) != view.Releases.Own)
@@ -55,7 +55,7 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
         if (JsonNode.DeepEquals(have, want))
             return false;
         RemoteObjects.RemoveSurplus(have, want);
-        // The status builds on the last one, which the cache may not show yet.
+        // The new status derives from the cached status, so resourceVersion makes the patch fail if the cache is stale.
         var patch = new JsonObject { ["metadata"] = new JsonObject { ["resourceVersion"] = customer.Metadata.ResourceVersion }, ["status"] = want };
         await client.MergeAsync(ResourceTypes.PicoCustomers, customer.Key, "status", patch, stop);
         return true;
@@ -73,7 +73,9 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
         return view.Remote.Obstacle is { } obstacle ? new(false, obstacle.Reason, obstacle.Message) : null;
     }
 
-    /// <summary>Null until the servers have been asked: what the last leader found stands meanwhile.</summary>
+    /// <summary>
+    /// Updates the PicoEndpoints and computes the status. Returns null until the servers have been queried, so the previous leader's status remains.
+    /// </summary>
     private async Task<PicoCustomerStatus?> ServeAsync(PicoCustomer customer, CancellationToken stop)
     {
         var (survey, entries) = (view.Remote.Survey, new List<EntryFindings>());
@@ -113,7 +115,7 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
         else if (IsUnresponsive(status) && !IsUnresponsive(before))
             events.Warning(target, "Disconnected", connected!.Message);
 
-        // After an upgrade of the servers every agent is old, and that is no news.
+        // OldAgent gets no Event, because a server upgrade would raise one for every customer.
         if (Find(status, CustomerFindings.Warning) is { Reason: not nameof(HealthCause.OldAgent) } warning
             && warning.Reason != Find(before, CustomerFindings.Warning)?.Reason)
         {

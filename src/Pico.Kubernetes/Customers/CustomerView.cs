@@ -4,14 +4,14 @@ using Pico.Model.Customers;
 
 namespace Pico.Kubernetes.Customers;
 
-/// <summary>The PicoCustomers that a leader knows, and what belongs to those of its own namespace. From any thread.</summary>
+/// <summary>The leader's cache of PicoCustomers, with indexes of the credentials and PicoEndpoints in the release's namespace. Thread-safe.</summary>
 internal sealed class CustomerView
 {
     private readonly string _home;
     private readonly KeyIndex _byHash = new();
     private readonly KeyIndex _endpointsByCustomer = new();
 
-    /// <summary>Knows none yet.</summary>
+    /// <summary>Creates an empty view.</summary>
     /// <param name="home">The release's namespace.</param>
     public CustomerView(string home)
     {
@@ -19,20 +19,20 @@ internal sealed class CustomerView
         Resources.Changed += Note;
     }
 
-    /// <summary>This resource needs another look.</summary>
+    /// <summary>Raised when a resource needs to be reconciled.</summary>
     public event Action<ObjectKey>? Changed;
 
     /// <summary>The resources of all watched namespaces.</summary>
     public ObjectStore<PicoCustomer> Resources { get; } = new();
 
-    /// <summary>The resource that could have the endpoint ID, or a PicoEndpoint of this name; null if there is none.</summary>
+    /// <summary>Returns the key of the customer that an endpoint ID or PicoEndpoint name (<c>CUSTOMER-ENTRY</c>) refers to, or null.</summary>
     public ObjectKey? KeyOf(string? endpointId) =>
         endpointId?.LastIndexOf('-') is > 0 and var hyphen ? Resources.Get(new(_home, endpointId[..hyphen]))?.Key : null;
 
     /// <summary>The PicoEndpoints that belong to the customer.</summary>
     public ObjectKey[] EndpointsOf(PicoCustomer customer) => _endpointsByCustomer.Find(customer.Key.Name);
 
-    /// <summary>All that is wrong with the record, as the servers see it: also a hash that another record has.</summary>
+    /// <summary>Returns the record's problems as the servers see them, including a credential hash that another record also uses.</summary>
     public string[] ProblemsOf(PicoCustomer customer)
     {
         var others = HashesOf(customer).SelectMany(_byHash.Find).Distinct().Where(key => key != customer.Key).OrderBy(key => key.Name, StringComparer.Ordinal);
@@ -56,7 +56,7 @@ internal sealed class CustomerView
         if (key.Namespace == _home && !PicoCustomer.HaveSameSpec(before, after))
         {
             _byHash.Note(key, HashesOf(before), HashesOf(after));
-            // Another record with one of these hashes gains or loses a problem.
+            // A shared hash is an error, so reconcile the other records that have one of these hashes.
             foreach (var other in HashesOf(before).Union(HashesOf(after)).SelectMany(_byHash.Find))
                 Changed?.Invoke(other);
         }

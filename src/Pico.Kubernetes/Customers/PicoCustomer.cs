@@ -21,37 +21,41 @@ internal sealed class PicoCustomer : IKubernetesObject<V1ObjectMeta>
     [JsonPropertyName("metadata")]
     public V1ObjectMeta Metadata { get; set; } = new();
 
-    /// <summary>As it was written: <see cref="CustomerRules"/> reads it, for Kubernetes as for a file.</summary>
+    /// <summary>The raw spec. <see cref="CustomerRules"/> parses it, just as it parses records from a file.</summary>
     [JsonPropertyName("spec")]
     public JsonElement? Spec { get; set; }
 
     [JsonPropertyName("status")]
     public PicoCustomerStatus? Status { get; set; }
 
-    /// <summary>Where it stands in the cluster.</summary>
+    /// <summary>The namespace and name.</summary>
     [JsonIgnore]
     public ObjectKey Key => new(Metadata.NamespaceProperty, Metadata.Name);
 
-    /// <summary>What the spec and the labels say.</summary>
+    /// <summary>The record parsed from the spec and labels.</summary>
     [JsonIgnore]
     public CustomerRecord Record => _record ??= CustomerRules.Read(Metadata.Name, Spec ?? default) with { Labels = Metadata.Labels?.ToDictionary() ?? [] };
 
-    /// <summary>The entries as they were written, also the wrong ones.</summary>
+    /// <summary>The raw entries of <c>spec.endpoints</c>, including invalid ones.</summary>
     [JsonIgnore]
     public JsonElement[] Entries =>
         Spec is { ValueKind: JsonValueKind.Object } spec && spec.TryGetProperty("endpoints", out var entries) && entries.ValueKind == JsonValueKind.Array
             ? [.. entries.EnumerateArray()]
             : [];
 
-    /// <summary>The IDs of its entries, also of the wrong ones.</summary>
+    /// <summary>The endpoint IDs of all entries, including invalid ones.</summary>
     [JsonIgnore]
     public IEnumerable<string> Ids => Record.Endpoints.Select(entry => entry.Id).Concat(Record.WrongIds).Distinct();
 
-    /// <summary>The IDs that it holds against workloads. An entry that is removed holds nothing, even before the status says so.</summary>
+    /// <summary>
+    /// The endpoint IDs reserved for this customer, which no workload can claim. Removing an entry frees its ID even before the status is updated.
+    /// </summary>
     [JsonIgnore]
     public IReadOnlyList<string> HeldIds => Status?.HeldIds is { } held ? [.. Ids.Intersect(held)] : [];
 
-    /// <summary>What is worth keeping of a resource; null once its deletion has begun, since a finalizer of somebody else must not prolong access.</summary>
+    /// <summary>
+    /// Drops metadata that the cache does not need. Returns null once deletion has begun, so that another party's finalizer cannot prolong access.
+    /// </summary>
     public static PicoCustomer? Trim(PicoCustomer customer)
     {
         customer.Metadata.ManagedFields = null;
@@ -59,7 +63,9 @@ internal sealed class PicoCustomer : IKubernetesObject<V1ObjectMeta>
         return customer.Metadata.DeletionTimestamp is null ? customer : null;
     }
 
-    /// <summary>True if both are the same resource with the same spec. The controller writes a status whenever an agent comes or goes.</summary>
+    /// <summary>
+    /// True if both are the same resource with the same spec. This filters out the status updates that occur whenever an agent comes or goes.
+    /// </summary>
     public static bool HaveSameSpec(PicoCustomer? before, PicoCustomer? after) =>
         before?.Metadata.Generation is { } generation && generation == after?.Metadata.Generation && before.Metadata.Uid == after.Metadata.Uid;
 }

@@ -7,16 +7,16 @@ using Pico.Model.Customers;
 
 namespace Pico.Kubernetes.Discovery;
 
-/// <summary>The PicoCustomers of one namespace, as a server reads them. The last list holds while the API server is away or refuses.</summary>
-/// <param name="access">The API server; it stays the caller's.</param>
+/// <summary>Watches one namespace's PicoCustomers for a server. The last list stays in effect while the API server is unreachable or refuses access.</summary>
+/// <param name="access">The API server connection, which the caller still owns.</param>
 /// <param name="home">The release's namespace.</param>
-/// <param name="loggers">Where troubles are logged.</param>
+/// <param name="loggers">The logger factory.</param>
 /// <param name="time">The clock.</param>
 public sealed class CustomerRecords(KubeAccess access, string home, ILoggerFactory loggers, TimeProvider time)
 {
     private readonly ILogger _logger = loggers.CreateLogger("Pico.Kubernetes");
 
-    /// <summary>Learns which IDs the records hold; null if the server reads no PicoEndpoints.</summary>
+    /// <summary>The index to notify of the endpoint IDs that records reserve; null if the server reads no PicoEndpoints.</summary>
     public EndpointClaims? Claims { get; init; }
 
     /// <summary>Follows the records until <paramref name="stop"/>.</summary>

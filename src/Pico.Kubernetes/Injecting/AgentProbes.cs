@@ -3,7 +3,7 @@ using k8s.Models;
 namespace Pico.Kubernetes.Injecting;
 
 /// <summary>
-/// How the kubelet probes and stops an agent. The queries in the paths say who asks. Agents of the released versions ignore them, so their images still work.
+/// Configures how the kubelet probes and stops an agent. The query strings identify the caller. Older agents ignore them, so their images still work.
 /// </summary>
 internal static class AgentProbes
 {
@@ -17,24 +17,28 @@ internal static class AgentProbes
 
     /// <summary>Lets the kubelet probe the agent by a command in its container, which does not cross the pod's network.</summary>
     /// <param name="agent">The agent's container.</param>
-    /// <param name="hasCommand">False if its image may lack the command. It then gets no probes, since a failing one would hold back the application.</param>
+    /// <param name="hasCommand">
+    /// False if the image may lack the command. The agent then gets no probes, since a failing probe would block the application.
+    /// </param>
     public static void ByCommand(V1Container agent, bool hasCommand)
     {
         Set(agent, () => new() { Exec = new() { Command = [Program, "probe"] } }, new() { Exec = new() { Command = [Program, "probe", "--ready"] } });
-        // Each of these probes makes the container runtime start a process, so they are rare. The agent still turns ready soon:
-        // the kubelet also asks a container that is not ready whenever the pod changes, and that probe waits for a registration that is near.
+        // Exec probes run rarely, because each starts a process. The agent still becomes ready soon, because the kubelet also probes
+        // an unready container whenever the pod changes, and that probe waits briefly for a pending registration.
         (agent.LivenessProbe.PeriodSeconds, agent.ReadinessProbe.PeriodSeconds) = (90, 20);
         if (!hasCommand)
             agent.StartupProbe = agent.LivenessProbe = agent.ReadinessProbe = null;
     }
 
-    /// <summary>A sidecar's own hook. The kubelet calls it as quickly as it calls <see cref="ContainerHook"/>.</summary>
+    /// <summary>The agent sidecar's preStop hook. It uses HTTP, so that it reaches the agent as quickly as <see cref="ContainerHook"/> does.</summary>
     public static V1LifecycleHandler AgentHook(int port, string key) => new() { HttpGet = new() { Path = $"/drain/{key}?for=agent", Port = port } };
 
-    /// <summary>The hook of another container: it waits while the agent drains. It begins no drain, since a failed liveness probe runs it too.</summary>
+    /// <summary>
+    /// The preStop hook for other containers, which waits while the agent drains. It starts no drain, since a failed liveness probe also runs it.
+    /// </summary>
     public static V1LifecycleHandler ContainerHook(int port, string key) => new() { HttpGet = new() { Path = $"/drain/{key}?for=container", Port = port } };
 
-    // Up as soon as the process is; alive as long as it answers; ready as the agent says (latched, see the agent's readiness).
+    // The startup and liveness probes pass whenever the process answers. Readiness is latched, so a server outage does not make the pod unready.
     private static void Set(V1Container agent, Func<V1Probe> alive, V1Probe ready)
     {
         agent.StartupProbe = Timed(alive(), period: 1, failures: 60);

@@ -8,19 +8,19 @@ namespace Pico.Kubernetes.Injecting;
 /// <summary>Reads the annotation by which a pod asks for ports that lead to endpoints.</summary>
 internal static class ForwardAnnotation
 {
-    /// <summary>Its name.</summary>
+    /// <summary>The annotation's key.</summary>
     public const string Name = PicoNames.Prefix + "forward";
 
-    /// <summary>A line that is right.</summary>
+    /// <summary>A valid example, for messages.</summary>
     public const string Example = Name + ": \"5432=acme-db\"";
 
-    /// <summary>What an injector before 0.4.0 writes into <see cref="PicoNames.Problems"/> about it.</summary>
+    /// <summary>The message that an injector before 0.4.0 writes into <see cref="PicoNames.Problems"/> about this annotation.</summary>
     public const string Unknown = Name + ": there is no such setting";
 
     private const int MaxPorts = 100;
     private const string UnprivilegedSysctl = "net.ipv4.ip_unprivileged_port_start";
 
-    /// <summary>The ports that the pod can have. Each other one gets a message in <paramref name="problems"/>, and harms none of the rest.</summary>
+    /// <summary>Returns the valid ports. Each invalid port is skipped, with a message in <paramref name="problems"/>.</summary>
     public static List<ForwardedPort> Read(V1Pod pod, AgentTemplate template, NamespaceFacts facts, List<string> problems)
     {
         var (ports, errors) = (new List<ForwardedPort>(), new List<string>());
@@ -45,10 +45,12 @@ internal static class ForwardAnnotation
         return ports;
     }
 
-    /// <summary>True if <paramref name="problems"/>, a pod's annotation <see cref="PicoNames.Problems"/>, shows that the injector has read this one.</summary>
+    /// <summary>
+    /// True if <paramref name="problems"/>, the value of <see cref="PicoNames.Problems"/>, begins with an error about the forward annotation.
+    /// </summary>
     public static bool IsIn(string problems) => problems.StartsWith($"{Name}:", StringComparison.Ordinal);
 
-    /// <summary>A port as the annotation and the forwarder's arguments have it.</summary>
+    /// <summary>Formats a port for the annotation and the forwarder's arguments.</summary>
     public static string Write(ForwardedPort port) =>
         port.Listen is LocalhostEndPoint ? string.Create(CultureInfo.InvariantCulture, $"{port.Listen.Port}={port.Target}") : port.ToString();
 
@@ -72,7 +74,7 @@ internal static class ForwardAnnotation
             : null;
     }
 
-    // Some runtimes open all ports to every user, but the injector does not know the pod's node.
+    // Some container runtimes let any user bind low ports. The injector does not know the pod's node, so it trusts only the pod's sysctl.
     private static int FirstUnprivileged(V1PodSpec pod) =>
         int.TryParse(pod.SecurityContext?.Sysctls?.FirstOrDefault(s => s.Name == UnprivilegedSysctl)?.Value, CultureInfo.InvariantCulture, out var first)
             ? Math.Max(first, 1)

@@ -11,18 +11,18 @@ namespace Pico.Kubernetes.Injecting;
 /// </summary>
 internal static class ForwardSidecar
 {
-    // The probe gives up by itself after 10 s, and says why.
+    // This exceeds the probe command's own 10 s time-out, so that the command can report the cause.
     private const int ProbeTimeoutSeconds = 15;
 
     // Each probe makes the container runtime start a process, which costs more than all else that an idle sidecar does.
     private const int LivenessPeriodSeconds = 90;
 
-    // The ports close when the hook ends. So only the kubelet is to cut it short, at the end of the pod's grace period.
+    // The forwarded ports close when the preStop hook ends. This time-out is so long that the pod's grace period expires first.
     private const string LongestDrain = "7d";
 
     private static readonly string[] OwnSettings = ["agent-port", "run-as-user", "cpu-request", "cpu-limit", "memory-request", "memory-limit"];
 
-    /// <summary>The annotations that count in a pod without an agent. Each other one gets a message in <paramref name="problems"/>.</summary>
+    /// <summary>Returns the annotations that apply to a pod with only a forwarder. Every other setting gets a message in <paramref name="problems"/>.</summary>
     public static Dictionary<string, string> OwnAnnotations(IDictionary<string, string> annotations, List<string> problems)
     {
         var settings = annotations.Where(a => AnnotationReader.IsSetting(a.Key)).OrderBy(a => a.Key, StringComparer.Ordinal)
@@ -44,8 +44,10 @@ internal static class ForwardSidecar
         Options = annotated.Options.Where(o => IsOfLog(o.Key)).Append(new("server", template.ProxyUrl)).ToDictionary(),
     };
 
-    /// <summary>Adds the container, its volumes and the pod's label. It stands first, so that the pod's init containers have the ports too.</summary>
-    /// <remarks><paramref name="newKey"/> is asked only for <c>PORT=*</c>.</remarks>
+    /// <summary>
+    /// Adds the sidecar, its volumes and the pod's label. A native sidecar precedes the application's init containers, so they can use the ports too.
+    /// </summary>
+    /// <remarks><paramref name="newKey"/> is called only for <c>PORT=*</c>.</remarks>
     public static void Add(JsonPatch patch, V1Pod pod, SidecarSettings settings, List<ForwardedPort> ports, bool isNative, Func<string> newKey)
     {
         var layout = SidecarLayout.Forwarder;
@@ -58,7 +60,7 @@ internal static class ForwardSidecar
         sidecar.VolumeMounts.Add(SidecarContainer.Mount(layout.TokenVolume, SidecarContainer.ApiTokenFolder));
         if (ports.Exists(port => port.IsForAll))
             ForwardTargets.Add(patch, pod, sidecar, address, newKey());
-        // While no server can be reached, a probe fails now and then to make an Event, but never the next one.
+        // While no server is reachable, the forwarder fails an occasional probe so that the kubelet records an Event. It never fails two in a row.
         sidecar.StartupProbe = Probe(period: 1, failures: 60);
         sidecar.LivenessProbe = Probe(LivenessPeriodSeconds, failures: 3);
         if (isNative)
@@ -68,7 +70,7 @@ internal static class ForwardSidecar
             return;
         }
 
-        // The kubelet starts plain containers in their order, each after the hook of the one before.
+        // The kubelet starts regular containers in order and waits for each postStart hook, so the application starts after the forwarder.
         sidecar.Lifecycle = new() { PostStart = new() { Exec = Command("probe") }, PreStop = new() { Exec = Command("drain", "--timeout", LongestDrain) } };
         patch.AddItem(["spec", "containers"], sidecar, index: 0);
 

@@ -4,7 +4,9 @@ using Pico.Options.Addresses;
 
 namespace Pico.Kubernetes.Injecting;
 
-/// <summary>What <c>PORT=*</c> adds to a pod: the sidecar's key, a place for its file, and the URL at which the application asks for addresses.</summary>
+/// <summary>
+/// Adds the parts that <c>PORT=*</c> needs: the sidecar's key, a volume for its ports file, and the URL at which the application requests addresses.
+/// </summary>
 internal static class ForwardTargets
 {
     /// <summary>The volume in which the addresses outlive a restart of the sidecar. No other container sees it.</summary>
@@ -14,13 +16,13 @@ internal static class ForwardTargets
 
     /// <summary>Changes <paramref name="sidecar"/>, which is not in the pod yet, and patches the pod's own containers.</summary>
     /// <param name="patch">The pod's patch.</param>
-    /// <param name="pod">The pod with that patch.</param>
+    /// <param name="pod">The pod with the patch so far applied.</param>
     /// <param name="sidecar">The forwarder's container.</param>
     /// <param name="address">Its <c>probe-addr</c>.</param>
     /// <param name="key">A key that the pod uses for nothing else.</param>
     public static void Add(JsonPatch patch, V1Pod pod, V1Container sidecar, string address, string key)
     {
-        // In memory, it works on a node whose disk is full, and does not keep the cluster autoscaler from removing the node.
+        // A memory-backed volume works even if the node's disk is full, and does not keep the cluster autoscaler from removing the node.
         patch.AddItem(["spec", "volumes"], new V1Volume { Name = Volume, EmptyDir = new() { Medium = "Memory", SizeLimit = new("16Mi") } });
         sidecar.VolumeMounts.Add(new() { Name = Volume, MountPath = Folder });
         sidecar.Env.Add(new() { Name = AgentOptionRules.Variable("ports-file"), Value = $"{Folder}/ports" });
@@ -32,7 +34,7 @@ internal static class ForwardTargets
         AddVariable(patch, "containers", pod.Spec.Containers.Index(), url);
     }
 
-    // It stands first, so that a container's own variables can refer to it. A container that sets it keeps its own value.
+    // The variable comes first, so that a container's own variables can refer to it. A container that sets it keeps its own value.
     private static void AddVariable(JsonPatch patch, string list, IEnumerable<(int Index, V1Container Container)> containers, V1EnvVar variable)
     {
         foreach (var (index, container) in containers)

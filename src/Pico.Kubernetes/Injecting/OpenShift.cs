@@ -4,8 +4,8 @@ using Pico.Kubernetes.Resources;
 namespace Pico.Kubernetes.Injecting;
 
 /// <summary>
-/// What a sidecar leaves to OpenShift. It marks a pod with a security context constraint (SCC) before the injector sees it, and judges the pod again
-/// afterwards. All containers must then pass the same SCC, so a sidecar must ask for nothing that the application's SCC refuses.
+/// Decides which sidecar settings are left to OpenShift. OpenShift assigns a security context constraint (SCC) before injection, and validates the pod again
+/// afterwards. All containers must then pass the same SCC, so a sidecar must request nothing that the application's SCC refuses.
 /// </summary>
 internal static class OpenShift
 {
@@ -15,8 +15,8 @@ internal static class OpenShift
     public static bool ChoosesUser(V1Pod pod) => HasAdmitted(pod) && pod.GetAnnotation(PicoNames.Prefix + "run-as-user") is null;
 
     /// <summary>
-    /// True if the sidecar is to name no seccomp profile. The SCC <c>anyuid</c> refuses every profile, and <c>restricted-v2</c> sets one for the whole pod.
-    /// If a container names the sidecar's profile itself, its SCC permits that.
+    /// True if the sidecar must omit its seccomp profile. The SCC <c>anyuid</c> refuses every profile, and <c>restricted-v2</c> sets one for the whole pod.
+    /// If an application container already specifies the same profile, the SCC evidently permits it.
     /// </summary>
     public static bool ChoosesSeccomp(V1Pod pod) =>
         HasAdmitted(pod) && !pod.Spec.Containers.Any(c => c.SecurityContext?.SeccompProfile?.Type == SidecarContainer.SeccompProfile);

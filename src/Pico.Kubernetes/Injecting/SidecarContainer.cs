@@ -4,25 +4,25 @@ using Pico.Options.Net;
 
 namespace Pico.Kubernetes.Injecting;
 
-/// <summary>What the containers of an agent and of a forwarder have alike. They satisfy the restricted Pod Security Standard.</summary>
+/// <summary>Builds the parts common to agent and forwarder containers. Both satisfy the restricted Pod Security Standard.</summary>
 internal static class SidecarContainer
 {
     /// <summary>The program in the agent's image.</summary>
     public const string Program = "pico-agent";
 
-    /// <summary>Kubernetes puts the pod's token for its API into every container that has nothing at this path. No sidecar needs it.</summary>
+    /// <summary>Kubernetes mounts the pod's API token here unless the container has another mount at this path. No sidecar needs that token.</summary>
     public const string ApiTokenFolder = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-    /// <summary>The type of its seccomp profile.</summary>
+    /// <summary>The type of the sidecar's seccomp profile.</summary>
     public const string SeccompProfile = "RuntimeDefault";
 
     private const string TokenFolder = "/var/run/secrets/pico";
     private const string TokenFile = "token";
 
     /// <summary>A container with its credential, its authorities and its options. It has no arguments or probes yet.</summary>
-    /// <param name="layout">Its names in the pod.</param>
-    /// <param name="settings">What it is like.</param>
-    /// <param name="options">Its options by name, with which those of <paramref name="settings"/> are joined.</param>
+    /// <param name="layout">The container and volume names.</param>
+    /// <param name="settings">The sidecar's settings.</param>
+    /// <param name="options">Additional options by name, which override those of <paramref name="settings"/>.</param>
     public static V1Container Create(SidecarLayout layout, SidecarSettings settings, IEnumerable<KeyValuePair<string, string>> options)
     {
         var all = new SortedDictionary<string, string>(StringComparer.Ordinal) { ["token-file"] = $"{TokenFolder}/{TokenFile}" };
@@ -54,7 +54,7 @@ internal static class SidecarContainer
         };
     }
 
-    /// <summary>The volumes that every such container has: its credential, and whom it trusts.</summary>
+    /// <summary>Returns the volumes for the sidecar's token and, if configured, its CA certificates.</summary>
     public static IEnumerable<V1Volume> Volumes(SidecarLayout layout, SidecarSettings settings)
     {
         yield return Token(layout.TokenVolume, settings);
@@ -62,10 +62,12 @@ internal static class SidecarContainer
             yield return ServerAuthorities.Volume(layout.CaVolume, settings.ServerCa);
     }
 
-    /// <summary>Mounts a volume for reading.</summary>
     public static V1VolumeMount Mount(string volume, string folder) => new() { Name = volume, MountPath = folder, ReadOnlyProperty = true };
 
-    /// <summary>A token of the ServiceAccount for its server alone, renewed by the kubelet, or a Secret, which may be missing at first.</summary>
+    /// <summary>
+    /// Returns the token volume.
+    /// It holds either a ServiceAccount token for the server's audience, which the kubelet renews, or a Secret that may not exist yet.
+    /// </summary>
     private static V1Volume Token(string name, SidecarSettings settings) => new()
     {
         Name = name,
@@ -92,7 +94,7 @@ internal static class SidecarContainer
         },
     };
 
-    // Such as ws://pico-upstream.pico.svc.cluster.local:8001. Any other server may lie beyond the proxy.
+    // Matches URLs such as ws://pico-upstream.pico.svc.cluster.local:8001. Any other server may need the HTTP proxy.
     private static bool IsServiceOfARelease(string server) =>
         Uri.TryCreate(server, UriKind.Absolute, out var url) && url.Host.Split('.') is [var service, _, "svc", ..]
         && service.Split('-') is [_, .., "upstream" or "proxy"];

@@ -3,17 +3,16 @@ using Pico.Kubernetes.Resources;
 
 namespace Pico.Kubernetes.Injecting;
 
-/// <summary>The names by which one kind of sidecar stands in a pod, so that a pod can have both kinds.</summary>
-/// <param name="Container">Its container.</param>
+/// <summary>The container and volume names of one kind of sidecar. They differ by kind, so a pod can have both.</summary>
+/// <param name="Container">The container's name.</param>
 /// <param name="TokenVolume">The volume with its credential.</param>
-/// <param name="CaVolume">The volume with the authorities of its servers.</param>
-/// <param name="CaFolder">Where it finds the authorities of a source such as <c>configmap/NAME</c>.</param>
+/// <param name="CaVolume">The volume with the servers' CA certificates.</param>
+/// <param name="CaFolder">Maps a CA source such as <c>configmap/NAME</c> to its mount path.</param>
 internal sealed record SidecarLayout(string Container, string TokenVolume, string CaVolume, Func<string, string> CaFolder)
 {
-    /// <summary>The agent.</summary>
     public static SidecarLayout Agent { get; } = new(PicoNames.AgentContainer, "pico-token", "pico-server-ca", static _ => "/etc/pico/server-ca");
 
-    /// <summary>The forwarder. Its folder names the source, so its complaint about a missing file tells which object to make.</summary>
+    /// <summary>The forwarder's layout. The CA path includes the source, so an error about a missing file shows which object to create.</summary>
     public static SidecarLayout Forwarder { get; } = new("pico-forward", "pico-forward-token", "pico-forward-ca", static source => $"/etc/pico/{source}");
 
     /// <summary>The pod's container of this kind; null if it has none.</summary>

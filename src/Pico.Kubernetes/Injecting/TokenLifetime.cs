@@ -2,16 +2,16 @@ namespace Pico.Kubernetes.Injecting;
 
 /// <summary>
 /// How long a sidecar's token must be valid. The kubelet renews a token when a fifth of its life is left, or when it is a day old.
-/// But it renews none for a pod that is being deleted. So what is left just before a renewal must last until the sidecar ends.
+/// But it renews none for a pod that is being deleted. So the lifetime left just before a renewal must cover the sidecar's shutdown.
 /// </summary>
 internal static class TokenLifetime
 {
     private const int PartsOfALife = 5;
 
-    // The kubelet looks at a pod's volumes at least this often.
+    // The kubelet refreshes a pod's volumes at least this often.
     private const long RenewalDelaySeconds = 90;
 
-    // Kubernetes takes any grace period, but not any lifetime. And a token that has leaked should not last for years.
+    // The cap is needed because Kubernetes limits token lifetimes but not grace periods. Also, a leaked token should not last for years.
     private const long LongestEndSeconds = 7 * SecondsOfADay;
     private const long SecondsOfADay = 24 * 60 * 60;
 

@@ -6,14 +6,13 @@ using Pico.Kubernetes.Resources.Client;
 namespace Pico.Kubernetes.Reconciling;
 
 /// <summary>
-/// The PodDisruptionBudget of an agent Deployment: a drain evicts one agent at a time. The Deployment owns it, so Kubernetes deletes both together.
+/// Manages an agent Deployment's PodDisruptionBudget, so that node drains evict one agent at a time.
+/// The Deployment owns the budget, so both are deleted together.
 /// </summary>
-/// <remarks>
-/// Budgets are not watched, so it can take ten minutes until this one gives way to a new budget of the user's.
-/// </remarks>
+/// <remarks>Budgets are not watched, so after a user adds a budget, removing this one can take ten minutes.</remarks>
 internal sealed partial class GatewayBudget(KubeClient client, ILogger logger)
 {
-    /// <summary>Applies it, unless a budget of the user's has its name or selects the agents. Kubernetes evicts no pod that two budgets select.</summary>
+    /// <summary>Applies the budget, unless a user's budget has the same name or selects the agents. Kubernetes evicts no pod that two budgets select.</summary>
     /// <param name="deployment">The Deployment as the API server has it.</param>
     /// <param name="version">The API server's version.</param>
     /// <param name="cancellationToken">Ends the calls.</param>

@@ -9,7 +9,7 @@ internal static class Machine
     /// <summary>The kernel module of BBR.</summary>
     public const string BbrModule = "tcp_bbr";
 
-    /// <summary>What is said where there is no systemd.</summary>
+    /// <summary>The error message for a machine without systemd.</summary>
     public const string NoSystemd = "this machine does not run systemd; let its own service manager run: pico-agent agent --config FILE";
 
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(30);
@@ -20,8 +20,8 @@ internal static class Machine
         : !Environment.IsPrivilegedProcess ? "only root may change services: run this with sudo"
         : null;
 
-    /// <summary>Runs <c>systemctl</c>. Throws <see cref="IOException"/> with its words if it fails.</summary>
-    /// <param name="arguments">The arguments, between which there are spaces.</param>
+    /// <summary>Runs <c>systemctl</c>. Throws <see cref="IOException"/> with the command's output if it fails.</summary>
+    /// <param name="arguments">The arguments, separated by spaces.</param>
     /// <param name="stopTimeout">How long the service may take to stop, if the command waits for that.</param>
     public static async Task SystemctlAsync(string arguments, TimeSpan stopTimeout = default)
     {
@@ -30,17 +30,17 @@ internal static class Machine
             throw new IOException($"systemctl {arguments} has failed: {output}");
     }
 
-    /// <summary>The same for a question, or for a command that fails when it has nothing to do. True if it succeeds.</summary>
+    /// <summary>Runs <c>systemctl</c> and returns true if it succeeds. Use it for queries, and for commands that fail when they have nothing to do.</summary>
     public static async Task<bool> TrySystemctlAsync(string arguments) => (await RunAsync("systemctl", arguments, CommandTimeout)).IsDone;
 
-    /// <summary>The same for a question. Gives what it prints.</summary>
+    /// <summary>Runs <c>systemctl</c> and returns its output, even if it fails.</summary>
     public static async Task<string> AskSystemctlAsync(string arguments) => (await RunAsync("systemctl", arguments, CommandTimeout)).Output;
 
     /// <summary>The last lines that <paramref name="service"/> has logged.</summary>
     public static async Task<string> ReadJournalAsync(string service) =>
         (await RunAsync("journalctl", $"--unit {service} --lines 10 --output cat --no-pager", CommandTimeout)).Output;
 
-    /// <summary>Loads BBR, which the service may not. False if the kernel lacks it, or is a container's host's.</summary>
+    /// <summary>Loads the BBR module, which the service has no permission to do. Returns false in a container, or if the kernel lacks the module.</summary>
     public static async Task<bool> TryLoadBbrAsync() =>
         !File.Exists("/run/systemd/container") && (await RunAsync("modprobe", BbrModule, CommandTimeout)).IsDone;
 

@@ -3,7 +3,7 @@ using Pico.Options.Files;
 
 namespace Pico.AgentCommands.Installing.Systemd;
 
-/// <summary>Finds the files of a configuration that root could use in the check, but the service could not.</summary>
+/// <summary>Finds configured files that pass the check, which runs as root, but that the unprivileged service could not use.</summary>
 [SupportedOSPlatform("linux")]
 internal static class ServiceFiles
 {
@@ -12,7 +12,7 @@ internal static class ServiceFiles
     // The unit hides these from the service.
     private static readonly string[] Hidden = ["/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"];
 
-    /// <summary>What is wrong, a message for each file.</summary>
+    /// <summary>Returns a message for each unusable file.</summary>
     public static List<string> FindProblems(AgentSettings settings)
     {
         var options = settings.Agent;
@@ -21,7 +21,7 @@ internal static class ServiceFiles
             problems.Add("connection-log: the service can write no file; give stdout, which the journal keeps");
 
         Add("token-file", options.TokenFile, FindInUnit);
-        // The agent gets these two from systemd, but also looks whether the files of its configuration are there.
+        // systemd gives the agent copies of these two files, but the agent also checks that the configured paths exist.
         Add("server-tls.key-file", options.ServerTls.KeyFile, path => FindInUnit(path) ?? FindHidden(path));
         Add("server-tls.certificate-file", options.ServerTls.CertificateFile, path => FindInUnit(path) ?? FindHidden(path));
         Add("server-tls.ca-file", options.ServerTls.CaFile, FindUnreadable);
@@ -30,7 +30,7 @@ internal static class ServiceFiles
         Add("pod-labels-file", settings.PodLabelsFile, FindUnreadable);
         foreach (var endpoint in options.Endpoints)
             Add($"ca of {endpoint.Id}", endpoint.Tls?.CaFile ?? "", FindUnreadable);
-        // The check names one that is missing. It must not hold up a new secret or a narrower file.
+        // A missing client certificate or key must not block installing a new secret or narrower access. The check already reports it.
         foreach (var file in NamedFile.ListClientFiles(settings))
             Add(file.Place, file.Path, path => FindSpecial(path) ?? FindHidden(path));
         return problems;
@@ -44,7 +44,7 @@ internal static class ServiceFiles
 
     private static string? FindInUnit(string path) => FindSpecial(path) ?? (File.Exists(path) ? null : "does not exist");
 
-    // A unit gives a meaning to characters such as % and \, and to line ends.
+    // In a unit file, line breaks and characters such as % and \ have a special meaning.
     private static string? FindSpecial(string path) =>
         path.All(c => char.IsAsciiLetterOrDigit(c) || c is '/' or '.' or '-' or '_' or '@' or '+') ? null : $"has special characters; {Remedy}";
 

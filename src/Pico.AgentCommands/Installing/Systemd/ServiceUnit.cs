@@ -5,13 +5,13 @@ using Pico.Options.Customers;
 namespace Pico.AgentCommands.Installing.Systemd;
 
 /// <summary>
-/// The systemd unit of an installed agent. Its user exists only while it runs, and owns no file.
-/// systemd reads the files that hold secrets, and hands them over as credentials, so they stay root's.
-/// Where it has no credentials, root copies these files at each start into the service's folder in <c>/run</c>, which goes when the service stops.
+/// Generates the systemd unit of an installed agent. The service's user exists only while the service runs, and owns no file.
+/// Files with secrets stay owned by root, and systemd passes them to the service as credentials.
+/// If systemd lacks that feature, root copies them at each start into the service's folder in <c>/run</c>, which is deleted when the service stops.
 /// </summary>
 internal static class ServiceUnit
 {
-    /// <summary>What the unit of every release begins with.</summary>
+    /// <summary>The text with which every Pico version begins its unit files.</summary>
     public const string Mark = "# Written by pico-agent install";
 
     private const string NoLogLimit = """
@@ -20,7 +20,7 @@ internal static class ServiceUnit
         LogRateLimitIntervalSec=1us
         """;
 
-    // What systemd gives the agent beyond its own grace period.
+    // How long systemd waits beyond the agent's grace period before killing the agent.
     private static readonly TimeSpan StopMargin = TimeSpan.FromSeconds(30);
 
     /// <summary>The unit's text. <see cref="ServiceFiles"/> must have found nothing wrong with <paramref name="settings"/>.</summary>
@@ -31,7 +31,7 @@ internal static class ServiceUnit
             ("config", agent.Config),
             ("token-file", settings.Agent.TokenFile),
             ("server-tls.key-file", settings.Agent.ServerTls.KeyFile),
-            ("server-tls.certificate-file", settings.Agent.ServerTls.CertificateFile), // a renewed one would not fit the copy of the key
+            ("server-tls.certificate-file", settings.Agent.ServerTls.CertificateFile), // a renewed certificate would not match the copied key
         ];
         var folder = systemd.HasCredentials ? "${CREDENTIALS_DIRECTORY}" : agent.Copies;
         var (flags, credentials) = (new StringBuilder(), new StringBuilder());
@@ -49,7 +49,7 @@ internal static class ServiceUnit
         if (!systemd.HasCredentials)
             credentials.Append("\nReadOnlyPaths=-").Append(folder);
 
-        // Without a name of its own, all agents would share one user. A user's name has at most 31 characters.
+        // Without an explicit user name, all agents would share one user. The hash keeps the name within the limit of 31 characters.
         var user = $"pico-agent-{CustomerSecret.Hash(agent.Name)[..8]}";
         return $"""
             {Mark}, which replaces it. Keep your changes in: systemctl edit {agent.Service}
@@ -103,7 +103,8 @@ internal static class ServiceUnit
             ? line.Split(':', 2) is [_, var source] && source == path
             : line.StartsWith("ExecStartPre=", StringComparison.Ordinal) && line.Split(' ') is [.., var original, _] && original == path);
 
-    // The agent finds these by their paths. One that has gone must not keep the other endpoints down: SetCredential and the - make it optional.
+    // The agent derives each copy's name from the original path. SetCredential and the "-" prefix make the files optional,
+    // so that a missing certificate or key does not take down the other endpoints.
     private static string HandOverClientFiles(SystemdAgent agent, AgentSettings settings, SystemdVersion systemd)
     {
         var lines = new StringBuilder();

@@ -9,21 +9,21 @@ internal sealed class SystemdAgent(string name) : InstalledAgent(name)
     /// <summary>The folder of the configurations that were replaced.</summary>
     public const string PreviousFolder = $"{Folder}/previous";
 
-    /// <summary>The command that people type. It is a link to some agent's program, unless they have put a file there.</summary>
+    /// <summary>The command that users type. It is a symbolic link to one agent's executable, unless a user has put another file there.</summary>
     public const string Command = "/usr/local/bin/pico-agent";
 
     private const string Units = "/etc/systemd/system";
 
-    /// <summary>Its unit.</summary>
+    /// <summary>The unit file's path.</summary>
     public string Unit => $"{Units}/{Service}.service";
 
-    /// <summary>Its program.</summary>
+    /// <summary>The path of this agent's executable.</summary>
     public string Program => $"{Command}@{Name}";
 
-    /// <summary>What has the kernel load BBR at each boot.</summary>
+    /// <summary>The file that makes the kernel load BBR at boot.</summary>
     public string Modules => $"/etc/modules-load.d/{Service}.conf";
 
-    /// <summary>All files that <c>install</c> writes for it.</summary>
+    /// <summary>All files that <c>install</c> writes for this agent.</summary>
     public string[] Files =>
         [Program, Config, PreviousConfig, EarlierHashes, .. Directory.Exists(Folder) ? Directory.GetFiles(Folder, $"{Name}.*.secret") : [], Modules, Unit];
 
@@ -35,7 +35,7 @@ internal sealed class SystemdAgent(string name) : InstalledAgent(name)
 
     public override string PreviousConfig => $"{PreviousFolder}/{Name}.yaml";
 
-    /// <summary>Where the unit puts the files with secrets if systemd has no credentials. Only the service's user can enter the folder above.</summary>
+    /// <summary>Where the unit copies secret files if systemd lacks <c>LoadCredential</c>. Only the service's user can enter the parent folder.</summary>
     public string Copies => $"/run/{Service}/credentials";
 
     /// <summary>The copy that the agent has read, which is there while the service runs.</summary>
@@ -51,7 +51,7 @@ internal sealed class SystemdAgent(string name) : InstalledAgent(name)
 
     public override string Inspect => $"systemctl status {Service}";
 
-    /// <summary>The names in the units that <c>install</c> may have written.</summary>
+    /// <summary>Returns the agent names of all units that <c>install</c> may have written.</summary>
     public static string[] FindNames() => Array.ConvertAll(
         Directory.Exists(Units) ? Directory.GetFiles(Units, $"{Prefix}*.service") : [], unit => Path.GetFileNameWithoutExtension(unit)[Prefix.Length..]);
 

@@ -9,13 +9,13 @@ namespace Pico.AgentCommands.Installing.Systemd;
 [SupportedOSPlatform("linux")]
 internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : IServiceSetup
 {
-    // An agent that has not ended by then hangs.
+    // An agent that takes longer to exit is considered hung.
     private static readonly TimeSpan HaltTimeout = AgentVerb.HaltTimeout + TimeSpan.FromSeconds(3);
 
-    // The unit that is installed bounds its stop. Its grace period is not known here.
+    // This limit is generous because the running agent's grace period is unknown here. The installed unit enforces the real time-out.
     private static readonly TimeSpan LongestStop = TimeSpan.FromHours(1);
 
-    // Only install asks for it: stop and uninstall work with every version.
+    // The version is read lazily, because only install depends on it.
     private SystemdVersion Version => field ??= SystemdVersion.FindAsync().GetAwaiter().GetResult();
 
     public string? FindObstacle() => Machine.Problem;
@@ -87,11 +87,11 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
 
     public async Task EndAccessAsync()
     {
-        // First, since this command may run in a session through the agent, and end with it. The last step says if it has failed.
+        // Disable first, because this command may run in a remote shell through the agent, and die with it. The final disable reports any failure.
         await Machine.TrySystemctlAsync($"disable --no-reload {agent.Service}");
 
-        // The stop sends SIGTERM, and keeps systemd from starting the agent again. Agents of every release end at a second signal.
-        // That one is another, since the kernel makes one of two equal signals that wait.
+        // "stop" sends SIGTERM and prevents a restart. Agents of every version exit at once on a second signal.
+        // The second signal is SIGINT, because the kernel merges identical pending signals.
         await Machine.SystemctlAsync($"stop --no-block {agent.Service}");
         await Machine.TrySystemctlAsync($"kill --signal=SIGINT {agent.Service}");
         var stopping = StopAsync();
@@ -148,7 +148,9 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
             $"{agent.Service} has not registered its endpoints within {InstalledAgent.StartTimeout.TotalSeconds} s. Its last lines:\n{journal}");
     }
 
-    /// <summary>Lets the command lead to this agent's program, or else to another's. A file or link that somebody else has put there stays.</summary>
+    /// <summary>
+    /// Points the <c>pico-agent</c> symbolic link at this agent's executable, or else at another agent's. Leaves a foreign file or link alone.
+    /// </summary>
     private void LinkCommand()
     {
         var link = new FileInfo(SystemdAgent.Command);

@@ -6,7 +6,8 @@ namespace Pico.AgentCommands.Installing.Windows;
 
 /// <summary>Sets and reads the access control lists. By default every user can read below <c>%ProgramData%</c>, and make files there.</summary>
 /// <remarks>
-/// In Git Bash and Cygwin, new files belong to the administrator's own account, so they are refused. So is a moved file, which keeps its earlier rights.
+/// Files created in Git Bash or Cygwin are refused, because the administrator's personal account owns them.
+/// A file that is moved into the folder keeps its old ACL, so it is usually refused too.
 /// </remarks>
 [SupportedOSPlatform("windows")]
 internal sealed class FolderRights(string service) : IFolderRights
@@ -21,7 +22,7 @@ internal sealed class FolderRights(string service) : IFolderRights
         var root = new DirectoryInfo(folder);
         Prepare(root, isWritable: false);
         Verify(root, folder, logs);
-        // The logs hold no secret, so an administrator may let a collector read them.
+        // The logs' ACL is not verified. They hold no secret, so an administrator may let a log collector read them.
         Prepare(new DirectoryInfo(logs), isWritable: true);
     }
 
@@ -30,10 +31,10 @@ internal sealed class FolderRights(string service) : IFolderRights
         var rights = new DirectorySecurity();
         rights.SetSecurityDescriptorSddlForm(RightsRules.Describe(_account, isWritable), Sections);
         if (!folder.Exists)
-            folder.Create(rights); // in one step, so it is never open
+            folder.Create(rights); // the ACL is set atomically, so the folder is never unprotected
         folder.Refresh();
 
-        // An administrator may have made the folder, to put a key there. A stranger's folder is not taken over: it may hold anything.
+        // An administrator may have created the folder to put a key there. A folder with an untrusted owner is refused, because it may contain anything.
         var found = Read(folder);
         if (!RightsRules.IsTrusted(found.Owner?.Value))
             throw Refusal(folder, $"it belongs to {NameOf(found.Owner?.Value ?? Everyone)}");
@@ -44,7 +45,7 @@ internal sealed class FolderRights(string service) : IFolderRights
     private void Verify(FileSystemInfo entry, string root, string logs)
     {
         var found = Read(entry);
-        // No list at all allows everything. An entry of an unknown kind may do so too.
+        // A null DACL allows everything. An ACE of an unknown type is assumed to do so too.
         var grants = found.DiscretionaryAcl?.Cast<GenericAce>()
             .Where(ace => ace is not QualifiedAce { AceQualifier: AceQualifier.AccessDenied })
             .Select(ace => ace is KnownAce known ? new Grant(known.SecurityIdentifier.Value, (uint)known.AccessMask) : new(Everyone, uint.MaxValue));

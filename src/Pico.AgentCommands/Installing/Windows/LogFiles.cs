@@ -8,8 +8,8 @@ namespace Pico.AgentCommands.Installing.Windows;
 /// No file is renamed, since Windows refuses that while somebody reads it. A write is never split, so a file ends with a whole line.
 /// </summary>
 /// <param name="folder">Where the files are.</param>
-/// <param name="name">What their names begin with.</param>
-/// <param name="maxLength">The bytes of one file.</param>
+/// <param name="name">The prefix of the file names.</param>
+/// <param name="maxLength">The maximum file size, in bytes.</param>
 /// <param name="maxFiles">How many files are kept.</param>
 internal sealed class LogFiles(string folder, string name, int maxLength = 10_000_000, int maxFiles = 10) : Stream
 {
@@ -73,7 +73,7 @@ internal sealed class LogFiles(string folder, string name, int maxLength = 10_00
 
     public override void SetLength(long value) => throw new NotSupportedException();
 
-    /// <summary>Closes the file. A later write opens it again, since a process says its last words after its log has ended.</summary>
+    /// <summary>Closes the file. A later write reopens it, because the process may print a final error after logging has shut down.</summary>
     protected override void Dispose(bool disposing)
     {
         lock (_lock)
@@ -105,7 +105,7 @@ internal sealed class LogFiles(string folder, string name, int maxLength = 10_00
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // Somebody reads it. It goes when the next file begins.
+                // A reader has the file open. The next rollover tries again.
             }
         }
 

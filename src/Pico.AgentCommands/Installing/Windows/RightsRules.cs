@@ -5,8 +5,8 @@ using System.Text;
 namespace Pico.AgentCommands.Installing.Windows;
 
 /// <summary>An entry of an access control list that allows something.</summary>
-/// <param name="Account">Its security identifier.</param>
-/// <param name="Mask">What it allows.</param>
+/// <param name="Account">The account's security identifier.</param>
+/// <param name="Mask">The access mask.</param>
 internal readonly record struct Grant(string Account, uint Mask);
 
 /// <summary>Who may do what with an agent's files. Accounts are security identifiers, since their names depend on the system's language.</summary>
@@ -15,7 +15,6 @@ internal static class RightsRules
     /// <summary>The group of administrators.</summary>
     public const string Administrators = "S-1-5-32-544";
 
-    /// <summary>The system itself.</summary>
     public const string LocalSystem = "S-1-5-18";
 
     // FILE_GENERIC_READ and FILE_GENERIC_EXECUTE.
@@ -30,11 +29,13 @@ internal static class RightsRules
         return "S-1-5-80-" + string.Join('-', hash.Chunk(sizeof(uint)).Select(part => BinaryPrimitives.ReadUInt32LittleEndian(part)));
     }
 
-    /// <summary>The rights of a folder and of all that is made in it, in SDDL. It inherits none.</summary>
+    /// <summary>
+    /// Returns a folder's security descriptor in SDDL. The folder's contents inherit the ACL, and the folder inherits nothing from its parent.
+    /// </summary>
     public static string Describe(string account, bool isWritable) =>
         $"O:BAD:P(A;OICI;FA;;;SY)(A;OICI;FA;;;BA)(A;OICI;0x{(isWritable ? 0x1301BF : ReadAndExecute):x};;;{account})";
 
-    /// <summary>True for those who may do everything on the machine anyway.</summary>
+    /// <summary>True for accounts that already have full control of the machine.</summary>
     public static bool IsTrusted(string? account) => account is Administrators or LocalSystem;
 
     /// <summary>How an account has most likely got its rights to <paramref name="folder"/>, and the command that takes them away.</summary>
@@ -42,9 +43,11 @@ internal static class RightsRules
         "\nExplorer gives an account such rights for good when it opens the folder and chooses \"Continue\". If that is what happened, run: "
         + $"icacls \"{folder}\" /remove:g \"*{account}\" /t";
 
-    /// <summary>The first account that may do more with a file than it should; null if there is none. An owner can give itself any right.</summary>
+    /// <summary>
+    /// Returns the first account with too many rights to a file, or null. An untrusted owner counts, because an owner can grant itself any right.
+    /// </summary>
     /// <param name="owner">The file's owner.</param>
-    /// <param name="grants">What its list allows. Entries that deny do not count, since what they take away depends on order and on groups.</param>
+    /// <param name="grants">The ACL's allow entries. Deny entries are ignored, because their effect depends on order and group membership.</param>
     /// <param name="account">The service's account, which may read and run the file.</param>
     public static string? FindStranger(string owner, IEnumerable<Grant> grants, string account) => !IsTrusted(owner)
         ? owner

@@ -19,20 +19,20 @@ internal enum StartType
     Disabled = 4,
 }
 
-/// <summary>What a service is told.</summary>
+/// <summary>The control codes that a service receives.</summary>
 internal enum ServiceControl
 {
     Stop = 1,
     Interrogate = 4,
     Shutdown = 5,
 
-    /// <summary>Pico's own: end all connections at once.</summary>
+    /// <summary>A custom code that ends all connections at once.</summary>
     Halt = 128,
 }
 
 /// <summary>
 /// The functions of Windows's service manager (winsvc.h). .NET's package for services can neither create nor configure one,
-/// and would become a part of the programs for Linux.
+/// and would also end up in the Linux executables.
 /// </summary>
 [SupportedOSPlatform("windows")]
 internal static class ServiceApi

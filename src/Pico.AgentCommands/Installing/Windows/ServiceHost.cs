@@ -9,19 +9,19 @@ using Pico.Options.Net;
 namespace Pico.AgentCommands.Installing.Windows;
 
 /// <summary>
-/// What Windows's service manager starts: <c>pico-agent.exe service NAME</c>. It runs the verb <c>agent</c> with the installed file.
-/// A stop takes the place of SIGTERM, and log files that of the journal.
+/// The entry point for Windows's service manager, <c>pico-agent.exe service NAME</c>. It runs the verb <c>agent</c> with the installed configuration.
+/// The stop control replaces SIGTERM, and log files replace the journal.
 /// </summary>
 /// <remarks>
 /// The service reads neither proxy variables nor <c>PICO_</c> variables. Windows has no SIGHUP: the agent notices a changed endpoints file by itself, and
 /// other changes need a new <c>install</c>.
 /// On Windows the agent keeps no reserve of sockets, does not give pooled memory back, and lacks Linux's shortcuts for socket events. It cannot keep its send
-/// queue short, and <c>status</c> has no figures of the line. A refused connect takes 2 s there, even on loopback.
+/// queue short, and <c>status</c> has no TCP statistics for tunnels. A refused connect takes 2 s there, even on loopback.
 /// </remarks>
 [SupportedOSPlatform("windows")]
 public sealed class ServiceHost : IDisposable
 {
-    /// <summary>The first argument.</summary>
+    /// <summary>The first command-line argument, which selects service mode.</summary>
     public const string Verb = "service";
 
     /// <summary>The name of the files with the agent's own log.</summary>
@@ -69,7 +69,7 @@ public sealed class ServiceHost : IDisposable
     {
         _handle = ServiceApi.RegisterHandler(_agent.Service, _handler, 0);
         Report(ServiceState.Running);
-        // A halt ends the process from within the verb.
+        // On a halt, the verb exits the process without returning, so the stop must be reported here.
         AppDomain.CurrentDomain.ProcessExit += (_, _) =>
         {
             if (_halt.IsCancellationRequested)
@@ -77,7 +77,7 @@ public sealed class ServiceHost : IDisposable
         };
         var exitCode = RunAgentAsync().GetAwaiter().GetResult();
 
-        // Windows starts a service again that has failed. That is no cure for a wrong configuration, and must not undo a stop.
+        // Windows restarts a failed service. So report no failure after a requested stop, or for an invalid configuration, which a restart cannot fix.
         Report(ServiceState.Stopped, exitCode, hasFailed: !_stop.IsCancellationRequested && exitCode != ExitCode.Usage);
     }
 
@@ -87,7 +87,7 @@ public sealed class ServiceHost : IDisposable
         StandardStreams.Replace(new LogFiles(_agent.Logs, ConnectionLog), log);
         var messages = TextWriter.Synchronized(new StreamWriter(log) { AutoFlush = true });
 
-        // Only the file counts, as in the check of install. The machine's variables are not meant for one vendor's agent.
+        // Use only the configuration file, as install's check does. Machine-wide environment variables are not meant for one vendor's agent.
         ProxyChoice.ForgetVariables();
         List<string> arguments = ["agent", "--config", _agent.Config, "--status-socket", _agent.StatusSocket];
         var settings = OptionsFile.Read(AgentSettings.Definitions, _agent.Config, out var mistakes);
@@ -100,29 +100,30 @@ public sealed class ServiceHost : IDisposable
         return await program.RunAsync(arguments, new Dictionary<string, string>(), messages, messages, TimeProvider.System);
     }
 
-    // Windows waits for the answer, so the verb is told on another thread.
+    // Windows waits for this handler, so CancelAsync runs the verb's callbacks on another thread.
     private int Obey(ServiceControl control)
     {
         if (control is not (ServiceControl.Stop or ServiceControl.Shutdown or ServiceControl.Halt))
             return control == ServiceControl.Interrogate ? 0 : NotImplemented;
-        // Every user may send a service its own controls. Only an administrator can disable it, which `stop` does first.
+        // Any user may send custom control codes.
+        // So Halt requires a disabled service, which only an administrator can arrange. The stop verb disables it first.
         if (control == ServiceControl.Halt && !IsDisabled())
             return AccessDenied;
         Report(ServiceState.Stopping);
         _ = _stop.CancelAsync();
-        // At a shutdown Windows waits only for seconds. They are needed for the lines of the open connections.
+        // At shutdown, Windows waits only a few seconds. Skip the drain, so that there is time to log the open connections.
         if (control != ServiceControl.Stop)
             _ = _halt.CancelAsync();
         return 0;
     }
 
-    // Not by the service manager, which is waiting for the handler.
+    // Reads the registry, because the service manager is blocked waiting for the control handler.
     private bool IsDisabled() =>
         Registry.GetValue($@"HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\{_agent.Service}", "Start", null) is (int)StartType.Disabled;
 
     private void Report(ServiceState state, int exitCode = ExitCode.Clean, bool hasFailed = false)
     {
-        // The first report of the end closes the handle.
+        // Reporting Stopped closes the status handle, so no report may follow.
         if (state == ServiceState.Stopped ? !_ended.TrySetResult() : _ended.Task.IsCompleted)
             return;
         var accepted = state == ServiceState.Running ? AcceptsStopAndShutdown : 0;

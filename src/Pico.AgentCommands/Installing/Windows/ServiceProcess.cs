@@ -5,8 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Pico.AgentCommands.Installing.Windows;
 
 /// <summary>
-/// The process of a service, which no other can take the ID of while this is open. The framework would ask for all rights to it,
-/// and an administrator lacks some of them where a policy has taken the debug privilege away.
+/// A handle to a service's process, which prevents reuse of the process ID. .NET's <c>Process</c> would request all access rights,
+/// and an administrator lacks some of them if a policy has removed the debug privilege.
 /// </summary>
 [SupportedOSPlatform("windows")]
 internal sealed class ServiceProcess : IDisposable
@@ -21,10 +21,10 @@ internal sealed class ServiceProcess : IDisposable
 
     private ServiceProcess(SafeProcessHandle handle, int id) => (_handle, _id) = (handle, id);
 
-    /// <summary>True once it has ended. Null if Windows does not let this account wait for it.</summary>
+    /// <summary>True once the process has exited. Null if Windows does not let this account wait for it.</summary>
     public bool? HasExited => _handle.IsInvalid ? null : Wait(_handle, 0) == 0;
 
-    /// <summary>Null if it has just ended.</summary>
+    /// <summary>Opens the process, or returns null if it no longer exists.</summary>
     public static ServiceProcess? Find(int id)
     {
         var handle = Open(MayWait, false, id);
@@ -34,16 +34,16 @@ internal sealed class ServiceProcess : IDisposable
         return null;
     }
 
-    /// <summary>Ends it at once. Throws <see cref="IOException"/> if Windows refuses that.</summary>
+    /// <summary>Terminates the process. Throws <see cref="IOException"/> if Windows refuses that.</summary>
     public void Kill()
     {
-        // An ID that is not held may be another process's by now.
+        // Without an open handle, another process may have reused the ID.
         if (_handle.IsInvalid)
             throw new IOException($"Windows does not let this account end the service's process {_id}");
         using var ending = Open(MayTerminate, false, _id);
         if (ending.IsInvalid && Marshal.GetLastPInvokeErrorMessage() is var refusal && HasExited != true)
             throw new IOException($"the service's process {_id} cannot be ended: {refusal}");
-        // That fails only for a process that is ending already.
+        // This call fails only if the process is already exiting.
         _ = Terminate(ending, -1);
     }
 

@@ -5,24 +5,23 @@ namespace Pico.AgentCommands.Installing.Windows;
 
 /// <summary>
 /// An installed agent on Windows. All of its files are in one folder, directly below <c>%ProgramData%</c>.
-/// Every user may make folders there, so a folder that the agents shared could be a stranger's, who could then exchange theirs.
+/// Agents share no parent folder there, because any user could create it first, and then replace the agents' folders.
 /// </summary>
 [SupportedOSPlatform("windows")]
 internal sealed class WindowsAgent(string name) : InstalledAgent(name)
 {
-    // The service's name is also its account's, in which an @ would have a meaning.
+    // Unlike on Linux, the prefix has no @. The service name is also the account name, where @ has a special meaning.
     private const string NamePrefix = "pico-agent-";
 
-    /// <summary>Its folder.</summary>
     public string Folder => Path.Combine(ProgramData, Service);
 
     /// <summary>The only folder in which the service may write.</summary>
     public string Logs => Path.Combine(Folder, "logs");
 
-    /// <summary>Its program.</summary>
+    /// <summary>The path of this agent's executable.</summary>
     public string Program => Path.Combine(Folder, "pico-agent.exe");
 
-    /// <summary>The files that <c>install</c> has written for it.</summary>
+    /// <summary>The files that <c>install</c> has written for this agent.</summary>
     public string[] Files => Directory.Exists(Folder)
         ? Array.FindAll([Config, PreviousConfig, EarlierHashes, ConfigInForce, .. Array.FindAll(Directory.GetFiles(Folder), IsSecret), Program], File.Exists)
         : [];
@@ -37,7 +36,7 @@ internal sealed class WindowsAgent(string name) : InstalledAgent(name)
 
     public override string PreviousConfig => Path.Combine(Folder, "previous", $"{Name}.yaml");
 
-    /// <summary>The file as it was last installed. It shows what was changed in place since.</summary>
+    /// <summary>A copy of the last installed configuration, used to detect later edits.</summary>
     public override string ConfigInForce => Path.Combine(Folder, "installed", $"{Name}.yaml");
 
     public override string StatusSocket => $@"\\.\pipe\{Service}";
@@ -50,7 +49,7 @@ internal sealed class WindowsAgent(string name) : InstalledAgent(name)
 
     private static string ProgramData => Environment.GetFolderPath(Environment.SpecialFolder.CommonApplicationData);
 
-    /// <summary>The names in the folders that have a service.</summary>
+    /// <summary>Returns the names of agents that have both a folder and a service.</summary>
     public static string[] FindNames() =>
         [.. new DirectoryInfo(ProgramData).GetDirectories($"{NamePrefix}*").Select(folder => folder.Name).Where(WindowsService.Exists)
             .Select(service => service[NamePrefix.Length..])];

@@ -3,7 +3,7 @@ using System.Runtime.Versioning;
 
 namespace Pico.AgentCommands.Installing.Windows;
 
-/// <summary>One service, as Windows's service manager has it. What fails throws <see cref="IOException"/> with the system's words.</summary>
+/// <summary>Controls one service through Windows's service manager. Failures throw <see cref="IOException"/> with the system's error message.</summary>
 [SupportedOSPlatform("windows")]
 internal sealed class WindowsService(string name, TimeProvider time)
 {
@@ -21,7 +21,6 @@ internal sealed class WindowsService(string name, TimeProvider time)
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>When it starts.</summary>
     public StartType StartType
     {
         get
@@ -39,10 +38,10 @@ internal sealed class WindowsService(string name, TimeProvider time)
         }
     }
 
-    /// <summary>True if it runs, or is about to.</summary>
+    /// <summary>True unless the service is stopped or stopping.</summary>
     public bool IsRunning => Query().State is not (ServiceState.Stopped or ServiceState.Stopping);
 
-    /// <summary>True if there is a service of that name. Every user may ask.</summary>
+    /// <summary>True if there is a service of that name. This needs no privileges.</summary>
     public static bool Exists(string name)
     {
         using var manager = ServiceApi.OpenManager(null, null, Connect);
@@ -50,7 +49,7 @@ internal sealed class WindowsService(string name, TimeProvider time)
         return !service.IsInvalid;
     }
 
-    /// <summary>Creates it, disabled. It will run <paramref name="command"/> with a virtual account, which has no password.</summary>
+    /// <summary>Creates the service, disabled. It will run <paramref name="command"/> with a virtual account, which has no password.</summary>
     public void Create(string displayName, string command)
     {
         const int LogsFailures = 1;
@@ -60,7 +59,7 @@ internal sealed class WindowsService(string name, TimeProvider time)
         Require(!service.IsInvalid, "created");
     }
 
-    /// <summary>Has Windows start it again after each failure, and takes away the privileges that every service gets, such as that to impersonate.</summary>
+    /// <summary>Makes Windows restart the service after each failure, and removes default service privileges such as impersonation.</summary>
     public void Configure()
     {
         const int OnFailure = 2, OnReportedFailure = 4, Privileges = 6, Restart = 1;
@@ -77,12 +76,12 @@ internal sealed class WindowsService(string name, TimeProvider time)
         Require(ServiceApi.Change(service, Privileges, privileges) || Marshal.GetLastPInvokeError() == UnknownSetting, "changed");
     }
 
-    /// <summary>Starts it, and does not wait until it serves.</summary>
+    /// <summary>Starts the service without waiting until it is ready.</summary>
     public void Start()
     {
         using var service = Open(MayDoAll);
         var isStarted = ServiceApi.Start(service, 0, 0) || Marshal.GetLastPInvokeError() == AlreadyRunning;
-        // Windows speaks of a failed logon, though the account has no password.
+        // Windows's own message reports a failed logon, which misleads because the account has no password.
         if (!isStarted && Marshal.GetLastPInvokeError() == LogonFailed)
         {
             throw new IOException(
@@ -93,28 +92,30 @@ internal sealed class WindowsService(string name, TimeProvider time)
         Require(isStarted, "started");
     }
 
-    /// <summary>Gives it <paramref name="control"/>, and waits until its process has gone. After <paramref name="patience"/> it kills the process.</summary>
+    /// <summary>
+    /// Sends <paramref name="control"/> and waits for the service's process to exit. Kills the process after the time-out <paramref name="patience"/>.
+    /// </summary>
     public async Task StopAsync(ServiceControl control, TimeSpan patience)
     {
         var began = time.GetTimestamp();
         using var service = Open(MayDoAll);
         using var process = FindProcess();
         var isTold = false;
-        // A service that starts or stops takes no control. Its program stays locked for a moment after it has reported its end.
+        // Retry, because a starting or stopping service rejects controls. Wait for the process too, because its executable stays locked briefly after Stopped.
         while (Query().State is var state && (state != ServiceState.Stopped || process is { HasExited: false }))
         {
             isTold = isTold || ServiceApi.Control(service, control, out _);
             var drainsOn = control == ServiceControl.Halt && !isTold && state == ServiceState.Stopping;
             if (drainsOn || time.GetElapsedTime(began) > patience)
                 process?.Kill();
-            // Without a process, the manager has only to notice the end.
+            // If there is no process, wait only for the service manager to notice the exit.
             if (time.GetElapsedTime(began) > (process is null ? TimeSpan.Zero : patience) + InstalledAgent.StartTimeout)
                 throw new IOException($"the service {name} does not stop");
             await Task.Delay(PollInterval, time);
         }
     }
 
-    /// <summary>Removes it. Windows finishes that when the last program that looks at it has closed, such as the Services console.</summary>
+    /// <summary>Marks the service for deletion. Windows deletes it once no program, such as the Services console, has it open.</summary>
     public void Delete()
     {
         using var service = Open(MayDoAll);

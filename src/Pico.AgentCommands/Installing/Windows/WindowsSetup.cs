@@ -5,22 +5,22 @@ using Pico.Options.Files;
 
 namespace Pico.AgentCommands.Installing.Windows;
 
-/// <summary>The service of one agent on Windows. Nothing is written into its folder before the folder's rights have been read back.</summary>
+/// <summary>Sets up one agent's Windows service. Nothing is written into the agent's folder until its ACL has been verified.</summary>
 /// <remarks>
 /// If the installed program uninstalls itself, that one file stays until the next boot. Windows may keep a profile for the virtual account.
-/// A service that is already stopping takes no control. So <c>stop</c> kills it, and its open connections get no line in the log.
+/// A service that is already stopping rejects control codes. So <c>stop</c> kills it, and its open connections get no line in the log.
 /// </remarks>
 /// <param name="agent">The agent.</param>
-/// <param name="rights">What protects its folder.</param>
-/// <param name="program">The file that becomes its program.</param>
+/// <param name="rights">Sets and verifies the folder's ACL.</param>
+/// <param name="program">The executable to install.</param>
 /// <param name="time">The clock.</param>
 [SupportedOSPlatform("windows")]
 internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, string program, TimeProvider time) : IServiceSetup
 {
-    // An agent that has not ended by then hangs.
+    // An agent that takes longer to exit is considered hung.
     private static readonly TimeSpan HaltTimeout = AgentVerb.HaltTimeout + TimeSpan.FromSeconds(3);
 
-    // The agent that runs bounds its stop. Its grace period is not known here.
+    // This limit is generous because the running agent's grace period is unknown here. The agent enforces the real time-out.
     private static readonly TimeSpan LongestStop = TimeSpan.FromHours(1);
 
     private readonly WindowsService _service = new(agent.Service, time);
@@ -89,7 +89,7 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
             if (startType is null)
                 _service.Create($"Pico agent for {agent.Name}", $"\"{agent.Program}\" {ServiceHost.Verb} {agent.Name}");
             isTouched = true;
-            // Windows does not replace a program that runs.
+            // Windows cannot replace a running executable.
             await _service.StopAsync(ServiceControl.Stop, LongestStop);
             if (isNewProgram)
                 changes.Write(agent.Program, content, FileChanges.Executable);
@@ -113,14 +113,14 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
 
     public Task EndAccessAsync()
     {
-        // First, since this command may run in a session through the agent, and end with it.
+        // Disable first, because this command may run in a remote shell through the agent, and die with it.
         _service.StartType = StartType.Disabled;
         return _service.StopAsync(ServiceControl.Halt, HaltTimeout);
     }
 
     public async Task RemoveAsync()
     {
-        // Without a service, nothing shows that the folder is not a stranger's. So only what install writes is deleted then.
+        // If no service exists, the folder may belong to someone else. In that case, delete only the files that install writes.
         var isInstalled = agent.IsInstalled;
         if (isInstalled)
             await EndAccessAsync();
@@ -128,7 +128,7 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
             DeleteOwnProgram();
         foreach (var file in agent.Files)
             File.Delete(file);
-        // Windows does not delete a folder that is a process's current one.
+        // Windows cannot delete a process's working directory.
         Environment.CurrentDirectory = Environment.SystemDirectory;
         if (isInstalled)
         {
@@ -154,8 +154,8 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
 
     private async Task TakeBackAsync(FileChanges changes, StartType? startType, bool wasRunning)
     {
-        // Windows cannot cancel a restart that it has planned. That must pass while the service is disabled,
-        // or an agent that the administrator has stopped would come back with its earlier file.
+        // A restart that Windows has scheduled cannot be cancelled, so keep the service disabled until the restart delay has passed.
+        // Otherwise an agent that the administrator had stopped would start again with its earlier configuration.
         _service.StartType = StartType.Disabled;
         await _service.StopAsync(ServiceControl.Stop, LongestStop);
         if (!wasRunning)
@@ -180,7 +180,7 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
         }
         finally
         {
-            _service.StartType = earlier; // also if a virus scanner holds the new program
+            _service.StartType = earlier; // even if Undo fails because a virus scanner has locked the new executable
         }
     }
 

@@ -7,8 +7,8 @@ using Pico.Server.Admin.Status;
 namespace Pico.Cli.Status.Checking;
 
 /// <summary>
-/// Says why nobody serves an endpoint. The surest cause comes first: (1) its agent has gone, (2) an agent that may serve it was refused,
-/// (3) the cluster misses it, though this node has no event of that, (4) the name is misspelt, (5) an agent was refused whose endpoints are not known.
+/// Explains why no agent serves an endpoint. The most certain cause comes first: (1) its agent has left, (2) an agent that may serve it was refused,
+/// (3) the cluster reports an outage for which this node has no event, (4) the name is misspelt, (5) an agent with unknown endpoints was refused.
 /// </summary>
 internal sealed class MissingEndpoint(AdminClient admin, string id)
 {
@@ -24,10 +24,10 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
     public async Task<Finding> ExplainAsync(string step, CancellationToken cancellationToken)
     {
         var events = (await TryGetAsync($"/events?limit={PageSize}", StatusJson.Default.EventPage, cancellationToken))?.Items ?? [];
-        // What happened before the endpoint last appeared is no cause.
+        // Ignore events from before the endpoint last appeared.
         var recent = events.Reverse().TakeWhile(e => e.Kind != EventKind.EndpointAppeared || e.Subject != id).ToArray();
         var gone = Array.Find(recent, e => e.Kind == EventKind.EndpointDisappeared && e.Subject == id);
-        // Nor is a refusal while it was still served.
+        // Also ignore refusals from before the endpoint disappeared.
         var refusals = recent.TakeWhile(e => !ReferenceEquals(e, gone)).Where(e => e.Kind == EventKind.AgentRefused).ToArray();
         var own = Array.Find(refusals, e => e.Endpoints?.Any(Covers) == true);
         var other = Array.Find(refusals, e => e.Endpoints?.Contains("*") != false);
@@ -65,7 +65,7 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
         var known = (page?.Items ?? []).Select(e => e.Id)
             .Concat(events.Where(e => e.Kind == EventKind.EndpointDisappeared).Select(e => e.Subject))
             .Concat(events.SelectMany(e => e.Endpoints ?? []).Where(name => !name.EndsWith('*')));
-        // Any two short names are near each other.
+        // Require the same first letter, because any two short names have a small edit distance.
         return Spelling.Nearest(id, known.Where(name => name != id && name[0] == id[0]));
     }
 
@@ -78,7 +78,7 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
         }
         catch (Exception e) when (e is AdminException or JsonException)
         {
-            // It would only have said more: the endpoint is missing all the same.
+            // The query only adds detail. The endpoint is reported as missing anyway.
             return null;
         }
     }

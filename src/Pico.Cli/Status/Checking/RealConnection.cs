@@ -10,10 +10,10 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Cli.Status.Checking;
 
 /// <summary>
-/// The last step for a TCP endpoint: opens one connection as <c>pico forward</c> does. An agent accepts it only when its service or the destination
-/// has. But a proxy that is given no destination accepts at once.
+/// The last step in checking a TCP endpoint, which opens one connection as <c>pico forward</c> does. The agent accepts only after connecting
+/// to its service or the destination. A proxy endpoint that is given no destination accepts at once.
 /// </summary>
-/// <param name="settings">What is checked.</param>
+/// <param name="settings">The check's options.</param>
 /// <param name="token">The client's token; empty if there is none.</param>
 /// <param name="isProxy">Whether the endpoint's agents take destinations; null if the server does not know.</param>
 /// <param name="time">The clock.</param>
@@ -27,7 +27,7 @@ internal sealed class RealConnection(StatusCheckSettings settings, string token,
     /// <summary>Opens the connection. For an HTTP endpoint, it then sends <paramref name="request"/> on it.</summary>
     public async Task<Finding> OpenAsync(RealRequest? request, CancellationToken cancellationToken)
     {
-        // The node waits for a restart before it returns an error.
+        // Allow extra time, because the node waits for a restarting agent or service before it returns an error.
         var limit = settings.Admin.Timeout + ProxyOptions.DefaultRestartWait;
         using var timeout = new CancellationTokenSource(limit, time);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
@@ -71,7 +71,7 @@ internal sealed class RealConnection(StatusCheckSettings settings, string token,
         }
     }
 
-    // A node begins the text of these refusals with the error's code.
+    // For some refusals, the node puts the error code at the start of the message.
     private static bool HasCode(StreamException refusal, string code) => refusal.Message.StartsWith($"{code}:", StringComparison.Ordinal);
 
     private Finding Describe(string accepted) => (isProxy, _destination) switch

@@ -8,14 +8,13 @@ using Pico.Tunnel;
 namespace Pico.Cli.Status.Checking;
 
 /// <summary>
-/// The last step. It tries the service as a client would. If it lacks the token for that, it reports what the servers know, and how to get a token.
+/// The check's last step, which calls the service as a client would. If a required token is missing, it reports the servers' view and how to get a token.
 /// </summary>
-/// <param name="settings">What is checked.</param>
-/// <param name="server">The steps before, which have found the endpoint.</param>
+/// <param name="settings">The check's options.</param>
+/// <param name="server">The results of the earlier steps, which found the endpoint.</param>
 /// <param name="time">The clock.</param>
 internal sealed class ServiceStep(StatusCheckSettings settings, ServerView server, TimeProvider time)
 {
-    /// <summary>The step's name.</summary>
     public const string Name = "service";
 
     private readonly EndpointStatus _endpoint = server.Endpoint!;
@@ -24,7 +23,6 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
     public static Finding AddressNotPermitted { get; } = Finding.Doubtful(
         Name, "not tried: the endpoint's access does not admit this machine's address", "Run the check where the clients run, with --proxy and --server.");
 
-    /// <summary>Takes the step.</summary>
     public async Task<Finding> RunAsync(CancellationToken cancellationToken)
     {
         string token;
@@ -47,12 +45,12 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
             : NeedsForward(token) ? await connection.OpenAsync(request, cancellationToken)
             : await request.SendAsync(cancellationToken);
 
-        // To a client whose token does not name a private endpoint, the proxy port says that nobody serves it.
+        // The proxy port reports a private endpoint as unserved unless the client's token names it.
         var mayBeHidden = finding is { Verdict: CheckVerdict.Broken, Step: "tunnel" or "proxy port" } && SettingValues("access").Contains("private");
         return mayBeHidden ? finding with { Advice = $"{finding.Advice} The endpoint is private, so only a token that names it in full sees it." } : finding;
     }
 
-    // A ServiceAccount's token counts in the tunnel of forward, but not in a request to the proxy port.
+    // A ServiceAccount's token is accepted in the tunnel of forward, but not in a request to the proxy port.
     private bool NeedsForward(string token)
     {
         try
