@@ -5,7 +5,7 @@ namespace Pico.Model;
 /// <summary>Which agents are older than the servers, and what they lack.</summary>
 public static class AgentVersions
 {
-    // What each version brought that a vendor notices. An older agent lacks it.
+    // The features that a vendor would miss in an older agent, with the version that introduced each.
     private static readonly (Version Since, string Feature)[] Features =
     [
         (new(0, 2, 0), "resuming a tunnel after its connection breaks"),
@@ -19,7 +19,7 @@ public static class AgentVersions
         (new(0, 5, 0), "keeping connections of forward when a server is lost"),
     ];
 
-    /// <summary>The version of this program, which the servers of one installation share outside a roll.</summary>
+    /// <summary>This program's version. All servers of an installation share it, except during a rolling upgrade.</summary>
     public static Version? Current { get; } = Of(UserAgent.Value);
 
     /// <summary>The version in <paramref name="software"/>, such as <c>pico/0.2.0-rc.1</c>, without its suffix; null if it is not Pico's or has none.</summary>

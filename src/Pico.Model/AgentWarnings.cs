@@ -1,16 +1,16 @@
 namespace Pico.Model;
 
-/// <summary>What is worth a warning about a customer's agents, although they serve.</summary>
+/// <summary>Finds warnings about a customer's connected agents.</summary>
 public static class AgentWarnings
 {
     /// <summary>The causes that are warnings, the most urgent first.</summary>
     public static IReadOnlyList<HealthCause> Causes { get; } = [HealthCause.ClonedAgent, HealthCause.ServedByToken, HealthCause.OldAgent];
 
-    /// <summary>At most one warning of each cause. The words hold no time, so they change only when the agents do.</summary>
+    /// <summary>Returns at most one warning per cause. The messages contain no timestamps, so they change only when the agents do.</summary>
     public static IReadOnlyList<HealthFinding> Of(CustomerPresence presence) =>
         [.. new[] { FindClones(presence), FindToken(presence), FindOldest(presence) }.OfType<HealthFinding>()];
 
-    // An agent that is being replaced gives up its endpoints, and one whose machine has moved falls silent. Neither is a rival.
+    // An agent that is being replaced gives up its endpoints, and an agent whose machine has moved falls silent. Neither counts as a clone.
     private static HealthFinding? FindClones(CustomerPresence presence)
     {
         if (presence.Agents.Count < 2)

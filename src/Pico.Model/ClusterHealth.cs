@@ -5,11 +5,11 @@ namespace Pico.Model;
 /// <summary>Something that is wrong with the cluster, and not with one customer.</summary>
 /// <param name="Cause">What is wrong.</param>
 /// <param name="Subject">The list or the certificate.</param>
-/// <param name="Reason">The same for people, with the nodes concerned.</param>
-/// <param name="Since">Since when; null if that is not known.</param>
+/// <param name="Reason">A human-readable explanation that names the affected nodes.</param>
+/// <param name="Since">When the problem began; null if unknown.</param>
 public sealed record ClusterFinding(HealthCause Cause, string Subject, string Reason, DateTimeOffset? Since = null);
 
-/// <summary>The verdict on what all nodes must share: their lists and their certificates.</summary>
+/// <summary>Checks the nodes' certificates and the lists that they must share, such as revoked tokens.</summary>
 public static class ClusterHealth
 {
     /// <summary>What the status calls the certificate that agents see in front of the nodes.</summary>
@@ -18,7 +18,7 @@ public static class ClusterHealth
     /// <summary>How long a change of a list may take to reach every node.</summary>
     public static readonly TimeSpan TimeToAgree = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long before its end a certificate is a problem.</summary>
+    /// <summary>How long before its expiry a certificate is reported as a problem.</summary>
     public static readonly TimeSpan TimeToRenew = TimeSpan.FromDays(14);
 
     /// <summary>At most one finding for each cause and subject.</summary>
@@ -41,8 +41,9 @@ public static class ClusterHealth
     }
 
     /// <summary>
-    /// When the certificate in front of the nodes ends; null if there is none. It is the one that most have seen, since a customer's proxy may
-    /// present its own. Old tunnels still tell of a certificate that was replaced, so its successor wins once an agent has changed to it.
+    /// Returns the expiry of the ingress certificate; null if there is none.
+    /// The certificate with the most witnesses is chosen, since a customer's proxy may present its own.
+    /// Old tunnels still report a replaced certificate, so its successor wins once any agent has seen the renewal.
     /// </summary>
     public static DateTimeOffset? IngressEnd(IEnumerable<SeenCertificate> sightings)
     {
@@ -80,7 +81,7 @@ public static class ClusterHealth
         group report.Node by option into nodes
         select new ClusterFinding(HealthCause.EmptyKey, nodes.Key, $"At {Names(nodes)}: {EmptyKey.Explain(nodes.Key)}");
 
-    // Many balancers renew without a cut, and then no agent sees the new certificate. So its end is never a certainty.
+    // Many load balancers renew without closing connections, so no agent sees the new certificate. Therefore only warn, even after the expiry.
     private static ClusterFinding? JudgeIngress(DateTimeOffset end, DateTimeOffset now)
     {
         var time = end.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
@@ -110,7 +111,8 @@ public static class ClusterHealth
         return reason.Length == 0 ? null : new(HealthCause.ListBroken, list.Key, reason);
     }
 
-    // A change reaches the nodes at different times. So a node counts only if it has kept a list that another had neither then nor now.
+    // Changes reach nodes at different times.
+    // So report a difference only if one node has the same digest as a minute ago, and another node had that digest neither then nor now.
     private static ClusterFinding? FindDifference(IGrouping<string, (string Node, ListState List)> list)
     {
         var known = list.Where(static each => each.List is { Digest: not null, EarlierDigest: not null }).ToList();

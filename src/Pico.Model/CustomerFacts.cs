@@ -2,7 +2,7 @@ using Pico.Model.Customers;
 
 namespace Pico.Model;
 
-/// <summary>What is known of one customer, and the one verdict that follows from it.</summary>
+/// <summary>The facts from which one customer's health is assessed.</summary>
 /// <param name="Record">Its record.</param>
 /// <param name="Presence">What the nodes know of its agents.</param>
 /// <param name="Endpoints">What is known of each entry of the record, in order.</param>
@@ -69,7 +69,7 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
     private (HealthCause, string?) WhyOffline(DateTimeOffset now)
     {
         var loss = LastLoss;
-        // A tunnel that ended long before, because it moved, is no cause. Nor is a refusal from before the loss.
+        // Ignore a tunnel that ended long before the outage, since it merely moved. Also ignore a refusal from before the outage.
         var departure = Presence.LastSeen?.At < loss?.Since - Outage.Slack ? null : Presence.LastSeen;
         var refusal = Presence.LastRefusal?.At < (loss?.Since ?? departure?.At) ? null : Presence.LastRefusal;
         var answer = refusal is { IsOutdated: false } && !Suspension.IsNamedIn(refusal.Reason) ? refusal.Reason : null;

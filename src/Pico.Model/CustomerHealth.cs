@@ -1,12 +1,12 @@
 namespace Pico.Model;
 
-/// <summary>How a customer does.</summary>
+/// <summary>The overall state of a customer.</summary>
 public enum CustomerState
 {
     /// <summary>Every endpoint is healthy.</summary>
     Connected,
 
-    /// <summary>Some endpoint has an agent, but one has trouble, or the record has a mistake.</summary>
+    /// <summary>The customer is served, but an endpoint is unhealthy, the agents are unresponsive, or the record has a mistake.</summary>
     Degraded,
 
     /// <summary>No endpoint has an agent. A record without endpoints is offline while no agent is connected.</summary>
@@ -16,17 +16,17 @@ public enum CustomerState
     Suspended,
 }
 
-/// <summary>The verdict on one customer, which <see cref="CustomerFacts"/> gives.</summary>
-/// <param name="State">How it does.</param>
-/// <param name="Cause">Why it is not simply connected.</param>
-/// <param name="Reason">The same for people; null if there is nothing to add to the state.</param>
-/// <param name="Since">When its oldest open tunnel began, or when it was last seen; null if that is not known.</param>
+/// <summary>The health of one customer, as assessed by <see cref="CustomerFacts"/>.</summary>
+/// <param name="State">The overall state.</param>
+/// <param name="Cause">Why the state is not <c>Connected</c>.</param>
+/// <param name="Reason">A human-readable explanation; null if there is nothing to add to the state.</param>
+/// <param name="Since">When the customer's oldest open tunnel began or, without one, when the customer was last seen; null if unknown.</param>
 /// <param name="Endpoints">The verdict on each entry of its record, in order.</param>
-/// <param name="Warnings">What somebody should look at, the most urgent first. Warnings do not change the state.</param>
+/// <param name="Warnings">The warnings, the most urgent first. They do not affect the state.</param>
 public sealed record CustomerHealth(
     CustomerState State, HealthCause Cause, string? Reason, DateTimeOffset? Since, IReadOnlyList<EndpointHealth> Endpoints,
     IReadOnlyList<HealthFinding> Warnings)
 {
-    /// <summary>True if it is connected or degraded: clients reach something of it.</summary>
+    /// <summary>True if the customer is connected or degraded.</summary>
     public bool IsServed => State is CustomerState.Connected or CustomerState.Degraded;
 }

@@ -7,10 +7,12 @@ namespace Pico.Model;
 /// <param name="LastRefusal">The last refused tunnel or registration; null if there was none.</param>
 public sealed record CustomerPresence(string Name, IReadOnlyList<PresentAgent> Agents, Departure? LastSeen = null, Refusal? LastRefusal = null)
 {
-    /// <summary>How many agents of a customer are named.</summary>
+    /// <summary>The maximum number of agents listed per customer.</summary>
     public const int MaxAgents = 16;
 
-    /// <summary>Agents that serve its IDs with a token and not with one of its secrets, each with only those IDs; null if there are none.</summary>
+    /// <summary>
+    /// Agents that serve the customer's endpoints with a token instead of its secret; null if there are none. Each lists only those endpoints.
+    /// </summary>
     public IReadOnlyList<PresentAgent>? TokenAgents { get; init; }
 
     /// <summary>Joins what several servers know of the customer <paramref name="name"/>.</summary>
@@ -23,7 +25,7 @@ public sealed record CustomerPresence(string Name, IReadOnlyList<PresentAgent> A
         TokenAgents = parts.Any(static part => part.TokenAgents is not null) ? PresentAgent.Merge(parts.SelectMany(static p => p.TokenAgents ?? [])) : null,
     };
 
-    /// <summary>True if an agent, an endpoint or a service is lost.</summary>
+    /// <summary>True if <paramref name="after"/> has fewer agents or fewer working endpoints than <paramref name="before"/>.</summary>
     public static bool IsWorse(CustomerPresence before, CustomerPresence after) =>
         after.Agents.Count < before.Agents.Count || after.CountAnswering() < before.CountAnswering();
 
@@ -39,11 +41,11 @@ public sealed record CustomerPresence(string Name, IReadOnlyList<PresentAgent> A
     /// <summary>Why the endpoint's service does not answer; null unless it failed at every agent that has the endpoint.</summary>
     public string? ServiceErrorOf(string endpointId) => ServiceOf(endpointId)?.Error;
 
-    /// <summary>The change that holds for the endpoint's service (<see cref="ServiceChange.Merge"/>).</summary>
+    /// <summary>The current state of the endpoint's service across all agents (<see cref="ServiceChange.Merge"/>).</summary>
     public ServiceChange? ServiceOf(string endpointId) =>
         ServiceChange.Merge(Registrations().Where(each => each.Endpoint.Id == endpointId).Select(static each => (each.Agent, each.Endpoint.Service)));
 
-    /// <summary>True if both say the same.</summary>
+    /// <summary>Compares by value, including the lists.</summary>
     public bool Equals(CustomerPresence? other) =>
         other is not null
         && (Name, LastSeen, LastRefusal) == (other.Name, other.LastSeen, other.LastRefusal)
@@ -75,7 +77,7 @@ public sealed record CustomerPresence(string Name, IReadOnlyList<PresentAgent> A
 public sealed record PresentAgent(
     string Id, string Name, string Software, string Address, DateTimeOffset ConnectedAt, string Credential, IReadOnlyList<ServedEndpoint> Endpoints)
 {
-    /// <summary>How long an agent may be silent before its endpoints are no longer ready. Most breaks of a line are shorter.</summary>
+    /// <summary>How long an agent may be silent before its endpoints are no longer ready. Most network interruptions are shorter.</summary>
     public static readonly TimeSpan UnresponsiveAfter = TimeSpan.FromSeconds(30);
 
     /// <summary>True if none of its tunnels answers. It may be gone, and the nodes still wait for it.</summary>
@@ -84,7 +86,7 @@ public sealed record PresentAgent(
     /// <summary>True if each of its tunnels has been silent for <see cref="UnresponsiveAfter"/>. Nodes before 0.7.0 do not report that.</summary>
     public bool IsUnresponsive { get; init; }
 
-    /// <summary>Joins the tunnels of each agent. The newest tunnel gives address and credential.</summary>
+    /// <summary>Merges per-tunnel entries into one per agent. The address and credential come from the newest tunnel.</summary>
     public static IReadOnlyList<PresentAgent> Merge(IEnumerable<PresentAgent> tunnels) =>
     [
         .. tunnels.GroupBy(static tunnel => tunnel.Id, StringComparer.Ordinal)
@@ -94,7 +96,7 @@ public sealed record PresentAgent(
             .Take(CustomerPresence.MaxAgents),
     ];
 
-    /// <summary>True if both say the same.</summary>
+    /// <summary>Compares by value, including the endpoints.</summary>
     public bool Equals(PresentAgent? other) =>
         other is not null
         && (Id, Name, Software, Address, ConnectedAt, Credential) == (other.Id, other.Name, other.Software, other.Address, other.ConnectedAt, other.Credential)
@@ -122,10 +124,10 @@ public sealed record PresentAgent(
 /// <summary>An endpoint that an agent has registered.</summary>
 /// <param name="Id">The endpoint's ID.</param>
 /// <param name="Protocol"><c>http</c>, <c>h2c</c> or <c>tcp</c>.</param>
-/// <param name="Service">The last change of its service; null if that never failed.</param>
+/// <param name="Service">The service's last failure or recovery; null if it never failed.</param>
 public sealed record ServedEndpoint(string Id, string Protocol, ServiceChange? Service = null);
 
-/// <summary>A service stopped answering, or answers again. Of several servers' reports, the latest holds.</summary>
+/// <summary>A failure or recovery of a service. If several servers report one, the latest wins.</summary>
 /// <param name="At">When.</param>
 /// <param name="Error">What failed, as a sentence; null if the service answers again.</param>
 public sealed record ServiceChange(DateTimeOffset At, string? Error)
@@ -134,8 +136,8 @@ public sealed record ServiceChange(DateTimeOffset At, string? Error)
     public bool IsRetried { get; init; }
 
     /// <summary>
-    /// The change that holds for a service, given what each tunnel saw. Each agent's latest report holds, and one agent that reaches the service is enough.
-    /// Null if some agent has never failed to reach it, or there is no agent.
+    /// Merges the tunnels' reports of one service. Only each agent's latest report counts, and the service is up if any agent reaches it.
+    /// Returns null if some agent has never failed to reach it, or there is no agent.
     /// </summary>
     public static ServiceChange? Merge(IEnumerable<(string Agent, ServiceChange? Change)> tunnels)
     {
@@ -152,12 +154,12 @@ public sealed record ServiceChange(DateTimeOffset At, string? Error)
 /// <param name="Address">The IP address that it connected from.</param>
 public sealed record Departure(DateTimeOffset At, string Reason, string Agent, string Software, string Address)
 {
-    /// <summary>True if the agent closed its tunnel in order. Null in the report of a node before 0.7.0.</summary>
+    /// <summary>True if the agent closed its tunnel gracefully. Null in the report of a node before 0.7.0.</summary>
     public bool? IsOrderly { get; init; }
 }
 
 /// <summary>A server refused an agent's tunnel or registration.</summary>
-/// <param name="At">When it began: an agent that retries and gets the same answer does not change it.</param>
+/// <param name="At">When the agent was first refused. Retries that get the same answer do not update this time.</param>
 /// <param name="Reason">Why, as a sentence.</param>
 /// <param name="Address">The IP address that the agent came from.</param>
 public sealed record Refusal(DateTimeOffset At, string Reason, string Address)

@@ -2,13 +2,15 @@ namespace Pico.Model;
 
 /// <summary>What is known of one endpoint.</summary>
 /// <param name="Id">Its ID.</param>
-/// <param name="IsServed">True if it has an agent. A node asks its routes, so that a node that does not answer makes nobody offline.</param>
+/// <param name="IsServed">
+/// True if the endpoint has an agent. Nodes take this from their route table, so that a missing peer report makes no endpoint look offline.
+/// </param>
 public sealed record EndpointFacts(string Id, bool IsServed)
 {
     /// <summary>Since when it is offline and why; null if it is served, or that is not known.</summary>
     public Outage? Outage { get; init; }
 
-    /// <summary>Its worst state for the clients of any node, by tunnels and requests.</summary>
+    /// <summary>The worst state that any node derives from the endpoint's tunnels and requests.</summary>
     public EndpointState StateByTraffic { get; init; }
 
     /// <summary>The error behind <see cref="StateByTraffic"/>; null if there was none.</summary>
@@ -17,19 +19,21 @@ public sealed record EndpointFacts(string Id, bool IsServed)
 
 /// <summary>The verdict on one endpoint.</summary>
 /// <param name="Id">Its ID.</param>
-/// <param name="State">How it does.</param>
+/// <param name="State">The overall state.</param>
 /// <param name="Cause">Why it is not healthy.</param>
-/// <param name="Reason">The same for people; null if it is healthy, or nothing more is known.</param>
+/// <param name="Reason">A human-readable explanation; null if the endpoint is healthy, or nothing more is known.</param>
 public sealed record EndpointHealth(string Id, EndpointState State, HealthCause Cause, string? Reason)
 {
     /// <summary>The reason for <see cref="HealthCause.Unresponsive"/>.</summary>
     public const string NoAnswer = "its agents do not answer";
 
-    /// <summary>True if it has an agent that reaches its service, as far as is known. What the service answers does not count.</summary>
+    /// <summary>True if an agent reaches the endpoint's service, as far as is known, even if the service returns errors.</summary>
     public bool IsReady => Cause is HealthCause.None or HealthCause.RequestsFail;
 
     /// <summary>Judges an endpoint. <paramref name="serviceError"/> is null unless the service failed at every agent.</summary>
-    /// <remarks><paramref name="isUnresponsive"/> is true if all of its agents are (<see cref="PresentAgent.IsUnresponsive"/>).</remarks>
+    /// <remarks>
+    /// <paramref name="isUnresponsive"/> is true if all of the endpoint's agents are unresponsive (<see cref="PresentAgent.IsUnresponsive"/>).
+    /// </remarks>
     public static EndpointHealth Assess(EndpointFacts facts, string? serviceError, bool isUnresponsive)
     {
         var (id, state) = (facts.Id, facts.StateByTraffic);
@@ -37,7 +41,7 @@ public sealed record EndpointHealth(string Id, EndpointState State, HealthCause 
             return new(id, EndpointState.Offline, CauseOf(facts.Outage), facts.Outage?.Explain());
         if (isUnresponsive)
             return new(id, EndpointState.Unavailable, HealthCause.Unresponsive, NoAnswer);
-        // Figures fade when clients give up. A service that failed stays so until it accepts a connection.
+        // Error rates decay when clients give up, so a failed service counts as failing until it accepts a connection.
         if (serviceError is not null)
         {
             var reason = facts.TrafficError is { } ofClients ? $"{ofClients}. {serviceError}" : serviceError;

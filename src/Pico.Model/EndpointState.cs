@@ -2,32 +2,32 @@ using System.Text.Json.Serialization;
 
 namespace Pico.Model;
 
-/// <summary>How an endpoint does, from best to worst.</summary>
+/// <summary>The health of an endpoint, from best to worst.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<EndpointState>))]
 public enum EndpointState
 {
-    /// <summary>All upstreams are used, and hardly a request is an error.</summary>
+    /// <summary>All upstreams are in rotation, and almost no requests fail.</summary>
     [JsonStringEnumMemberName("healthy")]
     Healthy,
 
-    /// <summary>Some upstreams are left out, or more than one request in a hundred is an error.</summary>
+    /// <summary>Some upstreams are out of rotation, or more than 1% of requests fail.</summary>
     [JsonStringEnumMemberName("degraded")]
     Degraded,
 
-    /// <summary>Half of the requests of the last second or two are errors, or the last three, if they are of the last minute.</summary>
+    /// <summary>At least half of the requests in the last second or two failed, or the last three did and the latest failure is under a minute old.</summary>
     [JsonStringEnumMemberName("failing")]
     Failing,
 
-    /// <summary>All upstreams are left out.</summary>
+    /// <summary>All upstreams are out of rotation.</summary>
     [JsonStringEnumMemberName("unavailable")]
     Unavailable,
 
-    /// <summary>It has no agent, and is expected or was lost. Only the cluster's view has such endpoints.</summary>
+    /// <summary>The endpoint has no agent, although it is expected or was served before. Only the cluster's view uses this state.</summary>
     [JsonStringEnumMemberName("offline")]
     Offline,
 }
 
-/// <summary>The words for <see cref="EndpointState"/>.</summary>
+/// <summary>The names of <see cref="EndpointState"/> values.</summary>
 public static class EndpointStates
 {
     /// <summary>The state as JSON and queries name it.</summary>

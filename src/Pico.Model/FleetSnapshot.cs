@@ -7,7 +7,7 @@ public sealed class FleetSnapshot
     private readonly ILookup<string, CustomerTraffic> _traffic;
     private readonly ILookup<string, (NodeReport Node, PortStatus Port)> _ports;
     private readonly ILookup<string, TcpTrouble> _troubles;
-    private readonly HashSet<string> _failedServices; // saves lists of endpoints from merging the presence of each healthy customer
+    private readonly HashSet<string> _failedServices; // endpoint IDs; lets ServiceFailureOf skip the merge for healthy endpoints
     private readonly Dictionary<string, Outage> _outages = new(StringComparer.OrdinalIgnoreCase);
 
     private FleetSnapshot(IReadOnlyList<NodeReport> reports)
@@ -42,13 +42,13 @@ public sealed class FleetSnapshot
     /// <summary>The remote endpoints that some node lists among its ports.</summary>
     public IEnumerable<string> RemoteEndpoints => _ports.Select(static ports => ports.Key);
 
-    /// <summary>The endpoints that some node takes for offline, in no order.</summary>
+    /// <summary>The endpoints that some node considers offline, in no order.</summary>
     public IEnumerable<Outage> Outages => _outages.Values;
 
     /// <summary>The endpoints of which some node reports refused or cut TCP connections.</summary>
     public IEnumerable<string> TroubledEndpoints => _troubles.Select(static troubles => troubles.Key);
 
-    /// <summary>Joins <paramref name="reports"/>. Where one node is named for many, it is the first of them.</summary>
+    /// <summary>Merges <paramref name="reports"/>. If several nodes have the same problem, the snapshot names the first.</summary>
     public static FleetSnapshot Merge(IReadOnlyList<NodeReport> reports) => new(reports);
 
     /// <summary>Why the endpoint is offline; null if no node says that it is.</summary>
@@ -71,7 +71,10 @@ public sealed class FleetSnapshot
         return new(name, parts.Sum(static part => part.BytesReceived), parts.Sum(static part => part.BytesSent), parts.Sum(static part => part.Connections));
     }
 
-    /// <summary>What the ports say about a remote endpoint. <paramref name="before"/> stands in for agents at a node that has not answered.</summary>
+    /// <summary>
+    /// Merges the nodes' port statuses for a remote endpoint.
+    /// If it has upstreams but no report lists their agents, the agent count and token expiry come from <paramref name="before"/>.
+    /// </summary>
     public RemoteFacts RemoteOf(string endpointId, RemoteFacts before)
     {
         var all = _ports[endpointId].Select(static each => each.Port).ToList();
@@ -85,7 +88,7 @@ public sealed class FleetSnapshot
         var isOpenAtAll = ready.Count > 0 && ready.Count == Reports.Count(static report => report.IsReady)
             && ready.TrueForAll(each => each.Port.State == "listening" && each.Port.Port == ready[0].Port.Port);
         var openPort = isOpenAtAll && error.Length == 0 ? ready[0].Port.Port : 0;
-        // A node before 0.3.0 gives one change for all of its agents.
+        // Nodes before 0.3.0 report the service's state per port instead of per agent.
         var agents = all.SelectMany(static port => port.Agents ?? [], static (port, agent) => agent with { Service = agent.Service ?? port.Service }).ToList();
         if (agents.Count == 0)
             return new(Math.Max(before.Agents, 1), before.TokenExpires, openPort, error);

@@ -1,6 +1,6 @@
 namespace Pico.Model;
 
-/// <summary>Why something is not well. Every reader of the status puts this closed list into its own words.</summary>
+/// <summary>Why something is unhealthy. The status page, commands, metrics and controller each map this closed list to their own wording.</summary>
 /// <remarks>
 /// A PicoCustomer's reason is the cause's name, with these exceptions. <c>StillConnected</c> is <c>Suspended</c>, <c>Registering</c> is <c>Pending</c>, and
 /// <c>InvalidRecord</c> is <c>Invalid</c>. <c>RecordChanged</c>, <c>Departed</c>, <c>NeverSeen</c> and <c>Unresponsive</c> are <c>NotConnected</c>.
@@ -23,7 +23,7 @@ public enum HealthCause
     /// <summary>The record has no secret that is valid now.</summary>
     NoCredential,
 
-    /// <summary>A node has refused the agent since one was last connected.</summary>
+    /// <summary>A node has refused an agent, and no agent has been connected since.</summary>
     Refused,
 
     /// <summary>A node refused the agent, and the record has changed since.</summary>
@@ -50,10 +50,10 @@ public enum HealthCause
     /// <summary>No agent of the endpoint can connect to its service.</summary>
     ServiceUnreachable,
 
-    /// <summary>Requests fail, or tunnels are left out. Only the nodes see this, since the controller gets no traffic.</summary>
+    /// <summary>Requests fail, or tunnels are out of rotation. Only the nodes see this, since the controller gets no traffic statistics.</summary>
     RequestsFail,
 
-    /// <summary>A warning: clients were refused TCP connections to its endpoints. Only the nodes see this and the next.</summary>
+    /// <summary>A warning: clients' TCP connections were refused. Only the nodes see this cause and <c>ConnectionsCut</c>.</summary>
     ClientNotAdmitted,
 
     /// <summary>A warning: open TCP connections to its endpoints were cut.</summary>
@@ -71,16 +71,16 @@ public enum HealthCause
     /// <summary>A warning: an agent is older than the servers.</summary>
     OldAgent,
 
-    /// <summary>A node cannot put all of a list in force, such as the customers file. This cause and those below concern the whole cluster.</summary>
+    /// <summary>A node cannot fully apply a list, such as the customers file. This cause and those below concern the whole cluster.</summary>
     ListBroken,
 
     /// <summary>Nodes have had different versions of a list for over a minute.</summary>
     ListDiffers,
 
-    /// <summary>A certificate ends within 14 days.</summary>
+    /// <summary>A certificate expires within 14 days.</summary>
     CertificateEnding,
 
-    /// <summary>A certificate has ended.</summary>
+    /// <summary>A certificate has expired.</summary>
     CertificateEnded,
 
     /// <summary>A port asks for no credential, because the option with its keys was given empty.</summary>
@@ -90,16 +90,16 @@ public enum HealthCause
 /// <summary>Groups of <see cref="HealthCause"/>.</summary>
 public static class HealthCauses
 {
-    /// <summary>Those that a customer or its endpoints can have.</summary>
+    /// <summary>The causes that apply to a customer or its endpoints.</summary>
     public static IReadOnlyList<HealthCause> OfCustomers { get; } =
         [.. Enum.GetValues<HealthCause>().Where(static cause => cause is > HealthCause.None and <= HealthCause.OldAgent)];
 }
 
 /// <summary>One cause, with its explanation.</summary>
 /// <param name="Cause">What is wrong.</param>
-/// <param name="Reason">The same for people, in whole sentences.</param>
+/// <param name="Reason">A human-readable explanation, in whole sentences.</param>
 public sealed record HealthFinding(HealthCause Cause, string Reason)
 {
-    /// <summary>Since when; null if that is not known.</summary>
+    /// <summary>When the problem began; null if unknown.</summary>
     public DateTimeOffset? Since { get; init; }
 }

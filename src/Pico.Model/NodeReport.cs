@@ -2,18 +2,18 @@ using System.Text.Json.Serialization;
 
 namespace Pico.Model;
 
-/// <summary>What only one node knows. Any node joins the reports of all into the cluster's view.</summary>
+/// <summary>One node's local state. Any node can merge all nodes' reports into the cluster's view.</summary>
 /// <param name="Node">The node.</param>
 /// <param name="ClientConnections">Its open connections of clients.</param>
 /// <param name="RequestsInFlight">The requests that it serves just now.</param>
 /// <param name="Endpoints">The endpoints that have traffic or trouble there.</param>
-/// <param name="Outages">The offline endpoints of which it has seen an agent.</param>
-/// <param name="Customers">The customers of which it has seen an agent.</param>
+/// <param name="Outages">The offline endpoints, as this node knows them.</param>
+/// <param name="Customers">The customers whose agents this node has seen.</param>
 public sealed record NodeReport(
     string Node, int ClientConnections, long RequestsInFlight, IReadOnlyList<EndpointAtNode> Endpoints, IReadOnlyList<Outage> Outages,
     IReadOnlyList<CustomerPresence> Customers)
 {
-    /// <summary>True if it takes clients. Nodes before 0.3.0 report neither this nor the members below.</summary>
+    /// <summary>True if the node accepts clients. Nodes before 0.3.0 report neither this nor the members below.</summary>
     public bool IsReady { get; init; }
 
     /// <summary>True while it has not read the records, and so admits no customer.</summary>
@@ -22,13 +22,13 @@ public sealed record NodeReport(
     /// <summary>What the customers' tunnels at this node have carried.</summary>
     public IReadOnlyList<CustomerTraffic>? Traffic { get; init; }
 
-    /// <summary>The lists that it obeys: customers, revoked tokens and ports.</summary>
+    /// <summary>The state of the node's lists of customers, revoked tokens and ports.</summary>
     public IReadOnlyList<ListState>? Lists { get; init; }
 
     /// <summary>The certificates of its ports.</summary>
     public IReadOnlyList<PortCertificate>? Certificates { get; init; }
 
-    /// <summary>The certificates that its agents saw at something in front of it, such as an ingress.</summary>
+    /// <summary>The certificates that agents saw in front of the node, such as at an ingress.</summary>
     public IReadOnlyList<SeenCertificate>? SeenCertificates { get; init; }
 
     /// <summary>The TCP connections that it has lately refused, or knows to be cut. Nodes before 0.6.0 leave that out.</summary>
@@ -37,7 +37,7 @@ public sealed record NodeReport(
     /// <summary>The clients that it has lately refused because their endpoints do not exist. Nodes before 0.7.0 leave that out.</summary>
     public IReadOnlyList<UnknownEndpointRefusals>? UnknownEndpoints { get; init; }
 
-    /// <summary>The empty options that leave its ports open. Nodes before 0.7.0 leave that out.</summary>
+    /// <summary>The key options that were set but empty, which leaves ports unauthenticated. Nodes before 0.7.0 omit this.</summary>
     public IReadOnlyList<string>? EmptyKeys { get; init; }
 
     /// <summary>Its ports for remote endpoints. Only the controller asks for them, by <see cref="PortChanges"/>.</summary>
@@ -45,11 +45,11 @@ public sealed record NodeReport(
     public IReadOnlyList<PortStatus>? Ports { get; init; }
 }
 
-/// <summary>One list at one node.</summary>
+/// <summary>The state of one list, such as the revoked tokens, at one node.</summary>
 /// <param name="Name">The option that names its file, or <c>customers</c> for records from Kubernetes.</param>
-/// <param name="Error">Why its content is not all in force; null if it is.</param>
-/// <param name="Digest">Equal at nodes that have the same in force; null if nodes need not agree on it.</param>
-/// <param name="EarlierDigest">The digest that it had <see cref="ClusterHealth.TimeToAgree"/> ago; null if the node had not read it by then.</param>
+/// <param name="Error">Why the list could not be fully applied; otherwise null.</param>
+/// <param name="Digest">A hash of the applied content; null if nodes need not agree on this list.</param>
+/// <param name="EarlierDigest">The list's digest <see cref="ClusterHealth.TimeToAgree"/> ago; null if the node had not read the list by then.</param>
 public sealed record ListState(string Name, string? Error, string? Digest = null, string? EarlierDigest = null);
 
 /// <summary>The certificate that a port presents.</summary>
@@ -60,13 +60,15 @@ public sealed record PortCertificate(string Port, DateTimeOffset EndsAt);
 /// <summary>A certificate that agents saw when they connected.</summary>
 /// <param name="EndsAt">The end of its validity.</param>
 /// <param name="SeenAt">When an agent last saw it.</param>
-/// <param name="Witnesses">For how many customers or tokens it is the last one that they saw.</param>
+/// <param name="Witnesses">The number of credentials whose agents last saw this certificate.</param>
 public sealed record SeenCertificate(DateTimeOffset EndsAt, DateTimeOffset SeenAt, int Witnesses)
 {
-    /// <summary>Stands for the end of the upstream port's own certificate, which the node knows better than an old sighting.</summary>
+    /// <summary>
+    /// A sentinel <c>EndsAt</c> for the upstream port's own certificate. The node knows that expiry itself, and an agent's report may be stale.
+    /// </summary>
     public static readonly DateTimeOffset Own = DateTimeOffset.MaxValue;
 
-    /// <summary>The end of the certificate that one of the witnesses saw before this one; null if none saw another.</summary>
+    /// <summary>The expiry of the certificate that an agent saw before this one; null if no agent saw another.</summary>
     public DateTimeOffset? Replaces { get; init; }
 }
 
@@ -82,7 +84,7 @@ public sealed record CustomerTraffic(string Name, long BytesReceived, long Bytes
     public int Agents { get; init; }
 }
 
-/// <summary>How an endpoint does for the clients of one node. The members mean what they do in the status of an endpoint.</summary>
+/// <summary>An endpoint's health and traffic for one node's clients. The members match those of <c>EndpointStatus</c>.</summary>
 public sealed record EndpointAtNode
 {
     /// <summary>The endpoint's ID.</summary>
@@ -91,25 +93,25 @@ public sealed record EndpointAtNode
     /// <summary>The node.</summary>
     public required string Node { get; init; }
 
-    /// <summary>How it does.</summary>
+    /// <summary>The endpoint's health.</summary>
     public required EndpointState State { get; init; }
 
     /// <summary>Why it is not healthy; else null.</summary>
     public string? Reason { get; init; }
 
-    /// <summary>Since when every request is an error; null if the last one was none.</summary>
+    /// <summary>When the current run of failed requests began; null if the last request succeeded.</summary>
     public DateTimeOffset? FailingSince { get; init; }
 
     /// <summary>Requests (TCP: connections) per second, over the last 10 s.</summary>
     public double RequestsPerSecond { get; init; }
 
-    /// <summary>Those of them that were errors.</summary>
+    /// <summary>Errors per second, over the last 10 s.</summary>
     public double ErrorsPerSecond { get; init; }
 
     /// <summary>The median duration of recent requests; null if there were none.</summary>
     public double? MedianMilliseconds { get; init; }
 
-    /// <summary>Their 99th percentile; null if there were none.</summary>
+    /// <summary>The 99th percentile of recent request durations; null if there were none.</summary>
     public double? P99Milliseconds { get; init; }
 
     /// <summary>Requests and streams in flight.</summary>

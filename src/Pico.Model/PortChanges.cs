@@ -5,14 +5,14 @@ using System.Text.Json.Serialization.Metadata;
 namespace Pico.Model;
 
 /// <summary>
-/// A node's ports and customers, as the controller follows them: all of them, or a change. It holds no traffic, so an idle cluster sends nothing.
-/// Nodes before 0.2.0 send a <see cref="PortPage"/>, which reads as all of them.
+/// A node's ports and customers as streamed to the controller, either the full state or a delta.
+/// It has no traffic statistics, so an idle cluster sends no changes. Nodes before 0.2.0 send a <see cref="PortPage"/>, which deserializes as the full state.
 /// </summary>
 /// <param name="ServicePorts">See <see cref="PortPage.ServicePorts"/>.</param>
 /// <param name="Items">All ports of each endpoint that has changed.</param>
 public sealed record PortChanges(string? ServicePorts, IReadOnlyList<PortStatus> Items)
 {
-    /// <summary>Reads and writes it. A member that an older node leaves out keeps its default, also a required one.</summary>
+    /// <summary>The JSON contract. A member that an older node omits keeps its default, even if it is required.</summary>
     public static JsonTypeInfo<PortChanges> Json { get; } = (JsonTypeInfo<PortChanges>)new JsonSerializerOptions(PortChangesJson.Default.Options)
     {
         TypeInfoResolver = PortChangesJson.Default.WithAddedModifier(RequireNothing),
@@ -27,16 +27,18 @@ public sealed record PortChanges(string? ServicePorts, IReadOnlyList<PortStatus>
     /// <summary>True while the node has not read the records, and so admits no customer.</summary>
     public bool AwaitsCustomers { get; init; }
 
-    /// <summary>In a change: the endpoints that have no port any more.</summary>
+    /// <summary>In a delta, the endpoints that no longer have a port.</summary>
     public IReadOnlyList<string>? Removed { get; init; }
 
     /// <summary>Each customer that has changed, as far as this node knows it; null from a version without customers.</summary>
     public IReadOnlyList<CustomerPresence>? Customers { get; init; }
 
-    /// <summary>In a change: the customers that it no longer lists.</summary>
+    /// <summary>In a delta, the customers that the node no longer lists.</summary>
     public IReadOnlyList<string>? RemovedCustomers { get; init; }
 
-    /// <summary>The whole answer after <paramref name="change"/>. An endpoint or customer in it replaces all that was known under that name.</summary>
+    /// <summary>
+    /// Returns the full state after applying <paramref name="change"/>. Each endpoint or customer in the delta replaces all entries of that name.
+    /// </summary>
     public PortChanges With(PortChanges change) => change with
     {
         Items = Replace(Items, change.Items, change.Removed, static port => port.Endpoint),
@@ -45,7 +47,7 @@ public sealed record PortChanges(string? ServicePorts, IReadOnlyList<PortStatus>
         RemovedCustomers = null,
     };
 
-    /// <summary>A whole answer as a report of <paramref name="node"/>, with the ports that come from <paramref name="source"/>.</summary>
+    /// <summary>Converts the full state to a report of <paramref name="node"/>, keeping only the ports from <paramref name="source"/>.</summary>
     public NodeReport ToReport(string node, bool isReady, string source) => new(node, 0, 0, [], [], Customers ?? [])
     {
         IsReady = isReady,

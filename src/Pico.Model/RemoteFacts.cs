@@ -10,7 +10,7 @@ public sealed record RemoteFacts(int Agents, DateTimeOffset? TokenExpires, int O
     /// <summary>No agent is connected.</summary>
     public static readonly RemoteFacts None = new(0, null, 0, "");
 
-    /// <summary>While no agent is connected: the last one that a server refused.</summary>
+    /// <summary>The last refusal of an agent. Set only while no agent is connected.</summary>
     public Refusal? Refusal { get; init; }
 
     /// <summary>Why the service does not answer its agents; null if it does, as far as is known.</summary>

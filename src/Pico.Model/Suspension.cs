@@ -2,10 +2,10 @@ using Pico.Options.Customers;
 
 namespace Pico.Model;
 
-/// <summary>The words for a suspension. Released nodes and stored statuses have only these words, so readers recognize a suspension by them.</summary>
+/// <summary>The messages about a suspension. Released nodes and stored statuses have no error code for it, so it is recognized by this text.</summary>
 public static class Suspension
 {
-    /// <summary>Stands in for a reason that names a suspension which is over.</summary>
+    /// <summary>Replaces a reason that mentions a suspension, once the suspension is lifted.</summary>
     public const string Lifted = "Its suspension was lifted. A running agent is back within 15 s, or within a minute if it is older than 0.3.0.";
 
     private const string Words = CustomerSecret.Suspended;

@@ -6,29 +6,29 @@ namespace Pico.Model;
 /// <param name="EndpointId">The endpoint.</param>
 /// <param name="Cause">One of the constants of <see cref="TcpWarnings"/>. A later version may have others.</param>
 /// <param name="Client">Who was refused; empty for cuts.</param>
-/// <param name="Count">How many they were.</param>
-/// <param name="Since">When the first of them was.</param>
+/// <param name="Count">The number of connections.</param>
+/// <param name="Since">When the first was refused or cut.</param>
 public sealed record TcpTrouble(string EndpointId, string Cause, string Client, long Count, DateTimeOffset Since);
 
-/// <summary>What is worth a warning about TCP connections. It changes no state, since the endpoint may work well for everybody else.</summary>
+/// <summary>Builds warnings about refused and cut TCP connections. They do not affect an endpoint's state, since it may work for other clients.</summary>
 public static class TcpWarnings
 {
     /// <summary>The client is a ServiceAccount that the record does not list.</summary>
     public const string Unlisted = "unlisted";
 
-    /// <summary>The client's token or address does not lead to the endpoint.</summary>
+    /// <summary>The client's token or address is not allowed to reach the endpoint.</summary>
     public const string NotAdmitted = "not_admitted";
 
-    /// <summary>The client of an HTTP endpoint has sent other bytes, or has waited for the service to speak first.</summary>
+    /// <summary>The client of an HTTP endpoint sent something other than HTTP, or waited for the service to speak first.</summary>
     public const string NotHttp = "not_http";
 
     /// <summary>The causes of cuts, as the metrics name them.</summary>
     public const string AgentLost = "agent_lost", NodeLost = "node_lost", NodeStopped = "node_stopped";
 
-    /// <summary>How long a node reports a trouble after its last connection.</summary>
+    /// <summary>How long a node keeps reporting a <c>TcpTrouble</c> after its last occurrence.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromMinutes(10);
 
-    /// <summary>A warning has a sentence for so many troubles, the largest first.</summary>
+    /// <summary>How many troubles a warning describes individually, the most frequent first.</summary>
     private const int MaxNamed = 3;
 
     /// <summary>The causes of these warnings, the most urgent first.</summary>

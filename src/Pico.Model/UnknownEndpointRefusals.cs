@@ -10,8 +10,8 @@ public sealed record RefusedId(string Id, long Count);
 /// <summary>The connections of one client with a valid token that were refused because their endpoints do not exist.</summary>
 /// <param name="Client">The ServiceAccount, or the token's subject.</param>
 /// <param name="Endpoints">The IDs that it last asked for, the latest first; at most <see cref="MaxIds"/>.</param>
-/// <param name="Count">How many connections were refused, also for other IDs than those.</param>
-/// <param name="Since">When the first of them was.</param>
+/// <param name="Count">The total of refused connections, including those for unlisted IDs.</param>
+/// <param name="Since">When the first connection was refused.</param>
 public sealed record UnknownEndpointRefusals(string Client, IReadOnlyList<RefusedId> Endpoints, long Count, DateTimeOffset Since)
 {
     /// <summary>How many IDs of a client are kept.</summary>
@@ -29,7 +29,7 @@ public sealed record UnknownEndpointRefusals(string Client, IReadOnlyList<Refuse
         return new(Client, [.. endpoints.Take(MaxIds)], Count + earlier.Count, Since < earlier.Since ? Since : earlier.Since);
     }
 
-    /// <summary>The same without the refusals of each ID that <paramref name="exists"/> by now.</summary>
+    /// <summary>Returns a copy without the refusals of IDs for which <paramref name="exists"/> is now true.</summary>
     public UnknownEndpointRefusals Without(Func<string, bool> exists)
     {
         var byExistence = Endpoints.ToLookup(each => exists(each.Id));

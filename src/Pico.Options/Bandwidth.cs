@@ -11,7 +11,7 @@ public static class Bandwidth
     /// <summary>The greatest rate.</summary>
     public const long Greatest = 100_000_000_000;
 
-    /// <summary>What is allowed, in words.</summary>
+    /// <summary>The allowed values, for messages.</summary>
     public const string Rule = "a rate from 16kbit/s to 100Gbit/s, in bits such as 10Mbit/s, or in bytes such as 2MB/s";
 
     // Mb/s and MBps are left out: people mean bits as often as bytes by them, and the wrong guess is off by eight times.

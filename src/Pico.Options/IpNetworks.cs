@@ -8,9 +8,7 @@ public static class IpNetworks
     /// <summary>Reads a network in CIDR notation, or one address; false if <paramref name="text"/> is neither.</summary>
     /// <param name="text">Such as <c>10.0.0.0/8</c> or <c>fd00::1</c>.</param>
     /// <param name="network">What the text means.</param>
-    /// <param name="doubt">
-    /// Null if the text is plain. Otherwise its writer probably meant another network, and this says why. The caller refuses the text, or warns.
-    /// </param>
+    /// <param name="doubt">Why the author probably meant another network; null if the text is unambiguous. The caller rejects the text, or warns.</param>
     public static bool TryParse(string text, out IPNetwork network, out string? doubt)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -37,8 +35,8 @@ public static class IpNetworks
     }
 
     /// <summary>
-    /// Says why a host that is to be dialled or bound is not the address that it seems to be; null for any other host, and for a name.
-    /// A number with a leading zero is octal, so <c>10.0.0.010</c> would lead to 10.0.0.8. Forms such as <c>127.1</c> mislead nobody, and stay in use.
+    /// Returns an error if a host is an IPv4 address with a misleading leading zero; otherwise null.
+    /// Such a number is octal, so <c>10.0.0.010</c> means 10.0.0.8. Forms such as <c>127.1</c> mislead nobody, and are allowed.
     /// </summary>
     public static string? FindOctal(string host)
     {

@@ -3,10 +3,10 @@ using System.Text;
 
 namespace Pico.Options;
 
-/// <summary>Makes text of strangers safe to show. The status page has the same rule in <c>live.js</c>.</summary>
+/// <summary>Makes untrusted text safe to display. The status page has the same rule in <c>live.js</c>.</summary>
 public static class PrintableText
 {
-    /// <summary>Replaces by <c>?</c> what moves a terminal's cursor, reverses the text after it, or cannot be seen.</summary>
+    /// <summary>Substitutes <c>?</c> for characters that move a terminal's cursor, reverse the text direction, or are invisible.</summary>
     public static string Of(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -18,7 +18,7 @@ public static class PrintableText
         return shown.ToString();
     }
 
-    // Persian words and emoji need the two joiners, which move nothing.
+    // The zero-width joiner and non-joiner are harmless, and Persian text and emoji need them.
     private static bool IsHidden(Rune rune) => rune.Value is not (0x200C or 0x200D) && Rune.GetUnicodeCategory(rune)
         is UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator;
 }

@@ -1,8 +1,9 @@
 namespace Pico.Options;
 
 /// <summary>
-/// Runs the timers that an agent has at rest. A timer of the runtime wakes four threads, and some of them again and again. Here one thread wakes, runs
-/// the callbacks itself, and takes along the timers that are nearly due. So a timer can fire a tenth of its time early, and a slow callback delays the others.
+/// Runs an idle agent's timers on one thread, because a runtime timer wakes four threads, some of them repeatedly.
+/// This thread runs the callbacks itself, including those of timers that are nearly due.
+/// So a timer can fire up to 10% early, and a slow callback delays the others.
 /// </summary>
 /// <param name="name">The thread's name.</param>
 public sealed class TimerThread(string name) : TimeProvider
@@ -11,19 +12,21 @@ public sealed class TimerThread(string name) : TimeProvider
     private static TimerThread? _forFiles;
 
     private readonly object _gate = new(); // a monitor, on which the thread waits
-    private readonly List<Entry> _armed = []; // under _gate, as the next two
+    private readonly List<Entry> _armed = []; // _gate guards this field and the next two
     private bool _isStarted;
     private TimeSpan _wakesAt = TimeSpan.MinValue; // MinValue while the thread is awake
 
     private TimeSpan Now => GetElapsedTime(0);
 
-    /// <summary>Gives this process its two threads, each from its first timer on. For an agent or a forwarder: a server has too many timers.</summary>
+    /// <summary>
+    /// Enables the process's two timer threads, which start on first use. Only agents and forwarders call this, since a server has too many timers.
+    /// </summary>
     public static void Enable() => (_forTunnels, _forFiles) = (new("timers"), new("file timers"));
 
-    /// <summary>Where to make a timer whose callback never blocks.</summary>
+    /// <summary>Returns the provider for timers whose callbacks never block.</summary>
     public static TimeProvider For(TimeProvider time) => time == System ? _forTunnels ?? time : time;
 
-    /// <summary>Where to make a timer that reads files. A slow mount must not keep the agent from watching its tunnels.</summary>
+    /// <summary>Returns the provider for timers that read files. They get a separate thread, so that a slow mount cannot delay the tunnels' timers.</summary>
     public static TimeProvider ForFiles(TimeProvider time) => time == System ? _forFiles ?? time : time;
 
     /// <summary>Makes a timer. Disposing of it does not wait for a callback that is running.</summary>
@@ -48,7 +51,7 @@ public sealed class TimerThread(string name) : TimeProvider
         }
     }
 
-    /// <summary>The caller holds the gate.</summary>
+    /// <summary>The caller holds <c>_gate</c>.</summary>
     private void Arm(Entry timer, TimeSpan delay)
     {
         timer.Latest = Now + delay;
@@ -88,7 +91,7 @@ public sealed class TimerThread(string name) : TimeProvider
         }
     }
 
-    /// <summary>The caller holds the gate.</summary>
+    /// <summary>The caller holds <c>_gate</c>.</summary>
     private Entry Take(Entry timer)
     {
         _armed.Remove(timer);
@@ -97,7 +100,7 @@ public sealed class TimerThread(string name) : TimeProvider
         return timer;
     }
 
-    /// <summary>A timer. Its thread's gate guards its properties.</summary>
+    /// <summary>A timer. The owning <c>TimerThread</c>'s lock guards its properties.</summary>
     private sealed class Entry(TimerThread thread, TimerCallback callback, object? state) : ITimer
     {
         public TimeSpan Earliest { get; set; }

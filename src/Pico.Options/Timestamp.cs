@@ -3,12 +3,12 @@ using System.Globalization;
 namespace Pico.Options;
 
 /// <summary>
-/// A point in time as people write it, wherever Pico reads one: RFC 3339, in which the seconds may be left out.
-/// The zone is required, since a time without one would mean one thing to who writes it and another to the machine that reads it.
+/// Parses every time that users give Pico. The format is RFC 3339, with optional seconds.
+/// The zone is required, since the author and the machine may be in different time zones.
 /// </summary>
 public static class Timestamp
 {
-    /// <summary>What is allowed, in words for people.</summary>
+    /// <summary>The allowed format, for messages.</summary>
     public const string Rule = "a date, a time and a zone, such as 2027-01-31T18:00Z or 2027-01-31T19:00+01:00";
 
     private const int DateLength = 10;

@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace Pico.Options;
 
 /// <summary>
-/// Waits for a date. A timer counts elapsed time, so it is late after the clock was set or the machine slept. While anybody waits,
-/// one more timer for all of them compares the clock with the earliest date each second.
+/// Waits for a wall-clock time. A timer counts elapsed time, so it fires late after the clock is set forward or the machine sleeps.
+/// So while there are waiters, a shared timer also checks the clock each second.
 /// </summary>
 public static class WallClock
 {
@@ -36,7 +36,7 @@ public static class WallClock
     {
         private readonly Lock _lock = new();
         private readonly SortedSet<Waiter> _byDate = new(Comparer<Waiter>.Create(static (a, b) => (a.Date, a.Number).CompareTo((b.Date, b.Number))));
-        private ITimer? _timer; // under _lock; there while a waiter is
+        private ITimer? _timer; // under _lock; null while nobody waits
         private long _added; // under _lock
 
         public Waiter Add(DateTimeOffset date)

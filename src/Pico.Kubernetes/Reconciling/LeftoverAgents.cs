@@ -14,7 +14,7 @@ namespace Pico.Kubernetes.Reconciling;
 /// </summary>
 internal sealed partial class LeftoverAgents(KubeClient client, ClusterView view, ApiVersion version, ILogger logger)
 {
-    /// <summary>The rules for a namespace, by the resources in the cache.</summary>
+    /// <summary>Returns the rules for a namespace, based on its cached PicoEndpoints.</summary>
     public LeftoverRules RulesFor(string @namespace) => new(view.Releases.Own, view.Endpoints.In(@namespace));
 
     /// <summary>Removes what is left over in a namespace. It asks the API server nothing unless the caches show such agents.</summary>
@@ -24,7 +24,7 @@ internal sealed partial class LeftoverAgents(KubeClient client, ClusterView view
         if (!Array.Exists(deployments, rules.IsLeftover) && !Array.Exists(pods, rules.IsStray))
             return;
 
-        // The cache of the resources may lag behind the others, and agents that serve must not pay for that.
+        // List the PicoEndpoints afresh. Their cache may lag behind the others, which would make valid agents look left over.
         rules = new(view.Releases.Own, await client.ListAllAsync(ResourceTypes.PicoEndpoints, new(@namespace), stop));
         foreach (var deployment in deployments.Where(rules.IsLeftover))
             await RemoveDeploymentAsync(deployment, stop); // 1.
@@ -40,7 +40,7 @@ internal sealed partial class LeftoverAgents(KubeClient client, ClusterView view
         RulesFor(account.Metadata.NamespaceProperty).IsLeftover(account)
         && await TryDeleteAsync(ResourceTypes.ServiceAccounts, ObjectKey.Of(account.Metadata), account.Metadata.Uid, stop);
 
-    // The Deployment goes last: nothing else is watched, and its successor is made as soon as it is gone.
+    // Delete the Deployment last. The account and budget are not watched, and a new Deployment is created as soon as this one is gone.
     private async Task RemoveDeploymentAsync(GatewayState deployment, CancellationToken stop)
     {
         var key = deployment.Key;
@@ -50,12 +50,12 @@ internal sealed partial class LeftoverAgents(KubeClient client, ClusterView view
             await DeleteWhereAsync(ResourceTypes.DisruptionBudgets, ListQuery.ForName(key.Namespace, key.Name), IsLeftover, stop);
         await TryDeleteAsync(ResourceTypes.Deployments, key, deployment.Uid, stop);
 
-        // A budget with an owner goes with that owner, which may be the successor by now.
+        // Kubernetes deletes an owned budget with its owner, which may be the new Deployment by now.
         bool IsLeftover(V1PodDisruptionBudget budget) =>
             budget.Metadata.OwnerReferences is not { Count: > 0 } && LeftoverRules.IsLeftover(budget, key.Name, view.Releases.Own, deployment.Uid);
     }
 
-    // Users who write the controller's Role themselves may not have granted these kinds.
+    // A hand-written Role may not let the controller list these kinds.
     private async Task DeleteWhereAsync<T>(ResourceType<T> type, ListQuery query, Func<T, bool> isLeftover, CancellationToken stop)
         where T : IKubernetesObject<V1ObjectMeta>
     {
@@ -70,7 +70,7 @@ internal sealed partial class LeftoverAgents(KubeClient client, ClusterView view
         }
     }
 
-    // One refusal must not keep other agents alive.
+    // A refused deletion must not prevent the removal of other agents.
     private async Task<bool> TryDeleteAsync<T>(ResourceType<T> type, ObjectKey key, string uid, CancellationToken stop)
         where T : IKubernetesObject<V1ObjectMeta>
     {

@@ -12,7 +12,7 @@ namespace Pico.Kubernetes.Reconciling;
 /// <remarks>
 /// A copy that was made before version 0.4.0 looks like a restored object, so its owner must remove the labels <c>pico.dev/*</c> from it.
 /// </remarks>
-/// <param name="release">The own release.</param>
+/// <param name="release">This controller's release.</param>
 /// <param name="endpoints">The PicoEndpoints of the objects' namespace.</param>
 internal sealed class LeftoverRules(string release, IEnumerable<PicoEndpoint> endpoints)
 {
@@ -24,7 +24,7 @@ internal sealed class LeftoverRules(string release, IEnumerable<PicoEndpoint> en
 
     private readonly Dictionary<string, string> _namesByUid = endpoints.DistinctBy(e => e.Metadata.Uid).ToDictionary(e => e.Metadata.Uid, e => e.Key.Name);
 
-    /// <summary>True if a controller made the Deployment under this name. Before version 0.4.0, only its ServiceAccount told that name.</summary>
+    /// <summary>True if a controller created the Deployment under this name. Before 0.4.0, only the ServiceAccount's name shows the original name.</summary>
     public static bool IsOriginal(V1Deployment deployment)
     {
         var given = deployment.GetAnnotation(PicoNames.MadeFor) is { } endpoint ? Gateway.NameFor(endpoint) : DeploymentOf(deployment.Spec?.Template?.Spec);
@@ -37,22 +37,21 @@ internal sealed class LeftoverRules(string release, IEnumerable<PicoEndpoint> en
         budget.Metadata.Name == name && IsManaged(budget.Metadata) && Release.MarkOf(budget.Metadata) == release
         && Owners(budget.Metadata).All(o => o.Kind == ResourceTypes.Deployments.Kind && o.Uid != uid);
 
-    /// <summary>Judges an agent Deployment.</summary>
     public bool IsLeftover(GatewayState deployment)
     {
         var isCopy = !deployment.IsOriginal || (_namesByUid.TryGetValue(deployment.EndpointUid, out var name) && Gateway.NameFor(name) != deployment.Key.Name);
         return !isCopy && deployment.Mark == release && !_namesByUid.ContainsKey(deployment.OwnerUid);
     }
 
-    /// <summary>Judges the ServiceAccount that has an agent Deployment's name.</summary>
+    /// <summary>Checks a ServiceAccount that is named after an agent Deployment.</summary>
     public bool IsLeftover(V1ServiceAccount account) =>
         IsManaged(account.Metadata) && Release.MarkOf(account.Metadata) == release
         && Owners(account.Metadata).All(o => o.Kind == ResourceTypes.PicoEndpoints.Kind && IsGone(o.Uid));
 
-    /// <summary>Judges a ReplicaSet. One with an owner goes with that owner.</summary>
+    /// <summary>True if the ReplicaSet is left over. An owned ReplicaSet never is, since Kubernetes deletes it with its owner.</summary>
     public bool IsLeftover(V1ReplicaSet set) => NameOfSet(set.Metadata, set.Spec?.Template?.Spec) == set.Metadata.Name;
 
-    /// <summary>Judges a pod. One with an owner goes with that owner.</summary>
+    /// <summary>True if the pod is left over. An owned pod never is, since Kubernetes deletes it with its owner.</summary>
     public bool IsLeftover(V1Pod pod)
     {
         if (NameOfSet(pod.Metadata, pod.Spec) is not { } set)
@@ -77,10 +76,12 @@ internal sealed class LeftoverRules(string release, IEnumerable<PicoEndpoint> en
     // A pod without the UID is one that somebody has taken from its ReplicaSet, to debug it.
     private bool IsGone(string endpointUid) => endpointUid.Length > 0 && !_namesByUid.ContainsKey(endpointUid);
 
-    /// <summary>The name of these agents' ReplicaSet; null unless they are this release's, and have neither owner nor resource.</summary>
+    /// <summary>
+    /// The expected ReplicaSet name for a pod or ReplicaSet; null unless the object is this release's and has neither owner nor PicoEndpoint.
+    /// </summary>
     private string? NameOfSet(V1ObjectMeta item, V1PodSpec? pod)
     {
-        // Pods got the release's label with version 0.4.0. In an older backup, their server shows whose they are.
+        // Pods carry the release's label since 0.4.0. For older pods, the server that they connect to identifies the release.
         var maker = Release.MarkOf(item) is { Length: > 0 } mark ? mark : Release.Behind(pod);
         var isLost = Owners(item).Count == 0 && item.DeletionTimestamp is null && IsGone(Label(item, PicoNames.EndpointUid));
         return isLost && IsManaged(item) && maker == release && DeploymentOf(pod) is { } deployment ? $"{deployment}-{Label(item, TemplateHash)}" : null;

@@ -7,13 +7,14 @@ namespace Pico.Kubernetes.Reconciling;
 
 /// <summary>Writes the controller's annotations on pods with a sidecar. A changed annotation makes the kubelet refresh the pod's volumes at once.</summary>
 /// <remarks>
-/// A new agent that gets no verdict within 30 s registers anyway. A copy by <c>kubectl debug</c> gets requests only if it keeps the pod's labels.
+/// A new agent registers anyway if its readiness annotation is not set within 30 s.
+/// A copy made by <c>kubectl debug</c> gets requests only if it keeps the pod's labels.
 /// </remarks>
 internal sealed partial class PodAnnotator(KubeClient client, ClusterView view, ILogger logger)
 {
     /// <summary>
     /// Tells the pod's agent whether the other containers are ready. The agent cannot run their probes, and the pod's own condition includes the agent.
-    /// A pod that is being deleted keeps its verdict: its agent drains, and serves on until another takes over.
+    /// A terminating pod's annotation is left unchanged, because its agent keeps serving until another takes over.
     /// </summary>
     public async Task WriteReadinessAsync(ObjectKey key, CancellationToken cancellationToken)
     {
@@ -27,7 +28,7 @@ internal sealed partial class PodAnnotator(KubeClient client, ClusterView view, 
     /// <summary>Sets an annotation, or removes it if <paramref name="value"/> is empty. Returns false if the pod is gone, or may not be changed.</summary>
     public async Task<bool> SetAsync(AgentPod pod, string name, string value, CancellationToken cancellationToken)
     {
-        // null removes it (RFC 7396). With the UID, the patch fails on a StatefulSet's next pod of the same name.
+        // A null value removes the annotation (RFC 7396). The UID makes the patch fail on a StatefulSet's next pod of the same name.
         var metadata = new JsonObject { ["uid"] = pod.Uid, ["annotations"] = new JsonObject { [name] = value.Length > 0 ? value : null } };
         try
         {

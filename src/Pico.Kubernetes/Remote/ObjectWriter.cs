@@ -12,7 +12,10 @@ namespace Pico.Kubernetes.Remote;
 /// <summary>Writes and deletes the objects that a release keeps for remote endpoints, and never those of somebody else.</summary>
 internal sealed partial class ObjectWriter(KubeClient client, string release, ILogger logger)
 {
-    /// <summary>Null if the object is as wanted now. It is created, never applied, so that one that the cache does not show yet stays untouched.</summary>
+    /// <summary>
+    /// Creates or patches the object. Returns null on success, or the API server's refusal.
+    /// Server-side apply is avoided because it could overwrite an object that is not cached yet.
+    /// </summary>
     public async Task<Programming?> WriteAsync<T>(ResourceType<T> type, T? existing, T wanted, Func<T, T, JsonObject?> compare, CancellationToken stop)
         where T : class, IKubernetesObject<V1ObjectMeta>
     {

@@ -6,8 +6,8 @@ using Pico.Model;
 namespace Pico.Kubernetes.Remote;
 
 /// <summary>
-/// Reads the server-sent events of <c>/status/ports</c>. <c>status</c> is a whole answer, and <c>change</c> a part of one. Older servers send only the first.
-/// The framework's parser would hide the heartbeats, and has no bound.
+/// Reads the server-sent events of <c>/status/ports</c>. A <c>status</c> event has the full state, and a <c>change</c> event a delta.
+/// Older servers send only <c>status</c>. The framework's parser would hide the heartbeats, and has no size limit.
 /// </summary>
 /// <param name="body">The response.</param>
 /// <param name="time">The clock.</param>
@@ -30,7 +30,7 @@ internal sealed class ServerMessages(Stream body, TimeProvider time)
         Change,
     }
 
-    /// <summary>Gives <paramref name="onAnswer"/> the whole answer after each message, until the stream ends. Throws if the server falls silent.</summary>
+    /// <summary>Calls <paramref name="onAnswer"/> with the full state after each message, until the stream ends. Throws if the server falls silent.</summary>
     public async Task ReadAsync(Action<PortChanges> onAnswer, CancellationToken stop)
     {
         var reader = PipeReader.Create(body, new(bufferSize: ReadSize, leaveOpen: true));

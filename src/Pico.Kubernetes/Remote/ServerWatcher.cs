@@ -6,21 +6,21 @@ using Pico.Resilience;
 namespace Pico.Kubernetes.Remote;
 
 /// <summary>
-/// Follows every server while remote endpoints or customers exist, and gives the answers to <see cref="ServerSurvey"/>. A silent server delays no other.
-/// It works only when a server reports a change, a pod changes, or the survey has bad news that may have lasted by now.
+/// Watches every server while remote endpoints or customers exist, and passes their reports to <see cref="ServerSurvey"/>. A silent server delays no other.
+/// The loop runs only when a server reports a change, a pod changes, or a problem awaits confirmation.
 /// </summary>
 internal sealed partial class ServerWatcher(RemoteView view, TimeProvider time, ILogger logger)
 {
-    // A survey reads all answers, so one covers the changes of this time.
+    // Each survey reads all servers' reports, so changes within this interval are batched.
     private static readonly TimeSpan Settling = TimeSpan.FromMilliseconds(100);
     private static readonly EndlessRetry Reconnecting = new(TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(2));
 
     private readonly Channel<bool> _wakes = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
-    // By the pod's UID. Only the loop uses it.
+    // Keyed by pod UID. Only the loop in RunAsync uses it.
     private readonly Dictionary<string, Follower> _followers = [];
 
-    /// <summary>Follows until <paramref name="stop"/>.</summary>
+    /// <summary>Watches the servers until <paramref name="stop"/> is canceled.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         using var client = new ServerClient(view.Options, time);
@@ -75,7 +75,7 @@ internal sealed partial class ServerWatcher(RemoteView view, TimeProvider time, 
         return report;
     }
 
-    // A stream also ends when its token expires. So the last answer holds until an attempt brings none.
+    // A stream also ends when its token expires, so keep the last report until an attempt fails without delivering a new one.
     private async Task FollowAsync(ServerClient client, Follower follower)
     {
         var stop = follower.Stop.Token;

@@ -3,7 +3,8 @@ using System.Collections.Concurrent;
 namespace Pico.Kubernetes.Remote;
 
 /// <summary>
-/// Facts by name. Good news counts at once. Bad news must last, because the servers' answers are not from one instant and tunnels move in a roll.
+/// Debounces facts per name. An improvement applies at once.
+/// A change for the worse must persist first, because servers report at different moments and tunnels move during a rolling restart.
 /// One thread writes; any may read.
 /// </summary>
 /// <param name="none">The facts of a name that no server knows.</param>
@@ -20,20 +21,19 @@ internal sealed class SettledFacts<T>(T none, Func<T, T, bool> isWorse, TimeProv
     /// <summary>The names that have facts.</summary>
     public IEnumerable<string> Names => _facts.Keys;
 
-    /// <summary>True while bad news waits to be believed.</summary>
+    /// <summary>True while a change for the worse has not yet lasted long enough to apply.</summary>
     public bool IsInDoubt => _worseSince.Count > 0;
 
-    /// <summary>What is believed of a name.</summary>
+    /// <summary>Returns the confirmed facts for a name.</summary>
     public T Of(string name) => _facts.GetValueOrDefault(name, none);
 
-    /// <summary>Forgets everything.</summary>
     public void Clear()
     {
         _facts.Clear();
         _worseSince.Clear();
     }
 
-    /// <summary>Takes the latest facts of a name. True if what is believed has changed.</summary>
+    /// <summary>Records the latest facts for a name. Returns true if its confirmed facts changed.</summary>
     public bool Note(string name, T facts)
     {
         var before = Of(name);

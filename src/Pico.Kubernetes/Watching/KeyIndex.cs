@@ -2,7 +2,7 @@ using Pico.Kubernetes.Resources;
 
 namespace Pico.Kubernetes.Watching;
 
-/// <summary>Finds the objects of a store by names that they have, without reading all of them. From any thread.</summary>
+/// <summary>A secondary index that finds a store's objects by name without a scan. Thread-safe.</summary>
 internal sealed class KeyIndex
 {
     private readonly Lock _lock = new();

@@ -4,30 +4,31 @@ using Pico.Resilience;
 namespace Pico.Kubernetes.Watching;
 
 /// <summary>
-/// Tells a lingering server when the watches that withdraw access have stopped working. The API server checks permissions only when a watch begins,
-/// so a usual watch would hide their loss for up to eight minutes. Once the guard is on, watches are brief, and each one that lasts to its end is a proof.
+/// Tells a lingering server when the Kubernetes watches that deliver revocations have stopped working.
+/// The API server checks permissions only when a watch begins, so a normal watch would hide lost permissions for up to eight minutes.
+/// Once the guard is on, watches are short, and each completed watch proves that its informer still works.
 /// </summary>
 internal sealed class WatchGuard : IDisposable
 {
     /// <summary>How long a watch lasts while the guard is on.</summary>
     public static readonly TimeSpan BriefWatch = TimeSpan.FromSeconds(20);
 
-    /// <summary>How long a watch may go without a proof. An API server restarts within this time.</summary>
+    /// <summary>How long an informer may go without proving that it works. An API server restarts within this time.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
 
-    /// <summary>The pauses after failures while the guard is on. The usual ones could reach <see cref="Limit"/> long after the API server is back.</summary>
+    /// <summary>The backoff while the guard is on. The normal backoff could delay a retry past <see cref="Limit"/> although the API server is back.</summary>
     public static readonly EndlessRetry Retry = KubeRetries.Watching with { Longest = TimeSpan.FromSeconds(2) };
 
     private readonly CancellationTokenSource _on = new();
     private readonly ConcurrentDictionary<IInformer, (string Resource, long At)> _proofs = new();
 
-    /// <summary>A guard that is off.</summary>
+    /// <summary>Creates the guard, initially off.</summary>
     public WatchGuard() => TurnedOn = _on.Token;
 
-    /// <summary>Fires when the guard goes on. A long watch then ends, and a brief one continues it.</summary>
+    /// <summary>Fires when the guard is turned on. Informers then replace their long watches with short ones.</summary>
     public CancellationToken TurnedOn { get; }
 
-    /// <summary>The informer begins, or knew all changes at <paramref name="timestamp"/>.</summary>
+    /// <summary>Records that the informer started, or was up to date, at <paramref name="timestamp"/>.</summary>
     public void Record(IInformer informer, string resource, long timestamp) => _proofs[informer] = (resource, timestamp);
 
     /// <summary>Turns the guard on. Completes with the reason when some informer has given no proof for <see cref="Limit"/>.</summary>
@@ -37,7 +38,7 @@ internal sealed class WatchGuard : IDisposable
         await _on.CancelAsync();
         while (true)
         {
-            var now = time.GetTimestamp(); // first: if this thread is held up, the proofs must not seem older than they are
+            var now = time.GetTimestamp(); // read before the proofs, so that a stall of this thread cannot make them look older
             var (resource, provedAt) = _proofs.Values.DefaultIfEmpty((Resource: "", At: now)).MinBy(static proof => proof.At);
             var left = Limit - time.GetElapsedTime(Math.Max(provedAt, began), now);
             if (left <= TimeSpan.Zero)

@@ -1,12 +1,12 @@
 namespace Pico.Model.Customers;
 
-/// <summary>The items of a record's <c>clients</c>: the ServiceAccounts whose pods may reach the customer. It is pure.</summary>
+/// <summary>Validates and matches a record's <c>clients</c>, the ServiceAccounts whose pods may reach the customer.</summary>
 public static class CustomerClients
 {
-    /// <summary>The most items of a record.</summary>
+    /// <summary>The maximum number of clients per record.</summary>
     public const int MaxItems = 100;
 
-    /// <summary>What an item must be like.</summary>
+    /// <summary>The required format, for error messages.</summary>
     public const string Rule = "NAMESPACE/SERVICEACCOUNT or NAMESPACE/*, in lower case, such as jobs/acme-sync";
 
     private const int MaxNamespace = 63;

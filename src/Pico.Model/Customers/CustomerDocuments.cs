@@ -4,8 +4,8 @@ using Pico.Options.Files;
 namespace Pico.Model.Customers;
 
 /// <summary>
-/// Reads the documents of a customers file. They are what <c>kubectl apply</c> takes, and what <c>kubectl get</c> prints.
-/// A mistake concerns only the customer whose document has it, and never gives that customer more.
+/// Reads the documents of a customers file, in the format of <c>kubectl apply</c> and <c>kubectl get</c>.
+/// A mistake affects only the customer whose document contains it, and never widens access.
 /// </summary>
 public static class CustomerDocuments
 {
@@ -15,9 +15,9 @@ public static class CustomerDocuments
     public static IReadOnlyCollection<CustomerRecord> Read(IEnumerable<YamlDocument> documents) =>
         Read(documents, CustomerList.Empty) is var file && file.Error is null ? file.List.All : throw new FormatException(file.Error);
 
-    /// <summary>Reads all documents. It never throws for what they hold.</summary>
+    /// <summary>Reads all documents. Invalid content is reported in the result, never thrown.</summary>
     /// <param name="documents">The file's documents.</param>
-    /// <param name="known">The records in force. A document that names no customer may be anybody's, so then none of them is deleted.</param>
+    /// <param name="known">The current records. None is deleted while a document lacks a valid name, since that document could be any customer's.</param>
     public static CustomersFile Read(IEnumerable<YamlDocument> documents, CustomerList known)
     {
         ArgumentNullException.ThrowIfNull(known);
@@ -55,7 +55,7 @@ public static class CustomerDocuments
         return new(list, [.. nameless.Select(ExplainNameless), .. ofForm, .. ofRecords], NamesAll: nameless.Count == 0);
     }
 
-    /// <summary>The documents without empty ones, and with the items of a <c>List</c> in its place.</summary>
+    /// <summary>Skips empty documents, and expands each Kubernetes <c>List</c> into its items.</summary>
     public static IEnumerable<YamlDocument> Unpack(IEnumerable<YamlDocument> documents) =>
         from document in documents
         where document.Value.ValueKind != JsonValueKind.Null || document.Mistake is not null
@@ -83,7 +83,7 @@ public static class CustomerDocuments
         ? $"line {document.Line}: metadata.name is \"{FieldReader.Hide(name)}\": give {CustomerRules.NameRule}"
         : $"line {document.Line}: give a document with {Head}");
 
-    // The hashes tell whose document it is. So an edit that takes access away holds also if it damages the name.
+    // Identifies the customer by its secrets' hashes, so that an edit which revokes access applies even if it breaks the name.
     private static string? FindHolder(JsonElement document, CustomerList known)
     {
         var spec = Member(document, "spec");
@@ -100,7 +100,7 @@ public static class CustomerDocuments
         return FindDoubts(document).Aggregate(record, InDoubt);
     }
 
-    // For a mistake that may hide a restriction.
+    // Suspends the record, because its mistake may hide a restriction.
     private static CustomerRecord InDoubt(CustomerRecord record, string problem) =>
         record with { IsSuspended = true, HasUnknownIds = true, Problems = [.. record.Problems, problem] };
 
@@ -128,7 +128,7 @@ public static class CustomerDocuments
         return value.EnumerateObject().Select(field => keys.Add(field.Name) ? FindRepeatedKey(field.Value) : field.Name).FirstOrDefault(key => key is not null);
     }
 
-    // Nobody knows which of two different documents is meant.
+    // If a customer's two documents differ, the intent is unclear, so suspend the customer.
     private static CustomerRecord Join(CustomerRecord? first, CustomerRecord second)
     {
         const string Twice = "it stands a second time: give each customer one document";

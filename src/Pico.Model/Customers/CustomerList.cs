@@ -1,6 +1,6 @@
 namespace Pico.Model.Customers;
 
-/// <summary>All records at one moment, with the rules that hold between records. It never changes.</summary>
+/// <summary>An immutable snapshot of all customer records, which also detects conflicts between them.</summary>
 public sealed class CustomerList
 {
     private readonly Dictionary<string, CustomerRecord> _byName;
@@ -31,33 +31,33 @@ public sealed class CustomerList
     /// <summary>The records, in no order.</summary>
     public IReadOnlyCollection<CustomerRecord> All => _byName.Values;
 
-    /// <summary>The same for all lists that admit the same agents and clients, whatever their order. The first use computes it.</summary>
+    /// <summary>A digest that is equal for lists that admit the same agents and clients, in any order. Computed on first use.</summary>
     public string Digest => field ??= ListDigest.Of(All.SelectMany(DigestLines));
 
     /// <summary>The record of that name; null if there is none.</summary>
     public CustomerRecord? Find(string name) => _byName.GetValueOrDefault(name);
 
-    /// <summary>The record and the entry that have <paramref name="endpointId"/>, in either case; null if none has.</summary>
+    /// <summary>Finds the record and entry for <paramref name="endpointId"/>, ignoring case; null if there is none.</summary>
     public (CustomerRecord Customer, CustomerEndpoint Endpoint)? FindEndpoint(string endpointId) =>
         _byEndpoint.TryGetValue(endpointId, out var found) ? found : null;
 
-    /// <summary>The clients of the record that has <paramref name="endpointId"/>, in either case; none if no record has it. Allocates nothing.</summary>
+    /// <summary>The clients of the record that has <paramref name="endpointId"/>, ignoring case; empty if no record has it. Allocates nothing.</summary>
     public IReadOnlyList<string> ClientsOf(ReadOnlySpan<char> endpointId) =>
         _byEndpoint.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(endpointId, out var found) ? found.Customer.Clients : [];
 
-    /// <summary>True if <paramref name="endpointId"/>, in either case, is a suspended customer's, or if its entry has a mistake.</summary>
+    /// <summary>True if <paramref name="endpointId"/> belongs to a suspended customer or an invalid entry. Ignores case.</summary>
     public bool IsClosed(string endpointId)
     {
         ArgumentNullException.ThrowIfNull(endpointId);
         if (FindEndpoint(endpointId) is { } entry)
             return entry.Customer.IsSuspended;
-        // An entry's name has no hyphen.
+        // An ID is CUSTOMER-ENTRY, and only CUSTOMER can contain hyphens.
         return endpointId.LastIndexOf('-') is > 0 and var hyphen
             && _byName.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(endpointId.ToLowerInvariant().AsSpan(0, hyphen), out var record)
             && (record.HasUnknownIds || record.WrongIds.Contains(endpointId, StringComparer.OrdinalIgnoreCase));
     }
 
-    /// <summary>The record that has the hash. If several have it, two of them: such a hash admits nobody.</summary>
+    /// <summary>Returns up to two records that have the hash. A hash that several records share admits nobody.</summary>
     public IReadOnlyList<CustomerRecord> HoldersOf(string sha256) => _byHash.GetValueOrDefault(sha256, []);
 
     /// <summary>All that is wrong with <paramref name="record"/>: its own problems, and hashes that another record has too.</summary>

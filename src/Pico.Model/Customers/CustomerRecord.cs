@@ -23,19 +23,19 @@ public sealed record CustomerRecord(string Name, IReadOnlyList<CustomerCredentia
     /// <summary>The ServiceAccounts that may reach its endpoints (<see cref="CustomerClients"/>).</summary>
     public IReadOnlyList<string> Clients { get; init; } = [];
 
-    /// <summary>What is wrong in the document, each with its field and what would be right. A wrong item of a list is not in the record.</summary>
+    /// <summary>The document's validation errors, each naming the field and the fix. Invalid list items are omitted from the record.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 
-    /// <summary>The IDs of its wrong entries. They stay reserved, and lead nowhere.</summary>
+    /// <summary>The IDs of invalid entries. They stay reserved, but are unreachable.</summary>
     public IReadOnlyList<string> WrongIds { get; init; } = [];
 
-    /// <summary>True if a mistake hides an entry's name. Then every ID that the record could have, and has no right entry for, counts as wrong.</summary>
+    /// <summary>True if a mistake may hide an entry's name. Every <c>CUSTOMER-NAME</c> ID without a valid entry then counts as invalid.</summary>
     public bool HasUnknownIds { get; init; }
 
-    /// <summary>The labels of its document. They decide nothing.</summary>
+    /// <summary>The document's labels, which do not affect access.</summary>
     public IReadOnlyDictionary<string, string> Labels { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
-    /// <summary>True if both records say the same.</summary>
+    /// <summary>Compares by value, including the collections.</summary>
     public bool Equals(CustomerRecord? other) =>
         other is not null
         && (Name, IsSuspended, HasUnknownIds) == (other.Name, other.IsSuspended, other.HasUnknownIds)
@@ -53,7 +53,7 @@ public sealed record CustomerRecord(string Name, IReadOnlyList<CustomerCredentia
 
 /// <summary>One secret of a customer.</summary>
 /// <param name="Sha256">Its hash (<see cref="CustomerSecret.Hash"/>).</param>
-/// <param name="Expires">When it stops to admit; null: never.</param>
+/// <param name="Expires">When the secret expires; null if never.</param>
 public sealed record CustomerCredential(string Sha256, DateTimeOffset? Expires = null)
 {
     /// <summary>Its name in status and logs.</summary>
@@ -65,7 +65,7 @@ public sealed record CustomerCredential(string Sha256, DateTimeOffset? Expires =
 /// <param name="Id">The endpoint ID, <c>CUSTOMER-NAME</c>.</param>
 public sealed record CustomerEndpoint(string Name, string Id)
 {
-    /// <summary>Its place in <c>spec.endpoints</c>, where Kubernetes finds the fields that only it knows, such as <c>from</c>.</summary>
+    /// <summary>The index in <c>spec.endpoints</c>, by which the controller finds Kubernetes-only fields such as <c>from</c>.</summary>
     public int Index { get; init; }
 
     /// <summary>One of <see cref="CustomerRules.Protocols"/>. Null if the entry has neither protocol nor port: it then permits any.</summary>
@@ -77,10 +77,10 @@ public sealed record CustomerEndpoint(string Name, string Id)
     /// <summary>True if it has <c>from</c>, which only Kubernetes enforces.</summary>
     public bool HasFrom { get; init; }
 
-    /// <summary>True if the proxy port and the passthrough port lead to it too.</summary>
+    /// <summary>True if the endpoint is also reachable through the proxy and passthrough ports.</summary>
     public bool IsPublic { get; init; }
 
-    /// <summary>What the entry asks of the nodes.</summary>
+    /// <summary>The endpoint settings that the nodes enforce.</summary>
     public EndpointPolicy Policy { get; init; } = EndpointPolicy.None;
 
     /// <summary>True if its protocol is TCP.</summary>

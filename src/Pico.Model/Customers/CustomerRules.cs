@@ -8,21 +8,21 @@ using Pico.Options.Files;
 namespace Pico.Model.Customers;
 
 /// <summary>
-/// Reads and checks a customer's record, for the customers file and for Kubernetes. It is pure. What is wrong admits nothing:
-/// a wrong item of a list is left out, and a record is suspended if its <c>suspended</c> is in doubt, or a restriction has gone astray.
+/// Parses and validates a customer's record from the customers file or Kubernetes, without side effects. Validation fails closed.
+/// An invalid list item is omitted, and the record is suspended if <c>suspended</c> is ambiguous or a restriction is misplaced.
 /// </summary>
 public static class CustomerRules
 {
-    /// <summary>The most credentials of a record.</summary>
+    /// <summary>The maximum number of credentials per record.</summary>
     public const int MaxCredentials = 16;
 
-    /// <summary>The most entries of a record.</summary>
+    /// <summary>The maximum number of endpoints per record.</summary>
     public const int MaxEndpoints = 64;
 
-    /// <summary>What a customer's name must be like.</summary>
+    /// <summary>The required format of a customer's name.</summary>
     public const string NameRule = "1 to 61 lower-case letters, digits and hyphens, with a letter or digit at each end";
 
-    /// <summary>What an entry's name must be like. Without a hyphen in it, two records never lead to one ID.</summary>
+    /// <summary>The required format of an entry's name. Hyphens are forbidden so that two records never produce the same endpoint ID.</summary>
     public const string EntryNameRule = "lower-case letters and digits, without a hyphen";
 
     private const int MaxIdLength = 63;
@@ -40,7 +40,7 @@ public static class CustomerRules
     public static bool IsName(ReadOnlySpan<char> name) =>
         name is [not '-', ..] and [.., not '-'] && name.Length <= MaxIdLength - 2 && !name.ContainsAnyExcept(LabelChars);
 
-    /// <summary>Reads the record of the customer <paramref name="name"/> from its <paramref name="spec"/>. It never throws for what a document holds.</summary>
+    /// <summary>Reads the record of the customer <paramref name="name"/> from its <paramref name="spec"/>. Invalid content never throws.</summary>
     public static CustomerRecord Read(string name, JsonElement spec)
     {
         ArgumentNullException.ThrowIfNull(name);
@@ -51,7 +51,7 @@ public static class CustomerRules
         if (problems.Count > 0 || !fields.Expect(SpecKeys))
             return new(name, [], [], IsSuspended: false) { Problems = problems, HasUnknownIds = true };
 
-        var hasUnknownKey = problems.Count > 0; // perhaps "suspend", or "endpoint"
+        var hasUnknownKey = problems.Count > 0; // perhaps a typo such as "suspend" or "endpoint"
         var isSuspended = (fields.Switch("suspended") ?? true) || hasUnknownKey;
         var record = new CustomerRecord(name, [], [], isSuspended) { Problems = problems, HasUnknownIds = hasUnknownKey };
         record = ReadEndpoints(ReadCredentials(record, fields, problems), fields, problems);
@@ -59,7 +59,7 @@ public static class CustomerRules
         return problems.Count > 0 && spec.EnumerateObject().Any(field => HasSuspension(field.Value)) ? record with { IsSuspended = true } : record;
     }
 
-    // A line that is indented too far becomes a field of the item before it.
+    // Finds a "suspended" that was indented too far, and so became a field of the preceding item.
     private static bool HasSuspension(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Array => value.EnumerateArray().Any(HasSuspension),
@@ -74,7 +74,7 @@ public static class CustomerRules
         foreach (var fields in spec.Items("credentials", MaxCredentials))
         {
             var before = problems.Count;
-            // One hyphen too many parts an expiry from its hash.
+            // A stray YAML hyphen makes "expires" a separate item, so the secret would never expire.
             if (fields.HasWithout("expires", key: "sha256"))
                 record = record with { IsSuspended = true };
             if (!fields.Expect(CredentialKeys))
@@ -110,7 +110,7 @@ public static class CustomerRules
         foreach (var (index, fields) in items.Index())
         {
             var before = problems.Count;
-            // One hyphen too many parts an access rule from its entry.
+            // A stray YAML hyphen makes "access" a separate item, so the endpoint would lose its restriction.
             if (fields.HasWithout("access", key: "name"))
                 record = record with { IsSuspended = true };
             var endpoint = fields.Expect(EntryKeys) ? ReadEndpoint(record.Name, fields, problems) with { Index = index } : null;

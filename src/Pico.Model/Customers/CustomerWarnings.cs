@@ -2,7 +2,7 @@ using Pico.Options;
 
 namespace Pico.Model.Customers;
 
-/// <summary>What has no mistake in a customers file, and yet admits nobody. A server and <c>pico check-customers</c> say it in the same words.</summary>
+/// <summary>Warnings about a customers file or record that is valid but admits nobody. The server and <c>pico check-customers</c> share them.</summary>
 public static class CustomerWarnings
 {
     /// <summary>For a file without records.</summary>

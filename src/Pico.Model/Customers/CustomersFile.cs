@@ -1,6 +1,6 @@
 namespace Pico.Model.Customers;
 
-/// <summary>What a customers file says. <see cref="CustomerDocuments"/> reads it.</summary>
+/// <summary>A customers file, as parsed by <see cref="CustomerDocuments"/>.</summary>
 /// <param name="List">The records to put in force, also those with <see cref="CustomerRecord.Problems"/>.</param>
 /// <param name="Mistakes">All that is wrong, each with its line. Those of documents that name no customer come first.</param>
 /// <param name="NamesAll">False if a document cannot be parsed or names no customer. A server does not start with such a file.</param>

@@ -5,7 +5,7 @@ using System.Net.Sockets;
 
 namespace Pico.Options.Addresses;
 
-/// <summary>Where a client of a proxy endpoint wants to go: a name or an address, and a port. Each host has one spelling here.</summary>
+/// <summary>The host name or address, and the port, that a client of a proxy endpoint asks for. The host is normalized.</summary>
 public sealed record Destination
 {
     private const int MaxNameLength = 253;
@@ -31,7 +31,7 @@ public sealed record Destination
     /// <summary>The destination that a client has given as an address.</summary>
     public static Destination Of(IPAddress address, int port) => new(null, Unmap(address), port);
 
-    /// <summary>Reads a host, a colon and a port. Returns null if there is no port, or if the host has no usual form.</summary>
+    /// <summary>Parses <c>HOST:PORT</c>. Returns null if the port is missing or the host is malformed.</summary>
     public static Destination? Parse(string target)
     {
         var colon = target.LastIndexOf(':');
@@ -58,7 +58,7 @@ public sealed record Destination
         return NormalizeName(host) is { } name ? new(name, null, port) { IsAbsolute = host.EndsWith('.') } : null;
     }
 
-    /// <summary>The one spelling of a host name; null if <paramref name="text"/> is none, or a resolver could take it for an address.</summary>
+    /// <summary>Returns a host name's canonical form; null if <paramref name="text"/> is invalid, or a resolver could mistake it for an address.</summary>
     public static string? NormalizeName(string text)
     {
         var name = text.EndsWith('.') ? text[..^1] : text;
@@ -70,7 +70,7 @@ public sealed record Destination
         return endsInNumber || Array.Exists(labels, label => label.Length is 0 or > MaxLabelLength) ? null : name;
     }
 
-    /// <summary>IPv4 for an address that is IPv4 mapped into IPv6, since that is where a connect goes.</summary>
+    /// <summary>Converts an IPv4-mapped IPv6 address to IPv4, since that is the address a connection would reach.</summary>
     public static IPAddress Unmap(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 
     /// <summary>Such as <c>db.corp:5432</c> or <c>[fd00::1]:443</c>.</summary>

@@ -18,10 +18,10 @@ public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string?
     /// <summary>How a target is written.</summary>
     public const string TargetForm = "ENDPOINT or ENDPOINT/HOST:PORT, such as acme-db or acme-net/db.corp:5432";
 
-    /// <summary>The advice for a second <c>PORT=*</c>.</summary>
+    /// <summary>The error message for a second <c>PORT=*</c>.</summary>
     public const string OneForAll = "one port with * leads to all targets, so give * only once";
 
-    /// <summary>Where a forwarder with <c>PORT=*</c> is asked for addresses. Its key, a slash and the target follow.</summary>
+    /// <summary>The URL path at which a forwarder with <c>PORT=*</c> hands out addresses. <c>KEY/TARGET</c> follows it.</summary>
     public const string PagePath = "/ports/";
 
     /// <summary>The variable in which a pod's containers get the URL of <see cref="PagePath"/>, with the key.</summary>
@@ -50,14 +50,14 @@ public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string?
         return ports;
     }
 
-    /// <summary>The port that leads to <paramref name="target"/>, which is not checked.</summary>
+    /// <summary>Creates a port that forwards to <paramref name="target"/>, without validating the target.</summary>
     public static ForwardedPort Of(IPEndPoint listen, string target)
     {
         ArgumentNullException.ThrowIfNull(target);
         return target.Split('/', 2) is [var endpoint, var destination] ? new(listen, endpoint, destination) : new(listen, target);
     }
 
-    /// <summary>The one spelling of a target; null if <paramref name="text"/> is not in <see cref="TargetForm"/>.</summary>
+    /// <summary>Returns a target's canonical form; null if <paramref name="text"/> is not in <see cref="TargetForm"/>.</summary>
     public static string? NormalizeTarget(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -80,7 +80,7 @@ public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string?
         return Addresses.Destination.Parse(text) is { Port: > 0 };
     }
 
-    /// <summary>As it is written.</summary>
+    /// <summary>Formats the port as <c>LISTEN=TARGET</c>.</summary>
     public override string ToString() => $"{Listen}={Target}";
 
     /// <summary>What is wrong with the endpoint or the destination; null if nothing is.</summary>
@@ -95,7 +95,7 @@ public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string?
         return Destination is null || IsDestination(Destination) ? null : $"a destination is {DestinationForm}";
     }
 
-    // The protocol's rule for an endpoint ID, which this project cannot see. A test compares the two.
+    // Duplicates the endpoint ID rule of Pico.Tunnel, which this project does not reference. A test compares the two.
     private static bool IsLabel(string id) =>
         id is [not '-', ..] and [.., not '-'] and { Length: <= 63 } && id.All(c => char.IsAsciiLetterOrDigit(c) || c == '-');
 

@@ -10,7 +10,7 @@ namespace Pico.Options.Customers;
 /// </summary>
 public static class CustomerSecret
 {
-    /// <summary>What every secret begins with, so that secret scanners find it. No JWT begins so.</summary>
+    /// <summary>The prefix of every secret, which lets secret scanners find it. No JWT has this prefix.</summary>
     public const string Prefix = "pico_secret_";
 
     /// <summary>How many hexadecimal digits a hash has, and a secret after its prefix.</summary>
@@ -19,7 +19,7 @@ public static class CustomerSecret
     /// <summary>What is wrong with a token that has the prefix, but is not well-formed.</summary>
     public const string Damaged = "the secret is damaged: 64 digits from 0 to f must follow its prefix; copy it again";
 
-    /// <summary>What a server says of a suspended customer's secret, after the name. Released servers send no code for it, so the words are protocol.</summary>
+    /// <summary>The refusal text after a suspended customer's name. Released servers send no error code for it, so the text must not change.</summary>
     public const string Suspended = "is suspended; the server's operator can lift that";
 
     /// <summary>How many digits of a hash its fingerprint has.</summary>

@@ -3,13 +3,13 @@ namespace Pico.Options.Definitions;
 /// <summary>What a change of an agent's file does to the vendor's access.</summary>
 public enum Effect
 {
-    /// <summary>It neither widens nor narrows it.</summary>
+    /// <summary>The change neither widens nor narrows access.</summary>
     Changes,
 
-    /// <summary>It takes something away.</summary>
+    /// <summary>The change reduces access.</summary>
     Narrows,
 
-    /// <summary>It lets more in, or for longer, or records less.</summary>
+    /// <summary>The change allows more access, allows it for longer, or logs less.</summary>
     Widens,
 }
 
@@ -19,7 +19,7 @@ public enum FileUse
     /// <summary>The option names no file.</summary>
     None,
 
-    /// <summary>The agent reads it, and its content neither leaves the machine nor acts for the vendor.</summary>
+    /// <summary>The agent only reads the file, such as a CA bundle, and neither sends it nor uses it on the vendor's behalf.</summary>
     Read,
 
     /// <summary>The agent sends its content.</summary>
@@ -36,8 +36,8 @@ public enum FileUse
 }
 
 /// <summary>
-/// What a change of one option or endpoint setting does to the vendor's access. Each declares its rule where it is defined, and
-/// <c>pico-agent install</c> asks it. One without a rule widens.
+/// Decides how a change of one option or endpoint setting affects the vendor's access, for <c>pico-agent install</c>.
+/// Each option declares its rule in its definition. Without a rule, every change counts as widening access.
 /// </summary>
 public sealed class ChangeRule
 {
@@ -45,36 +45,43 @@ public sealed class ChangeRule
 
     private ChangeRule(string reason, Func<object?, object?, Effect> judge, FileUse file = FileUse.None) => (Reason, _judge, File) = (reason, judge, file);
 
-    /// <summary>Every change widens.</summary>
+    /// <summary>The rule that every change widens access.</summary>
     public static ChangeRule Widens { get; } = new("", static (_, _) => Effect.Widens);
 
-    /// <summary>Why some changes do not widen; empty if all do.</summary>
+    /// <summary>Why some changes do not widen access; empty if all do.</summary>
     public string Reason { get; }
 
     /// <summary>What the agent does with the file that the value names.</summary>
     public FileUse File { get; }
 
-    /// <summary>No change widens or narrows, for that <paramref name="reason"/>.</summary>
+    /// <summary>Creates a rule under which no change affects access. <paramref name="reason"/> explains why.</summary>
     public static ChangeRule Harmless(string reason) => new(reason, static (_, _) => Effect.Changes);
 
-    /// <summary><paramref name="judge"/> gets the values before and after. <paramref name="reason"/> says which changes do not widen.</summary>
+    /// <summary>
+    /// Creates a rule in which <paramref name="judge"/> compares the old and new values. <paramref name="reason"/> says which changes do not widen access.
+    /// </summary>
     public static ChangeRule By<T>(string reason, Func<T, T, Effect> judge) => new(reason, (before, after) => judge((T)before!, (T)after!));
 
-    /// <summary>A limit. It narrows if <paramref name="isStricter"/> holds for the values before and after, and else it widens.</summary>
+    /// <summary>
+    /// Creates a rule for a limit. A change narrows access if <paramref name="isStricter"/> returns true for the old and new values, and otherwise widens it.
+    /// </summary>
     public static ChangeRule Limit<T>(Func<T, T, bool> isStricter) =>
         By<T>("a stricter limit takes something away", (before, after) => isStricter(before, after) ? Effect.Narrows : Effect.Widens);
 
-    /// <summary>Something that opens access. It narrows if <paramref name="isOff"/> holds for the new value, and else it widens.</summary>
+    /// <summary>
+    /// Creates a rule for an option that grants access.
+    /// A change narrows access if <paramref name="isOff"/> returns true for the new value, and otherwise widens it.
+    /// </summary>
     public static ChangeRule Opens<T>(Func<T, bool> isOff) =>
         By<T>("turning it off takes something away", (_, after) => isOff(after) ? Effect.Narrows : Effect.Widens);
 
     /// <summary>
-    /// The value is a file that leaves the machine or acts for the vendor. <c>install</c> judges that file by who has had it before,
-    /// so the change of the path says nothing more.
+    /// Creates a rule for the path of a file that is sent out or used on the vendor's behalf.
+    /// Changing the path counts as harmless, because <c>install</c> checks the file separately (<c>KnownFiles</c>).
     /// </summary>
     public static ChangeRule OfFile(FileUse use) => Harmless("the file that it names is judged by itself").Naming(use);
 
-    /// <summary>This rule, for a value that is the path of a file.</summary>
+    /// <summary>Returns a copy of this rule that marks the value as a file path.</summary>
     public ChangeRule Naming(FileUse use) => new(Reason, _judge, use);
 
     /// <summary>The effect of the change between two values that differ.</summary>

@@ -5,10 +5,12 @@ namespace Pico.Options.Endpoints;
 /// <summary>What a change of an <see cref="EndpointPolicy"/> does to the vendor's access.</summary>
 public static class PolicyChanges
 {
-    /// <summary>The rule of each setting, by its name. It judges two policies.</summary>
+    /// <summary>Each setting's name and rule. The rules compare whole policies, not single values.</summary>
     public static IEnumerable<(string Name, ChangeRule Rule)> Rules => SettingTable.All.Select(setting => (setting.Name, setting.Effect));
 
-    /// <summary>The rule of a time-out. Zero is no limit. An unset one is the server's, which may be the shorter one.</summary>
+    /// <summary>
+    /// Creates the rule for a time-out. Zero means no limit. An unset time-out uses the server's default, which may be shorter than a new value.
+    /// </summary>
     internal static ChangeRule OfTimeout(Func<EndpointPolicy, TimeSpan?> get) => ChangeRule.Limit<EndpointPolicy>(
         (before, after) => get(after) != TimeSpan.Zero && (get(before) == TimeSpan.Zero || get(after) < get(before)));
 

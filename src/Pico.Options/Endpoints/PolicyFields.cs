@@ -10,19 +10,17 @@ public static class PolicyFields
 
     private static readonly string[] SessionKeys = ["type", "sessionName"];
 
-    /// <summary>
-    /// Gives the values of the field at <paramref name="path"/>, each with its own path, and adds what is wrong to <paramref name="problems"/>.
-    /// </summary>
+    /// <summary>Returns the values of the field at <paramref name="path"/>, each with its own path, and adds errors to <paramref name="problems"/>.</summary>
     internal delegate List<(string Path, string Value)> Reader(JsonElement field, string path, List<string> problems);
 
     /// <summary>The names of the fields.</summary>
     public static IReadOnlyList<string> Names { get; } = Array.ConvertAll(SettingTable.All, setting => setting.Field);
 
-    /// <summary>Gives the policy of the fields that are right, and adds what is wrong with the others to <paramref name="problems"/>.</summary>
-    /// <param name="find">Gives a field by its name; null if it is not given.</param>
-    /// <param name="path">Where the fields stand, such as <c>spec</c>.</param>
+    /// <summary>Builds a policy from the valid fields, and adds errors for the others to <paramref name="problems"/>.</summary>
+    /// <param name="find">Returns a field by name; null if it is absent.</param>
+    /// <param name="path">The path of the fields' parent, such as <c>spec</c>.</param>
     /// <param name="isTcp">True if the endpoint's protocol is TCP.</param>
-    /// <param name="problems">Takes what to change.</param>
+    /// <param name="problems">Receives the validation errors.</param>
     public static EndpointPolicy Read(Func<string, JsonElement?> find, string path, bool isTcp, ICollection<string> problems)
     {
         ArgumentNullException.ThrowIfNull(find);
@@ -41,7 +39,7 @@ public static class PolicyFields
             }
         }
 
-        // People take access.token for the place of a token.
+        // Redact the messages, because users mistakenly paste a token into the boolean access.token.
         foreach (var problem in found)
             problems.Add(Secrets.Hide(problem));
         return policy;
@@ -57,7 +55,7 @@ public static class PolicyFields
         return [];
     }
 
-    /// <summary>Reads <c>sessionPersistence</c>, which has the shape of the Gateway API.</summary>
+    /// <summary>Reads <c>sessionPersistence</c>, which configures sticky sessions in the Gateway API's format.</summary>
     internal static List<(string Path, string Value)> ReadSession(JsonElement field, string path, List<string> problems)
     {
         var fields = new FieldReader(field, path, problems);
@@ -77,7 +75,7 @@ public static class PolicyFields
         return [];
     }
 
-    /// <summary>Reads <c>access</c>. An empty one is a mistake: somebody has meant a restriction.</summary>
+    /// <summary>Reads <c>access</c>. An empty value is an error, because its author intended some restriction.</summary>
     internal static List<(string Path, string Value)> ReadAccess(JsonElement access, string path, List<string> problems)
     {
         if (access.ValueKind != JsonValueKind.Object || access.GetPropertyCount() == 0)

@@ -6,16 +6,17 @@ namespace Pico.Options.Files;
 
 /// <summary>Reads the fields of one object of a record, and notes what is wrong with them. A field that is null counts as missing.</summary>
 /// <param name="value">The object.</param>
-/// <param name="path">Where it stands, such as <c>spec.endpoints[0]</c>.</param>
-/// <param name="problems">Takes what is wrong.</param>
+/// <param name="path">The object's path, such as <c>spec.endpoints[0]</c>.</param>
+/// <param name="problems">Receives the validation errors.</param>
 internal readonly struct FieldReader(JsonElement value, string path, List<string> problems)
 {
     private const int MaxShown = 80;
 
-    /// <summary>Where the object stands.</summary>
     public string Path => path;
 
-    /// <summary>Notes every key but <paramref name="known"/>: a mistyped key must not drop a restriction. False if the value is no object.</summary>
+    /// <summary>
+    /// Reports every key outside <paramref name="known"/>, so that a typo cannot silently drop a restriction. Returns false if the value is not an object.
+    /// </summary>
     public bool Expect(string[] known)
     {
         if (value.ValueKind != JsonValueKind.Object)
@@ -33,7 +34,7 @@ internal readonly struct FieldReader(JsonElement value, string path, List<string
         return true;
     }
 
-    /// <summary>True if it has one of <paramref name="names"/>.</summary>
+    /// <summary>True if the object has any field in <paramref name="names"/>.</summary>
     public bool HasAny(IReadOnlyList<string> names)
     {
         foreach (var field in value.EnumerateObject())
@@ -60,18 +61,18 @@ internal readonly struct FieldReader(JsonElement value, string path, List<string
         : field.ValueKind is JsonValueKind.String or JsonValueKind.Number ? field.ToString()
         : Refuse<string>(name, "a text");
 
-    /// <summary>A whole number from 1 to <paramref name="most"/>, also in quotes. A leading zero could mean octal.</summary>
+    /// <summary>Reads an integer from 1 to <paramref name="most"/>, quoted or not. A leading zero is rejected because it could mean octal.</summary>
     public int? Number(string name, int most) =>
         Find(name) is not { } field ? null
         : int.TryParse($"{field}", NumberStyles.None, CultureInfo.InvariantCulture, out var number) && $"{field}" is not ['0', ..] && number <= most ? number
         : Refuse<int?>(name, $"a number from 1 to {most}");
 
-    /// <summary>True or false, and false if it is missing. Null if it is anything else.</summary>
+    /// <summary>Reads a boolean. Returns false if the field is missing, and null if it is invalid.</summary>
     public bool? Switch(string name) => Find(name)?.ValueKind switch
     {
         null or JsonValueKind.False => false,
         JsonValueKind.True => true,
-        JsonValueKind.String when OptionTypes.Switch.TryParse($"{Find(name)}", out var isOn) => isOn, // kubectl reads yes and True so too
+        JsonValueKind.String when OptionTypes.Switch.TryParse($"{Find(name)}", out var isOn) => isOn, // kubectl also reads yes and True as booleans
         _ => Refuse<bool?>(name, "true or false"),
     };
 
@@ -88,11 +89,11 @@ internal readonly struct FieldReader(JsonElement value, string path, List<string
         return [.. field.EnumerateArray().Take(most).Select((item, index) => new FieldReader(item, $"{listPath}[{index}]", notes))];
     }
 
-    /// <summary>The items of a list of texts that <paramref name="isRight"/> accepts. It notes the others as wrong.</summary>
+    /// <summary>Reads a list of strings. Returns the items that <paramref name="isRight"/> accepts, and reports the others.</summary>
     public string[] Texts(string name, int most, Func<string, bool> isRight, string expected) =>
         [.. Items(name, most).Select(item => item.OwnText(isRight, expected)).OfType<string>()];
 
-    /// <summary>Notes that the field is not what is <paramref name="expected"/>, and gives the default.</summary>
+    /// <summary>Reports that the field is not as <paramref name="expected"/>, and returns the default value.</summary>
     public T? Refuse<T>(string name, string expected)
     {
         problems.Add($"{path}.{name} is {(Find(name) is { } field ? Show(field) : "missing")}: give {expected}");

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Pico.Options.Files;
 
-/// <summary>Tells what stands at a path, without opening it or following a link. To .NET, a socket, a pipe and a device are all empty files.</summary>
+/// <summary>Finds a file's type without opening it or following a link. .NET reports sockets, pipes and devices as empty files.</summary>
 public static class FileKind
 {
     internal const int CurrentFolder = -100; // AT_FDCWD
@@ -18,7 +18,7 @@ public static class FileKind
     /// <summary>True for a Unix socket on Linux.</summary>
     public static bool IsSocket(string path) => Ask(path) is { } status && (status.Mode & TypeBits) == Socket;
 
-    /// <summary>True for a regular file that is no symbolic link. On Linux, it has no other name either.</summary>
+    /// <summary>True for a regular file that is not a symbolic link and, on Linux, has no other hard link.</summary>
     public static bool IsRegular(string path) => OperatingSystem.IsLinux()
         ? Ask(path) is { Links: 1 } status && (status.Mode & TypeBits) == Regular
         : new FileInfo(path) is { Exists: true, LinkTarget: null };
@@ -37,7 +37,7 @@ public static class FileKind
     private static Status? Ask(string path) =>
         OperatingSystem.IsLinux() && Stat(CurrentFolder, Encoding.UTF8.GetBytes(path + '\0'), NoFollow, TypeAndLinks, out var status) == 0 ? status : null;
 
-    // Unlike that of stat, its structure is the same on all processors. glibc has it since 2.28.
+    // Unlike stat, statx has the same struct layout on all architectures. glibc has it since 2.28.
     [DllImport("libc", EntryPoint = "statx")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int Stat(int folder, byte[] path, int flags, uint mask, out Status status);

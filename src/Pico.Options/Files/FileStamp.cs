@@ -4,25 +4,26 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Pico.Options.Files;
 
-/// <summary>What the kernel remembers of the regular file that a path leads to. Writing or replacing the file gives another stamp.</summary>
+/// <summary>Identifies one version of a regular file by the kernel's cached metadata. Writing or replacing the file changes the stamp.</summary>
 /// <param name="Device">The file system.</param>
-/// <param name="Inode">The file in it.</param>
-/// <param name="ChangedAt">The last change of its content or its rights.</param>
+/// <param name="Inode">The file's inode number.</param>
+/// <param name="ChangedAt">The last change of its content or permissions (ctime).</param>
 public readonly record struct FileStamp(ulong Device, ulong Inode, DateTimeOffset ChangedAt)
 {
-    private const long OpenAt2 = 437; // the same on all processors; glibc has no function for it
+    private const long OpenAt2 = 437; // the syscall number on all architectures; glibc has no wrapper
     private const ulong OnlyPath = 0x200000 | 0x80000; // O_PATH | O_CLOEXEC
     private const ulong OnlyFromCache = 0x20; // RESOLVE_CACHED
 
-    // musl has it only since 1.2.5.
+    // musl has statx only since 1.2.5.
     private static readonly bool HasStatx = OperatingSystem.IsLinux() && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "statx", out _);
 
     /// <summary>A second change within this time could get the same stamp. The kernel's clock is coarse, and some file systems count in seconds.</summary>
     private TimeSpan Resolution => ChangedAt.Ticks % TimeSpan.TicksPerSecond == 0 ? TimeSpan.FromSeconds(2) : TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// Never waits for a disk or a network, so a socket's thread may call it. Null if the kernel would have to wait, if there is no regular file,
-    /// or if that has only just changed. Always null before Linux 5.12, and on other systems.
+    /// Reads the stamp without blocking, so a socket thread may call this.
+    /// Returns null if the kernel would have to wait for I/O, the path is not a regular file, or the file has only just changed.
+    /// Always null before Linux 5.12, and on other systems.
     /// </summary>
     public static FileStamp? TryTake(string path)
     {

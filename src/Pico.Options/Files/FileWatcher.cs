@@ -1,8 +1,8 @@
 namespace Pico.Options.Files;
 
 /// <summary>
-/// Says when to read files again (<see cref="WatchedFile"/>): at an interval, on SIGHUP, and on request soon after their folder changes.
-/// Files that belong together share one watcher. Calls never overlap, and a trigger during a call causes one more call.
+/// Calls its owner back to reload files (<see cref="WatchedFile"/>) at an interval, on SIGHUP, and optionally soon after their folder changes.
+/// Related files share one watcher. Calls never overlap, and a trigger during a call causes one more call.
 /// </summary>
 public sealed class FileWatcher : IDisposable
 {
@@ -30,7 +30,7 @@ public sealed class FileWatcher : IDisposable
         Requested += Poll;
     }
 
-    // A signal is for the whole process.
+    // Static, because SIGHUP applies to the whole process.
     private static event Action? Requested;
 
     /// <summary>Makes every watcher of the process read its files now.</summary>
@@ -73,7 +73,7 @@ public sealed class FileWatcher : IDisposable
 
     private void OnFolderChanged(object sender, FileSystemEventArgs e)
     {
-        // Later changes do not put the reading off, or a busy folder would prevent it.
+        // Later changes do not restart the timer, or a busy folder would postpone the reload forever.
         if (Interlocked.Exchange(ref _isSettling, 1) == 0)
             _settling!.Change(SettleTime, Timeout.InfiniteTimeSpan);
     }

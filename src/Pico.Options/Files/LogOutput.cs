@@ -3,16 +3,16 @@ using Microsoft.Win32.SafeHandles;
 namespace Pico.Options.Files;
 
 /// <summary>
-/// Where the server's access log or the agent's connection log goes. A file is appended to.
-/// When it was moved away or cut off (log rotation) it is opened again. Each write looks first, since the old file may be compressed and deleted at once.
-/// SIGHUP makes it open the file again in any case. One writer.
+/// Writes the server's access log or the agent's connection log to standard output, or appends it to a file.
+/// The file is reopened after SIGHUP, and after log rotation has moved or truncated it.
+/// Each write checks for rotation first, since the old file may be compressed and deleted at once. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// logrotate needs no script for it: <c>create</c>, <c>compress</c> and <c>delaycompress</c> do. The last saves a line that is written during the rotation.
+/// logrotate needs no script, only <c>create</c>, <c>compress</c> and <c>delaycompress</c>. The last preserves a line written during the rotation.
 /// </remarks>
 public sealed class LogOutput(string output, TimeProvider time) : IDisposable
 {
-    /// <summary>What stands for standard output.</summary>
+    /// <summary>The value that selects standard output.</summary>
     public const string StandardOutput = "stdout";
 
     private readonly bool _isFile = !IsStandardOutput(output);
@@ -22,7 +22,7 @@ public sealed class LogOutput(string output, TimeProvider time) : IDisposable
     private FileWatcher? _hangUp;
     private volatile bool _mustReopen;
 
-    // The line that a failure has cut, and how much of it is out.
+    // The line that a failed write left incomplete, and how many of its bytes were written.
     private byte[] _cutLine = [];
     private int _cutAt;
 
@@ -32,7 +32,7 @@ public sealed class LogOutput(string output, TimeProvider time) : IDisposable
     /// <summary>True if <paramref name="output"/> is <see cref="StandardOutput"/>, in any case of letters. <c>./stdout</c> is a file.</summary>
     public static bool IsStandardOutput(string output) => StandardOutput.Equals(output, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Writes whole lines, and flushes. Throws what the file system says, also if the reader of a pipe has gone.</summary>
+    /// <summary>Writes whole lines, and flushes. Throws on I/O errors, including a broken pipe.</summary>
     public void Write(ReadOnlySpan<byte> lines)
     {
         if (_isFile && _stream is { CanSeek: true } && (_mustReopen || MayBeRotated()))
@@ -92,7 +92,7 @@ public sealed class LogOutput(string output, TimeProvider time) : IDisposable
 
         var file = new FileStream(output, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
         var length = file.CanSeek ? file.Length : 0;
-        // A file of another length is a new one, which gets the whole of a line that was cut.
+        // A different length means a new file, so write the incomplete line again from its start.
         _cutAt = length == _length ? _cutAt : 0;
         (_handle, _length) = (file.SafeFileHandle, length);
         if (OperatingSystem.IsLinux())
@@ -100,8 +100,8 @@ public sealed class LogOutput(string output, TimeProvider time) : IDisposable
         return file;
     }
 
-    // .NET does not tell a file's identity. But another file has another length or time than the open one, unless both are empty.
-    // A wrong suspicion only opens the same file again.
+    // .NET exposes no file identity, so compare length and modification time, which differ between two files unless both are empty.
+    // A false positive only reopens the same file.
     private bool MayBeRotated()
     {
         var file = new FileInfo(output);

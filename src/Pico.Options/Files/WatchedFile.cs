@@ -1,8 +1,9 @@
 namespace Pico.Options.Files;
 
 /// <summary>
-/// A file that is read again while Pico runs, whenever a <see cref="FileWatcher"/> says so. It compares content, not times, so it also sees through the
-/// symbolic links that Kubernetes swaps. It tells a file that is being written or replaced from one that was emptied or removed. One caller at a time.
+/// A file that is reloaded whenever a <see cref="FileWatcher"/> fires.
+/// Changes are detected by content, not by time, which also works when Kubernetes swaps symbolic links.
+/// A file that is being written or replaced is distinguished from one that was emptied or removed. Not thread-safe.
 /// </summary>
 /// <param name="path">The file.</param>
 /// <param name="time">The clock.</param>
@@ -11,25 +12,26 @@ public sealed class WatchedFile(string path, TimeProvider time, int maxSize = In
 {
     private static readonly TimeSpan WritingTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>Five seconds, less a margin for a watcher that polls at just that interval.</summary>
+    /// <summary>How long a file must stay empty to count as emptied. The margin allows for a watcher that polls every five seconds.</summary>
     private static readonly TimeSpan EmptyCountsAfter = TimeSpan.FromSeconds(5) - FileWatcher.SettleTime;
 
     private byte[]? _content;
     private long _changedAt;
     private bool _wasMissing;
 
-    /// <summary>If true, a file that was read before and is missing twice in a row is empty. So a deleted entry of a Secret revokes its keys.</summary>
+    /// <summary>If true, a previously read file that is missing twice in a row reads as empty, so deleting a Secret's entry revokes its keys.</summary>
     public bool IsEmptyWhenRemoved { get; init; }
 
-    /// <summary>If true, an empty file counts as soon as any other content would. So keys that are taken back stop working at the next look.</summary>
+    /// <summary>If true, an empty file takes effect without the five-second delay, so that removed keys stop working at the next poll.</summary>
     public bool HoldsKeys { get; init; }
 
     /// <summary>For how long <see cref="Read"/> has found the same content without a failure.</summary>
     public TimeSpan UnchangedFor => time.GetElapsedTime(_changedAt);
 
     /// <summary>
-    /// The one rule for a file that is being written. True if it was written less than a second ago, or if <see cref="Read"/> has found it empty
-    /// for less than five seconds: a shell empties a file before the command that fills it runs. Ask it before a content takes something away.
+    /// True if a write may be in progress, because the file changed less than a second ago, or <see cref="Read"/> has found it empty for under five seconds.
+    /// The second case, which <c>HoldsKeys</c> disables, covers a shell that truncates a file before running the command that fills it.
+    /// Check this before applying content that removes anything.
     /// </summary>
     public bool IsUnfinished => (!HoldsKeys && IsJustEmptied) || WasJustWritten();
 
@@ -58,14 +60,14 @@ public sealed class WatchedFile(string path, TimeProvider time, int maxSize = In
     {
         try
         {
-            // By the path alone it would be the time of a symbolic link, such as a mounted Secret has.
+            // Use a handle, because the path of a mounted Secret would yield the symbolic link's time.
             using var file = File.OpenHandle(path);
             var age = time.GetUtcNow().UtcDateTime - File.GetLastWriteTimeUtc(file);
-            return age >= TimeSpan.Zero && age < WritingTime; // a file of the future has another clock, which tells nothing
+            return age >= TimeSpan.Zero && age < WritingTime; // a future time comes from another clock, so ignore it
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return false; // Read reports that
+            return false; // Read reports the error
         }
     }
 
@@ -79,7 +81,7 @@ public sealed class WatchedFile(string path, TimeProvider time, int maxSize = In
         }
         catch (IOException e) when (IsEmptyWhenRemoved && _content is not null && e is FileNotFoundException or DirectoryNotFoundException)
         {
-            // One reading may fall into a replacement.
+            // The file may be missing briefly while it is replaced.
             _wasMissing = true;
             if (wasMissing)
                 return [];

@@ -4,15 +4,15 @@ using System.Net;
 namespace Pico.Options.Net;
 
 /// <summary>
-/// <see cref="ProxyChoice"/> for the framework's HTTP client: <c>new SocketsHttpHandler { Proxy = new ChosenWebProxy() }</c>.
-/// The client swallows what a proxy throws, and connects directly. To report a wrong setting, call <see cref="ProxyChoice.For"/> first.
+/// Adapts <see cref="ProxyChoice"/> for <c>SocketsHttpHandler.Proxy</c>. The handler swallows this class's exceptions, and connects directly.
+/// To report an invalid setting, call <see cref="ProxyChoice.For"/> first.
 /// </summary>
 public sealed class ChosenWebProxy(ProxyChoice choice) : IWebProxy, ICredentials
 {
     // The client asks for credentials by the proxy's address. There are at most two proxies: for targets with TLS, and without.
     private readonly ConcurrentDictionary<Uri, HttpProxy> _chosen = new();
 
-    /// <summary>Uses the proxy at <paramref name="url"/> for every target. Empty: the environment decides.</summary>
+    /// <summary>Uses the proxy at <paramref name="url"/> for every target, or the environment's proxy if the URL is empty.</summary>
     public ChosenWebProxy(string url = "")
         : this(new ProxyChoice(url))
     {

@@ -4,14 +4,14 @@ namespace Pico.Options.Net;
 public static class HttpClients
 {
     /// <summary>
-    /// A client for <paramref name="target"/> without a time-out of its own. It owns <paramref name="handler"/>.
-    /// Throws <see cref="FormatException"/> if the environment names a proxy that is none.
+    /// Creates a client for <paramref name="target"/> that has no time-out and owns <paramref name="handler"/>.
+    /// Throws <see cref="FormatException"/> if the environment's proxy URL is invalid.
     /// </summary>
     public static HttpClient Create(Uri target, SocketsHttpHandler handler)
     {
         ArgumentNullException.ThrowIfNull(handler);
         var choice = new ProxyChoice();
-        // The handler would swallow the error, and go around the proxy.
+        // Validate now, because the handler would swallow the error and bypass the proxy.
         choice.For(target);
         handler.Proxy = new ChosenWebProxy(choice);
         var client = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };

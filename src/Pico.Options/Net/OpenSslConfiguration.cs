@@ -2,13 +2,13 @@ using System.Runtime.InteropServices;
 
 namespace Pico.Options.Net;
 
-/// <summary>What the OpenSSL that a native program holds has made of the machine's <c>openssl.cnf</c>. <c>OpenSslDefaults.c</c> reads that file.</summary>
-/// <param name="File">The file that it has looked for.</param>
-/// <param name="Fault">Why no TLS is possible with that file; null if it is.</param>
-/// <param name="Warning">What of the file has no effect; null if there is nothing.</param>
+/// <summary>The result of loading the machine's <c>openssl.cnf</c> into a native build's embedded OpenSSL. <c>OpenSslDefaults.c</c> reads that file.</summary>
+/// <param name="File">The path of the configuration file.</param>
+/// <param name="Fault">Why the file makes TLS unusable; null if TLS works.</param>
+/// <param name="Warning">The parts of the file that were ignored; null if none.</param>
 public sealed record OpenSslConfiguration(string File, string? Fault, string? Warning)
 {
-    /// <summary>How a program gets OpenSSL's defaults.</summary>
+    /// <summary>Tells the user how to fall back to OpenSSL's defaults.</summary>
     public const string WayOut = "start Pico without it, with the variable OPENSSL_CONF=/dev/null. For a service of systemd, add that with systemctl edit";
 
     private static readonly Lazy<OpenSslConfiguration?> Loaded = new(Load);
@@ -16,7 +16,7 @@ public sealed record OpenSslConfiguration(string File, string? Fault, string? Wa
     /// <summary>Null if the program uses the system's TLS. The first call starts OpenSSL, which costs megabytes, and reads files.</summary>
     public static OpenSslConfiguration? OfProcess => Loaded.Value;
 
-    /// <summary>The <see cref="Fault"/> and the way out; null if there is no fault.</summary>
+    /// <summary>The <see cref="Fault"/> and its remedy; null if there is no fault.</summary>
     public string? Error => Fault is null ? null : $"{Fault}. Correct that file, or {WayOut}";
 
     private static OpenSslConfiguration? Load()

@@ -3,9 +3,10 @@ using System.Buffers.Text;
 namespace Pico.Options.Net;
 
 /// <summary>
-/// Chooses the proxy for each of Pico's clients: the one that is set, or else the one of the environment, or else that of Windows.
+/// Chooses the outbound proxy from the configured URL, then the environment, then the Windows setting.
 /// <c>HTTPS_PROXY</c> wins over <c>https_proxy</c>, but <c>no_proxy</c> over <c>NO_PROXY</c>, as for curl.
-/// The environment's proxy is never used for loopback. Nor is a door: it would hand Pico's requests and their tokens to a customer's service.
+/// The environment's proxy is skipped for loopback targets.
+/// It is also skipped if it is a Pico door, which would hand Pico's requests and their tokens to a customer's service.
 /// </summary>
 /// <param name="url">A proxy for every target, or <see cref="None"/>. Empty: the environment decides.</param>
 /// <param name="environment">Reads a variable.</param>
@@ -34,7 +35,7 @@ public sealed class ProxyChoice(string url, Func<string, string?> environment)
             Environment.SetEnvironmentVariable(variable, null);
     }
 
-    /// <summary>The proxy to <paramref name="target"/>; null for none. Throws <see cref="FormatException"/> when what is set is no proxy.</summary>
+    /// <summary>Returns the proxy for <paramref name="target"/>; null for none. Throws <see cref="FormatException"/> if the proxy setting is invalid.</summary>
     public HttpProxy? For(Uri target)
     {
         ArgumentNullException.ThrowIfNull(target);
@@ -56,7 +57,7 @@ public sealed class ProxyChoice(string url, Func<string, string?> environment)
         return OperatingSystem.IsWindows() && _readSystem?.Invoke()?.For(target) is { } system ? Parse("the proxy of netsh winhttp", system) : null;
     }
 
-    // A door has many names and serves beside other ports, so its address alone does not give it away. Its login does.
+    // A door can have many host names and another port than the target, so also recognize it by its password.
     private static bool IsDoor(HttpProxy proxy, Uri target) =>
         (proxy.Address.IdnHost == target.IdnHost && proxy.Address.Port == target.Port) || (proxy.Login is var (_, password) && OpensADoor(password));
 

@@ -5,28 +5,28 @@ using System.Security.Cryptography.X509Certificates;
 namespace Pico.Options.Net;
 
 /// <summary>
-/// Makes TLS send the chain of a file. The framework builds a chain of its own, and ends it at the first root that this machine trusts.
-/// That would drop a cross-signed certificate, which peers with older roots need. So it is given no root to end at.
+/// Makes TLS send a certificate file's full chain. .NET builds its own chain, and ends it at the first root that this machine trusts.
+/// That would drop a cross-signed certificate, which peers with older roots need. So this class gives .NET no root to stop at.
 /// </summary>
 public static class SentChain
 {
-    /// <summary>What is shown: <paramref name="certificate"/>, which has its key, and its authorities from <paramref name="file"/>.</summary>
+    /// <summary>Creates a context that presents <paramref name="certificate"/> and its intermediates from <paramref name="file"/>.</summary>
     /// <param name="certificate">The first certificate of the file, with its key.</param>
     /// <param name="file">All certificates of the file.</param>
     /// <param name="clientAuthorities">A server sends their names too, so that a client with several certificates can choose.</param>
     public static SslStreamCertificateContext Create(
         X509Certificate2 certificate, X509Certificate2Collection file, X509Certificate2Collection? clientAuthorities = null)
     {
-        // An empty list would mean the roots of the system. No chain goes on from the certificate to itself.
+        // Trust only the leaf, which cannot shorten its own chain. An empty list would mean the system's roots.
         var whole = Build(certificate, file, SslCertificateTrust.CreateForX509Collection([certificate]));
         if (clientAuthorities is null)
             return whole;
-        // The framework ends the chain at these authorities too. Their names are only a hint, so the chain comes first.
+        // .NET also ends the chain at the client authorities. Their names are only a hint, so omit them if they shorten the chain.
         var naming = Build(certificate, file, SslCertificateTrust.CreateForX509Collection(clientAuthorities, sendTrustInHandshake: true));
         return naming.IntermediateCertificates.Count >= whole.IntermediateCertificates.Count ? naming : whole;
     }
 
-    /// <summary>Makes a client show <paramref name="chain"/>, which <see cref="Create"/> has made.</summary>
+    /// <summary>Makes a client present <paramref name="chain"/>, which must come from <see cref="Create"/>.</summary>
     public static void Show(SslClientAuthenticationOptions options, SslStreamCertificateContext chain)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -46,7 +46,7 @@ public static class SentChain
     public static bool IsAmong(X509Certificate2 certificate, IEnumerable<X509Certificate2> others) =>
         others.Any(other => other.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span));
 
-    /// <summary>Where the certificate says that its issuer's can be downloaded; null if it does not say.</summary>
+    /// <summary>The HTTP URL of the issuer's certificate, from the Authority Information Access extension; null if there is none.</summary>
     public static string? AddressOfIssuer(X509Certificate2 certificate)
     {
         ArgumentNullException.ThrowIfNull(certificate);
@@ -61,7 +61,9 @@ public static class SentChain
         }
     }
 
-    /// <summary>True if it has signed itself. When an authority signs its next key, only the keys' identifiers differ.</summary>
+    /// <summary>
+    /// True if the certificate is self-signed. Key identifiers are compared too, because subject and issuer also match when a CA signs its next key.
+    /// </summary>
     public static bool IsRoot(X509Certificate2 certificate)
     {
         ArgumentNullException.ThrowIfNull(certificate);

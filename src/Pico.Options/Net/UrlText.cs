@@ -1,8 +1,8 @@
 namespace Pico.Options.Net;
 
 /// <summary>
-/// Text that was meant as a URL, and may be none. A password may hold any character, also <c>/</c>, <c>#</c> and <c>@</c>.
-/// So all that stands between the scheme and the last <c>@</c> counts as a credential.
+/// Redacts secrets in URLs that may be malformed. A password may contain any character, including <c>/</c>, <c>#</c> and <c>@</c>.
+/// So everything between the scheme and the last <c>@</c> counts as a credential.
 /// </summary>
 public static class UrlText
 {
@@ -24,7 +24,7 @@ public static class UrlText
     public static string HideSecrets(string text)
     {
         var (scheme, credentials, _) = Split(text);
-        // An @ after the mark may end a password or be part of a token, so neither side is safe to show.
+        // An @ after a ? or # may end a password or be part of a token, so neither side is safe to show.
         return credentials.AsSpan().ContainsAny('?', '#') ? $"{scheme}…@…" : HideCredentials(HideQuery(text));
     }
 

@@ -4,31 +4,31 @@ using Microsoft.Extensions.Logging;
 namespace Pico.Kubernetes.Resources.Client;
 
 /// <summary>
-/// Sends requests with the certificates that hold now, since a cluster replaces its authority and its clients' certificates while Pico runs.
-/// When they have changed, new requests get a new pool of connections. Running watches stay on the old one.
+/// Sends requests with the current certificates, since a cluster rotates its CA and client certificates while Pico runs.
+/// After a change, new requests get a new connection pool. Running watches stay on the old pool.
 /// </summary>
 /// <param name="settings">Has the first certificates, and reads the later ones.</param>
 /// <param name="createPool">Makes a pool that uses the given certificates.</param>
 /// <param name="time">The clock.</param>
-/// <param name="logger">Is told why a reading has failed.</param>
+/// <param name="logger">Logs failed reloads.</param>
 internal sealed partial class RenewingHandler(KubeSettings settings, Func<KubeCertificates, HttpMessageHandler> createPool, TimeProvider time, ILogger logger)
     : HttpMessageHandler
 {
-    /// <summary>A request reads the certificates again if the last reading is this old.</summary>
+    /// <summary>A request reloads the certificates if the last reload is at least this old.</summary>
     public static readonly TimeSpan ReadInterval = TimeSpan.FromSeconds(10);
 
     // A file system or a plugin that hangs must not stop the requests.
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly Lock _lock = new(); // guards the pools and the start of a reading
+    private readonly Lock _lock = new(); // guards the pools and the start of a reload
     private KubeCertificates _certificates = settings.Certificates;
     private HttpMessageInvoker _pool = new(createPool(settings.Certificates));
-    private HttpMessageInvoker? _former; // a request may just have taken it, so it is disposed of at the next change
+    private HttpMessageInvoker? _former; // the previous pool, kept until the next change because a request may just have taken it
     private Task _reading = Task.CompletedTask;
     private Task _readOrTimedOut = Task.CompletedTask;
     private long _readAt = time.GetTimestamp();
     private bool _isDisposed;
-    private string? _problem; // only a reading uses it, and those do not overlap
+    private string? _problem; // needs no lock, because only reloads use it and they never overlap
 
     /// <inheritdoc/>
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)

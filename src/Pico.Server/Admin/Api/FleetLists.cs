@@ -4,10 +4,9 @@ using Pico.Server.Admin.Status;
 
 namespace Pico.Server.Admin.Api;
 
-/// <summary>The resources of the Admin API that join a list of each node, and so need no <see cref="ClusterView"/>.</summary>
+/// <summary>The Admin API resources that merge per-node lists, and so need no <see cref="ClusterView"/>.</summary>
 internal sealed class FleetLists(AgentList agents, ConnectionList connections, EventList events)
 {
-    /// <summary>All of them.</summary>
     public IReadOnlyList<AdminResource> All { get; } =
     [
         new("/status/agents", "The cluster's agents, each with its tunnels.", typeof(StatusPage<AgentStatus>),

@@ -8,7 +8,6 @@ namespace Pico.Server.Admin.Api;
 internal sealed class FleetResources(
     ClusterViews views, StatusReporter status, EndpointList endpoints, EndpointDetails endpoint, CustomerPages customers, FleetLists lists)
 {
-    /// <summary>All of them.</summary>
     public IReadOnlyList<AdminResource> All { get; } =
     [
         new("/status", "Totals, nodes, the first endpoints and tunnels, gossip; with scope=cluster also what is wrong.", typeof(ServerStatus),

@@ -5,7 +5,7 @@ internal sealed class LabelFilter
 {
     private readonly (string Key, string? Value, bool IsNegated)[] _terms;
 
-    /// <summary>Null selects everything. Throws <see cref="QueryException"/> if <paramref name="selector"/> is none.</summary>
+    /// <summary>Parses <paramref name="selector"/>; null selects everything. Throws <see cref="QueryException"/> if it is malformed.</summary>
     public LabelFilter(string? selector) => _terms = [.. (selector?.Split(',', StringSplitOptions.TrimEntries) ?? []).Select(Parse)];
 
     /// <summary>True if <paramref name="labels"/> are selected.</summary>

@@ -12,7 +12,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Admin.Fleet;
 
-/// <summary>What last happened to agents at this node, by customer and by endpoint: who left, who was refused, whose service failed. Any thread.</summary>
+/// <summary>Remembers the latest agent departures, refusals and service failures at this node, by customer and by endpoint. Thread-safe.</summary>
 internal sealed class AgentHistory(
     AgentTunnels tunnels, RouteTable routes, TunnelAdmission admission, UpstreamConnector connector, CustomerBook customers, FleetChanges changes,
     TimeProvider time)
@@ -26,24 +26,24 @@ internal sealed class AgentHistory(
     /// <summary>A refused agent tries again within this time.</summary>
     private static readonly TimeSpan RetryTime = TimeSpan.FromMinutes(5);
 
-    /// <summary>Agents that one outage cuts are last heard at most so long after it was noticed.</summary>
+    /// <summary>A lost tunnel is attributed to a mass disconnect unless its agent was still heard this long after the disconnect was detected.</summary>
     private static readonly TimeSpan OutageSpread = TimeSpan.FromSeconds(2);
 
     private readonly RecentMap<Departure> _customerDepartures = new(Capacity, HistoryExpiry.OfCustomers(customers, time));
     private readonly RecentMap<Refusal> _customerRefusals = new(Capacity, HistoryExpiry.OfCustomers(customers, time));
     private readonly RecentMap<Withdrawal> _withdrawals = new(Capacity, HistoryExpiry.OfEndpoints(routes, customers, time));
-    private readonly RecentMap<Refusal> _endpointRefusals = new(Capacity, HistoryExpiry.OfEndpoints(routes, customers, time)); // also by prefixes with a star
-    private readonly RecentMap<Refusal> _answers = new(Capacity, new(time, RetryTime)); // when each of them last got each answer
+    private readonly RecentMap<Refusal> _endpointRefusals = new(Capacity, HistoryExpiry.OfEndpoints(routes, customers, time)); // keyed by ID or PREFIX*
+    private readonly RecentMap<Refusal> _answers = new(Capacity, new(time, RetryTime)); // detects retries; keyed by customer or endpoint, plus reason
     private readonly ConditionalWeakTable<TunnelRecord, StrongBox<Departure?>> _ends = [];
     private readonly ConditionalWeakTable<Upstream, ServiceChange> _services = [];
-    private readonly ConditionalWeakTable<Refusal, CustomerRecord> _refusedUnder = []; // the record that held at a customer's refusal
-    private readonly ConditionalWeakTable<TunnelRecord, object?> _ofDeletedRecords = []; // tunnels that were still closing when their name was reused
-    private long _outageAt; // a timestamp; 0 if there was none
+    private readonly ConditionalWeakTable<Refusal, CustomerRecord> _refusedUnder = []; // the customer's record at the time of the refusal
+    private readonly ConditionalWeakTable<TunnelRecord, object?> _ofDeletedRecords = []; // tunnels still closing when their record was recreated
+    private long _outageAt; // timestamp of the last mass disconnect; 0 if none
 
     /// <summary>The IP address in <paramref name="address"/>, without the port, which changes with each connection.</summary>
     public static string HostOf(string address) => IPEndPoint.TryParse(address, out var endPoint) ? endPoint.Address.ToString() : address;
 
-    /// <summary>Begins to listen, once, before the server starts.</summary>
+    /// <summary>Subscribes to events. Call once, before the server starts.</summary>
     public void Listen()
     {
         customers.Recreating += Forget;
@@ -62,7 +62,7 @@ internal sealed class AgentHistory(
         connector.Recovered += upstream => RecordService(upstream, error: null);
     }
 
-    /// <summary>Many agents have just lost their connections at once, so none of them is to blame.</summary>
+    /// <summary>Records that many agents just disconnected at once, so that the status blames the network instead of each agent.</summary>
     public void RecordOutage() => Volatile.Write(ref _outageAt, time.GetTimestamp());
 
     /// <summary>Takes over the departures in another node's report that are later than those known here.</summary>
@@ -114,12 +114,12 @@ internal sealed class AgentHistory(
         return last is null || IsOutdated(last) ? null : last;
     }
 
-    /// <summary>The last change of the service behind an upstream of this node; null if it never failed.</summary>
+    /// <summary>The last failure or recovery of a local upstream's service; null if it never failed.</summary>
     public ServiceChange? ServiceOf(Upstream upstream) => _services.TryGetValue(upstream, out var change) ? change
         : upstream is LocalUpstream { UnreachableAt: { } at } local ? new(at, ExplainService(CannotConnect, local.UnreachableDetail)) { IsRetried = true }
         : null;
 
-    // The agent's own words have the service's address and the system's error.
+    // The detail comes from the agent, and contains the service's address and the OS error.
     private static string ExplainService(string failure, string detail)
     {
         // An agent names both the configured address and the one that it dialled, which are the same unless the first has a host name.
@@ -191,13 +191,13 @@ internal sealed class AgentHistory(
             ? DepartureOf(tunnel, "The agent moved to another tunnel, which is gone too.")
             : DepartureOf(tunnel, ReasonOf(tunnel), HasEndedInOrder(tunnel));
         _ends.GetOrCreateValue(tunnel).Value = departure;
-        // A replaced tunnel can end long after its successor, whose end is the cause.
+        // Skip a replaced tunnel. It can outlive its successor, whose end is the real reason for the departure.
         if (tunnel.Token.Customer.Length > 0 && !wasReplaced && !_ofDeletedRecords.TryGetValue(tunnel, out _))
             _customerDepartures.Set(tunnel.Token.Customer, departure);
         changes.Raise();
     }
 
-    // The tunnel's end comes later, and then gives the better reason.
+    // This reason is provisional. If the tunnel then ends, DepartureOfEndpoint may report the tunnel's reason instead.
     private void OnWithdrawn(Upstream upstream)
     {
         if (upstream is not LocalUpstream { Record: { } tunnel })
@@ -220,12 +220,12 @@ internal sealed class AgentHistory(
             Record(_endpointRefusals, endpoint, refusal, DepartureOfEndpoint(endpoint));
     }
 
-    // An agent can ask for any ID. A customer's must not explain another's outage, and made-up IDs must not push out real ones.
+    // An agent can ask for any ID. One customer's refusal must not be shown for another's endpoint, and made-up IDs must not evict real ones.
     private bool Concerns(string endpoint, string customer) => customer.Length > 0
         ? customers.List.FindEndpoint(endpoint)?.Customer.Name == customer
         : endpoint.EndsWith('*') || routes.TryGet(endpoint, out _) || routes.Offline.Find(endpoint) is not null;
 
-    // An agent that retries is no news, also if it gets several answers in turn, unless one was admitted in between.
+    // Ignores a retry that is refused for a recently seen reason, even if reasons alternate, unless an agent was admitted in between.
     private void Record(RecentMap<Refusal> refusals, string key, Refusal refusal, Departure? departure)
     {
         var answer = $"{(refusals == _customerRefusals ? "customer" : "endpoint")} {key} {refusal.Reason.GetHashCode(StringComparison.Ordinal)}";
@@ -255,6 +255,6 @@ internal sealed class AgentHistory(
         changes.Raise();
     }
 
-    // It holds the box and not the tunnel, whose buffers would stay.
+    // References a box instead of the tunnel, so that the tunnel's buffers can be collected.
     private sealed record Withdrawal(Departure Departure, bool IsLeaving, StrongBox<Departure?> End);
 }

@@ -10,11 +10,11 @@ internal sealed class AgentList(AgentTunnels tunnels, TunnelReporter reporter, P
 {
     private const string Sort = "agent";
 
-    /// <summary>What it takes.</summary>
+    /// <summary>The supported query parameters.</summary>
     public static IReadOnlyList<AdminParameter> Parameters { get; } =
         [AdminParameter.Search, AdminParameter.Customer, AdminParameter.Zone, AdminParameter.Endpoint, AdminParameter.Limit, AdminParameter.Continue];
 
-    /// <summary>Asks the other nodes, and returns what then makes the page.</summary>
+    /// <summary>Queries the other nodes, and returns a function that builds the page.</summary>
     public async ValueTask<Func<AdminAnswer>> PrepareAsync(AdminQuery query, CancellationToken cancellationToken)
     {
         var endpointId = query.Text(AdminParameter.Endpoint);

@@ -2,7 +2,7 @@ using Pico.Server.Admin.Status;
 
 namespace Pico.Server.Admin.Fleet;
 
-/// <summary>One agent, with its tunnels at all nodes. Its newest tunnel gives address and token.</summary>
+/// <summary>One agent, with its tunnels at all nodes. The address and token come from its newest tunnel.</summary>
 public sealed record AgentStatus
 {
     /// <summary>The ID of its process.</summary>
@@ -20,7 +20,7 @@ public sealed record AgentStatus
     /// <summary>Its software and version.</summary>
     public required string Software { get; init; }
 
-    /// <summary>What it lacks because it is older than the node that answers, for people; null if it is not.</summary>
+    /// <summary>A message about the features that the agent lacks; null unless it is older than the answering node.</summary>
     public string? Outdated { get; init; }
 
     /// <summary>Its availability zone, or empty.</summary>

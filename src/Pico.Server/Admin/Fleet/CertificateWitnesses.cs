@@ -5,21 +5,21 @@ using Pico.Server.Upstreams.Restarts;
 namespace Pico.Server.Admin.Fleet;
 
 /// <summary>
-/// Which certificate each witness last saw on its way to this node.
-/// A witness is a credential, and has a vote while it has a tunnel here. Any thread.
+/// Tracks which server certificate agents last saw when connecting to this node.
+/// Each credential is one witness, which votes for that certificate while it has a tunnel here. Thread-safe.
 /// </summary>
 internal sealed class CertificateWitnesses
 {
-    /// <summary>Each takes about 250 bytes.</summary>
+    /// <summary>Each witness takes about 250 bytes.</summary>
     private const int MaxWitnesses = 10_000;
 
     /// <summary>Customers' proxies can each present their own certificate, and only the most common and the latest matter.</summary>
     private const int MaxReported = 8;
 
-    /// <summary>How long a vote outlasts its tunnel, so that the first agent to return after a cut does not decide alone.</summary>
+    /// <summary>How long a vote outlasts its tunnel, so that the first agent to reconnect after an outage does not decide alone.</summary>
     private static readonly TimeSpan TimeToReturn = TimeSpan.FromSeconds(10);
 
-    /// <summary>The same if the certificate had ended by then, since it may be what keeps the agent out.</summary>
+    /// <summary>How long a vote outlasts its tunnel if the certificate's expiry may be keeping the agent out.</summary>
     private static readonly TimeSpan TimeLockedOut = TimeSpan.FromDays(1);
 
     /// <summary>Most certificates are renewed within this time.</summary>
@@ -28,14 +28,13 @@ internal sealed class CertificateWitnesses
     private readonly TimeProvider _time;
     private readonly RecentMap<Witness> _witnesses; // by fingerprint
 
-    // What each customer, or each subject at one address, saw last. So a change of the certificate shows also if the credential is new.
+    // The last certificate seen per customer, or per token subject and address. This reveals a renewal even if the credential changed too.
     private readonly RecentMap<SeenCertificate> _holders;
 
-    // A witness remembers only its last change, but another's tunnel can be older than several renewals.
+    // Recent renewals. A witness remembers only its last one, but another witness's tunnel may predate several.
     private readonly RecentMap<SeenCertificate> _renewals = new(2 * MaxReported);
     private readonly Lock _writing = new();
 
-    /// <summary>Begins without witnesses.</summary>
     public CertificateWitnesses(TimeProvider time)
     {
         _time = time;
@@ -88,7 +87,7 @@ internal sealed class CertificateWitnesses
 
     private bool MayVote(string fingerprint) => _witnesses.Find(fingerprint) is { } witness && HasVote(witness, haveAllLeft: true);
 
-    // If all have left shortly before the certificate's end, that end may be why none returns.
+    // If all agents left shortly before the certificate expired, the expiry may be why none reconnects.
     private bool HasVote(Witness witness, bool haveAllLeft)
     {
         var mayBeLockedOut = witness.Seen.EndsAt - witness.PresentAt <= (haveAllLeft ? TimeLockedOut : TimeSpan.Zero);

@@ -16,7 +16,7 @@ internal sealed class ClusterView
         (Others, Customers, _routes, _now) = (others, customers, routes, now);
         Snapshot = FleetSnapshot.Merge([own, .. others.Answers]);
         _figures = others.Answers.SelectMany(static report => report.Endpoints).ToLookup(static endpoint => endpoint.Id, StringComparer.Ordinal);
-        // The routes are newer than any report.
+        // Check outages against the route table, which is newer than any report.
         Outages = [.. Snapshot.Outages.Where(IsMissed)];
     }
 
@@ -41,7 +41,7 @@ internal sealed class ClusterView
     /// <summary>The warnings about the endpoint's refused and cut TCP connections.</summary>
     public IReadOnlyList<HealthFinding> WarningsOf(string endpointId) => TcpWarnings.Of(Snapshot.TroublesOf(endpointId));
 
-    /// <summary>Where this node counts the refused requests of an offline endpoint; null if there were none.</summary>
+    /// <summary>This node's counters of refused requests for an offline endpoint; null if there were none.</summary>
     public EndpointTraffic? TrafficOf(Outage outage) => _routes.Offline.Find(outage.Id)?.KnownTraffic;
 
     /// <summary>The endpoint's figures at the other nodes that have any.</summary>

@@ -7,7 +7,7 @@ namespace Pico.Server.Admin.Fleet;
 /// <summary>Gives the Admin API's resources a <see cref="ClusterView"/>.</summary>
 internal sealed class ClusterViews(PeerReports peers, OwnReport own, RouteTable routes, CustomerBook customers, TimeProvider time)
 {
-    /// <summary>An answer that always needs the view.</summary>
+    /// <summary>Wraps a handler that always needs the cluster's view.</summary>
     public AdminResource.Preparation Always(Func<AdminQuery, ClusterView, AdminAnswer> answer) => async (_, query, cancellationToken) =>
     {
         var others = await peers.ReportsAsync(cancellationToken);
@@ -17,7 +17,7 @@ internal sealed class ClusterViews(PeerReports peers, OwnReport own, RouteTable 
     /// <summary>A view for which no other node is asked. It has the whole cluster's routes, and this node's agents.</summary>
     public ClusterView Alone() => new(new([], []), own.Facts(), routes, customers.List, time.GetUtcNow());
 
-    /// <summary>An answer that gets the view only if the query asks for the cluster. Released clients do not, and know no offline endpoints.</summary>
+    /// <summary>Wraps a handler that gets the view only with <c>scope=cluster</c>. Older clients omit that, and do not understand offline endpoints.</summary>
     public AdminResource.Preparation IfAsked(Func<string, AdminQuery, ClusterView?, AdminAnswer> answer) => (name, query, cancellationToken) =>
         query.Choice(AdminParameter.Scope) == "cluster"
             ? Always((_, cluster) => answer(name, query, cluster))(name, query, cancellationToken)

@@ -9,23 +9,22 @@ using Pico.Server.Relays;
 namespace Pico.Server.Admin.Fleet;
 
 /// <summary>
-/// Pages of the open connections, the oldest first. For the cluster, each node filters its own and gives one page after the same cursor.
-/// So a question moves at most one page from each node, however many connections there are.
+/// Lists open connections in pages, the oldest first. For a cluster query, each node filters its own connections and returns one page after the same cursor.
+/// So a query transfers at most one page per node, however many connections there are.
 /// </summary>
 internal sealed class ConnectionList(OpenConnections open, PeerReports peers, CustomerBook customers, NodeIdentity node)
 {
-    /// <summary>Its path.</summary>
     public const string Path = "/status/connections";
 
     private const string Sort = "opened";
 
-    /// <summary>What it takes.</summary>
+    /// <summary>The supported query parameters.</summary>
     public static IReadOnlyList<AdminParameter> Parameters { get; } = [AdminParameter.Scope, .. OfEachNode];
 
     private static AdminParameter[] OfEachNode =>
         [AdminParameter.Subject, AdminParameter.Endpoint, AdminParameter.Customer, AdminParameter.Search, AdminParameter.Limit, AdminParameter.Continue];
 
-    /// <summary>Asks the other nodes if the query wants that, and returns what then makes the page.</summary>
+    /// <summary>Queries the other nodes if the scope is the cluster, and returns a function that builds the page.</summary>
     public async ValueTask<Func<AdminAnswer>> PrepareAsync(AdminQuery query, CancellationToken cancellationToken)
     {
         var limit = query.Limit();
@@ -58,7 +57,7 @@ internal sealed class ConnectionList(OpenConnections open, PeerReports peers, Cu
     private static PageCursor PlaceOf(DateTimeOffset openedAt, string nodeId, long number) =>
         new(Sort, -openedAt.ToUnixTimeMilliseconds(), string.Create(CultureInfo.InvariantCulture, $"{nodeId} {number:d19}"));
 
-    // Logs have the start of a long subject. That start revokes it too, but also every other subject that begins alike.
+    // Returns the full subject where possible. Logs show a truncated form, and revoking that form would revoke every subject with that prefix.
     private static string SubjectOf(VerifiedToken? token) => token switch
     {
         null => "",

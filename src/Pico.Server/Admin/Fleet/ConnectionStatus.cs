@@ -6,7 +6,7 @@ public sealed record ConnectionStatus
     /// <summary>The node that the client is connected to.</summary>
     public required string Node { get; init; }
 
-    /// <summary>The number that this node gave it.</summary>
+    /// <summary>The connection's number at that node.</summary>
     public required long Number { get; init; }
 
     /// <summary>Where the client came in: <c>door</c>, <c>forward</c>, <c>port</c> or <c>passthrough</c>.</summary>
@@ -18,7 +18,7 @@ public sealed record ConnectionStatus
     /// <summary>The subject of its token, shortened only if it has more than 512 characters; empty if there is none.</summary>
     public required string Subject { get; init; }
 
-    /// <summary>The name of its token in <c>proxy.auth.revoked-file</c>; null if it has no token.</summary>
+    /// <summary>The fingerprint by which <c>proxy.auth.revoked-file</c> can revoke the client's token; null without a token.</summary>
     public string? TokenFingerprint { get; init; }
 
     /// <summary>The endpoint.</summary>
@@ -30,7 +30,7 @@ public sealed record ConnectionStatus
     /// <summary>The host and port that the client has asked the node for, which can be any text; null if it has asked for none.</summary>
     public string? Destination { get; init; }
 
-    /// <summary>The ID of its session, which stays the same when that moves to another node; null if it is none.</summary>
+    /// <summary>The session ID, which stays the same when the session moves to another node; null if the connection is not a session.</summary>
     public string? Session { get; init; }
 
     /// <summary>When it reached the endpoint.</summary>

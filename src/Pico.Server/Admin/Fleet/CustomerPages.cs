@@ -8,17 +8,16 @@ namespace Pico.Server.Admin.Fleet;
 /// <summary>Pages of the cluster's customers: filtered, searched and sorted.</summary>
 internal sealed class CustomerPages(CustomerReporter customers)
 {
-    /// <summary>What cursors call the order by state. Released nodes know it by this name, and a client's next page may come from one.</summary>
+    /// <summary>The name that page cursors use for sorting by state. It must not change, because an older node may serve a client's next page.</summary>
     private const string ByState = "customer";
 
-    /// <summary>What the list takes.</summary>
+    /// <summary>The supported query parameters.</summary>
     public static IReadOnlyList<AdminParameter> Parameters { get; } =
     [
         AdminParameter.Search, AdminParameter.Customer, AdminParameter.CustomerState, AdminParameter.Cause, AdminParameter.CustomerSort,
         AdminParameter.Selector, AdminParameter.Limit, AdminParameter.Continue,
     ];
 
-    /// <summary>Gives a page.</summary>
     public StatusPage<CustomerStatus> List(AdminQuery query, ClusterView cluster)
     {
         var (search, name) = (query.Text(AdminParameter.Search), query.Text(AdminParameter.Customer));
@@ -55,7 +54,7 @@ internal sealed class CustomerPages(CustomerReporter customers)
         .Append(customer.Name)
         .Any(text => text.Contains(search, StringComparison.OrdinalIgnoreCase));
 
-    // The greatest figure comes first, and equal ones by name.
+    // The sort key. Higher values come first, and ties are sorted by name.
     private static double FigureOf(CustomerStatus customer, string sort) => sort switch
     {
         "name" => 0,

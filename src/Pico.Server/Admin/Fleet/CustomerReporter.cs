@@ -6,13 +6,11 @@ using Pico.Server.Upstreams;
 
 namespace Pico.Server.Admin.Fleet;
 
-/// <summary>Gathers a customer's facts, and puts the verdict into the words of the Admin API.</summary>
+/// <summary>Gathers a customer's facts, and converts the assessed health to the Admin API's types.</summary>
 internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpoints, TimeProvider time)
 {
-    /// <summary>The verdict on a customer.</summary>
     public CustomerHealth Assess(CustomerRecord record, ClusterView cluster) => FactsOf(record, Look(record, cluster), cluster).Assess(time.GetUtcNow());
 
-    /// <summary>Everything about a customer.</summary>
     public CustomerStatus Describe(CustomerRecord record, ClusterView cluster)
     {
         var views = Look(record, cluster);

@@ -15,13 +15,13 @@ public sealed record CustomerStatus
     /// <summary><c>connected</c>, <c>degraded</c> (an endpoint has trouble), <c>offline</c> (no endpoint has an agent) or <c>suspended</c>.</summary>
     public required string State { get; init; }
 
-    /// <summary>Why it is not simply connected, for programs: a <see cref="HealthCause"/> such as <c>not_registered</c>; else null.</summary>
+    /// <summary>Why the state is not <c>connected</c>, as a machine-readable <see cref="HealthCause"/> such as <c>not_registered</c>; otherwise null.</summary>
     public string? Cause { get; init; }
 
-    /// <summary>Why it is degraded or offline, or what is wrong with its suspension, for people; else null.</summary>
+    /// <summary>A human-readable explanation of a degraded or offline state, or of a problem with a suspension; otherwise null.</summary>
     public string? Reason { get; init; }
 
-    /// <summary>What somebody should look at, whatever its state; null from a node before 0.3.0.</summary>
+    /// <summary>Warnings, which do not affect the state; null from a node before 0.3.0.</summary>
     public IReadOnlyList<CustomerWarning>? Warnings { get; init; }
 
     /// <summary>When its oldest open tunnel began, or when it was last seen. Null if no running node has seen an agent of it.</summary>
@@ -33,13 +33,13 @@ public sealed record CustomerStatus
     /// <summary>Requests (TCP: connections) per second to its endpoints, over the last 10 s.</summary>
     public required double RequestsPerSecond { get; init; }
 
-    /// <summary>Those of them that were errors.</summary>
+    /// <summary>Errors per second, over the last 10 s.</summary>
     public required double ErrorsPerSecond { get; init; }
 
     /// <summary>Payload from its agents, as the running nodes have counted it since they started.</summary>
     public long BytesReceived { get; init; }
 
-    /// <summary>The same to its agents.</summary>
+    /// <summary>Payload to its agents, counted like <c>BytesReceived</c>.</summary>
     public long BytesSent { get; init; }
 
     /// <summary>The connections to its services that are open, idle ones included.</summary>
@@ -66,18 +66,18 @@ public sealed record CustomerStatus
 
 /// <summary>An endpoint that a customer's record permits.</summary>
 /// <param name="Id">The endpoint's ID.</param>
-/// <param name="Protocol">What its agents speak, else what the record expects; empty if it permits any.</param>
-/// <param name="IsPublic">True if the proxy port leads to it too.</param>
-/// <param name="State">How it does in the cluster.</param>
+/// <param name="Protocol">The agents' protocol, or else the record's; empty if the record permits any.</param>
+/// <param name="IsPublic">True if it is also reachable through the proxy port.</param>
+/// <param name="State">Its health across the cluster.</param>
 /// <param name="Reason">Why it is not healthy; else null.</param>
-/// <param name="Cause">The same for programs, as in <see cref="CustomerStatus.Cause"/>.</param>
+/// <param name="Cause">The machine-readable reason, as in <see cref="CustomerStatus.Cause"/>.</param>
 public sealed record PermittedEndpoint(string Id, string Protocol, bool IsPublic, EndpointState State, string? Reason, string? Cause = null);
 
 /// <summary>A warning about a customer or an endpoint.</summary>
 /// <param name="Cause"><c>client_not_admitted</c>, <c>connections_cut</c>, <c>not_http</c>, <c>cloned_agent</c>, <c>served_by_token</c> or <c>old_agent</c>.</param>
-/// <param name="Reason">The same for people.</param>
+/// <param name="Reason">A human-readable explanation.</param>
 public sealed record CustomerWarning(string Cause, string Reason)
 {
-    /// <summary>Puts <paramref name="finding"/> into the words of the Admin API.</summary>
+    /// <summary>Converts <paramref name="finding"/> to the Admin API's form.</summary>
     internal static CustomerWarning Of(HealthFinding finding) => new(MetricLabel.Of(finding.Cause), finding.Reason);
 }

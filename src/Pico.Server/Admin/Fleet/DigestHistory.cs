@@ -10,7 +10,7 @@ internal sealed class DigestHistory(TimeProvider time)
     private readonly Lock _lock = new();
     private readonly List<(long At, string Digest)> _changes = []; // the oldest first; under _lock
 
-    /// <summary>The list has this digest now.</summary>
+    /// <summary>Records the list's current digest.</summary>
     public void Record(string digest)
     {
         lock (_lock)
@@ -23,7 +23,7 @@ internal sealed class DigestHistory(TimeProvider time)
         }
     }
 
-    /// <summary>Null if the list had none by then.</summary>
+    /// <summary>Returns the digest that the list had <c>TimeToAgree</c> ago; null if none was recorded by then.</summary>
     public string? Earlier()
     {
         lock (_lock)

@@ -6,17 +6,17 @@ using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Fleet;
 
-/// <summary>The last events of all nodes, the newest first. What every node notices is listed once.</summary>
+/// <summary>Lists all nodes' recent events, the newest first. An event that every node reports is listed once.</summary>
 internal sealed class EventList(EventLog events, PeerReports peers, CustomerBook customers, NodeIdentity node)
 {
     /// <summary>Nodes notice one change within this time of each other.</summary>
     private static readonly TimeSpan Echo = TimeSpan.FromSeconds(5);
 
-    /// <summary>What it takes.</summary>
+    /// <summary>The supported query parameters.</summary>
     public static IReadOnlyList<AdminParameter> Parameters { get; } =
         [AdminParameter.Search, AdminParameter.Customer, AdminParameter.Level, AdminParameter.Limit];
 
-    /// <summary>Asks the other nodes, and returns what then makes the list.</summary>
+    /// <summary>Queries the other nodes, and returns a function that builds the list.</summary>
     public async ValueTask<Func<AdminAnswer>> PrepareAsync(AdminQuery query, CancellationToken cancellationToken)
     {
         var (search, customer, limit) = (query.Text(AdminParameter.Search), query.Text(AdminParameter.Customer), query.Limit());
@@ -53,7 +53,7 @@ internal sealed class EventList(EventLog events, PeerReports peers, CustomerBook
         return kept.FindAll(each => each.Kind != EventKind.AgentRefused || refusals.Add((each.Subject, each.Customer, each.Message)));
     }
 
-    // To a node that starts, every other node, every drain and every endpoint is new.
+    // A starting node reports every existing node, drain and endpoint as new, which duplicates earlier events.
     private static bool IsKnownAlready(ServerEvent each, Dictionary<(EventKind, string), ServerEvent> last)
     {
         EventKind[]? ends = each.Kind switch

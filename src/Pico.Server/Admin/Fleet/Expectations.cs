@@ -7,7 +7,7 @@ using Pico.Server.Upstreams.Restarts;
 
 namespace Pico.Server.Admin.Fleet;
 
-/// <summary>Keeps <see cref="OfflineEndpoints"/> true to the routes, and to the endpoints that records and ports expect.</summary>
+/// <summary>Keeps <see cref="OfflineEndpoints"/> in sync with the routes, and with the endpoints that customer records and ports name.</summary>
 internal sealed class Expectations(CustomerBook customers, IPortList ports, RouteTable routes, FleetChanges changes, UpstreamOptions options, TimeProvider time)
 {
     /// <summary>A sidecar learns from a ConfigMap that its PicoEndpoint is gone, for which the kubelet can take two minutes.</summary>
@@ -20,7 +20,7 @@ internal sealed class Expectations(CustomerBook customers, IPortList ports, Rout
     private Dictionary<string, string> _protocols = []; // under _refreshing
     private int _isStale;
 
-    /// <summary>Begins to listen, once, before the server starts.</summary>
+    /// <summary>Subscribes to events. Call once, before the server starts.</summary>
     public void Listen()
     {
         routes.Appeared += routes.Offline.RecordFound;
@@ -58,7 +58,7 @@ internal sealed class Expectations(CustomerBook customers, IPortList ports, Rout
         changes.Raise();
     }
 
-    // The ports raise their event under a lock, and a thousand of them may open at once.
+    // Queue a single refresh, because ports raise their event under a lock, and a thousand may open at once.
     private void OnChanged()
     {
         if (Interlocked.Exchange(ref _isStale, 1) == 0)
@@ -75,7 +75,7 @@ internal sealed class Expectations(CustomerBook customers, IPortList ports, Rout
         {
             foreach (var endpoint in customer.Endpoints)
             {
-                // A suspended customer keeps its ports, but nobody waits for its agents.
+                // A suspended customer keeps its ports, but its endpoints are not expected online.
                 if (customer.IsSuspended)
                     protocols.Remove(endpoint.Id);
                 else

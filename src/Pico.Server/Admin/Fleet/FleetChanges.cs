@@ -2,7 +2,7 @@ using Pico.Options;
 
 namespace Pico.Server.Admin.Fleet;
 
-/// <summary>Wakes those who follow this node's ports and customers. Any thread; raising it runs none of their code.</summary>
+/// <summary>Signals changes of this node's ports and customers. Thread-safe, and never runs a waiter's code inline.</summary>
 internal sealed class FleetChanges
 {
     private readonly ChangeSignal _signal = new();
@@ -11,7 +11,6 @@ internal sealed class FleetChanges
     /// <summary>How many changes there were.</summary>
     public long Count => Interlocked.Read(ref _count);
 
-    /// <summary>Something has changed.</summary>
     public void Raise()
     {
         Interlocked.Increment(ref _count);

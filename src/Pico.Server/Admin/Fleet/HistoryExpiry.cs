@@ -4,10 +4,10 @@ using Pico.Server.Upstreams.Restarts;
 
 namespace Pico.Server.Admin.Fleet;
 
-/// <summary>When a node forgets why agents left or were refused: once the status no longer shows their customer or endpoint.</summary>
+/// <summary>Expiry rules for the history of agents' departures and refusals. An entry is kept while the status shows its customer or endpoint.</summary>
 internal static class HistoryExpiry
 {
-    /// <summary>A record that is deleted and restored at once keeps its history.</summary>
+    /// <summary>The minimum retention, so that a record which is deleted and quickly restored keeps its history.</summary>
     public static readonly TimeSpan Shortest = TimeSpan.FromMinutes(5);
 
     /// <summary>For a map whose keys are customers' names.</summary>

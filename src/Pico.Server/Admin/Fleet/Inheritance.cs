@@ -3,7 +3,7 @@ using Pico.Server.Upstreams;
 
 namespace Pico.Server.Admin.Fleet;
 
-/// <summary>A node that starts takes over what the others remember of lost agents. So since when and why outlast a rolling restart.</summary>
+/// <summary>Copies the other nodes' history of lost agents at startup, so that each outage's start and reason survive a rolling restart.</summary>
 internal sealed class Inheritance(
     PeerReports peers, Expectations expectations, AgentHistory history, RouteTable routes, NodeLifecycle lifecycle, TimeProvider time)
 {
@@ -11,14 +11,14 @@ internal sealed class Inheritance(
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>Asks the other nodes when this one knows the routes. Without records and ports it asks nobody.</summary>
+    /// <summary>Queries the other nodes once this node knows the routes. Does nothing if no record or port expects an endpoint.</summary>
     public async Task RunAsync()
     {
         await lifecycle.TakesClients.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         if (expectations.Refresh().Count == 0)
             return;
 
-        // A node refuses the link until gossip has brought it this node's certificate.
+        // Retry, because a peer refuses the link until gossip has brought it this node's certificate.
         for (var attempt = 1; !await AdoptAsync() && attempt < MaxAttempts && !lifecycle.IsDraining; attempt++)
             await Task.Delay(RetryDelay, time);
     }

@@ -9,13 +9,13 @@ namespace Pico.Server.Admin.Fleet;
 /// <summary>What this node knows of the customers: their agents, and what their tunnels have carried. Any thread.</summary>
 internal sealed class OwnCustomers(AgentTunnels tunnels, CustomerBook customers, AgentHistory history)
 {
-    private readonly Lock _lock = new(); // a tunnel ends and its bytes stay at one moment, so that counters never go down
+    private readonly Lock _lock = new(); // makes removing a tunnel and adding its bytes to Ended atomic, so that counters never decrease
     private readonly Dictionary<string, Account> _accounts = []; // under _lock
 
     /// <summary>True while this node has not read the records.</summary>
     public bool AreAwaited => customers is { IsEnabled: true, IsKnown: false };
 
-    /// <summary>Begins to listen, once, before the server starts.</summary>
+    /// <summary>Subscribes to events. Call once, before the server starts.</summary>
     public void Listen()
     {
         tunnels.Added += OnAdded;
@@ -113,7 +113,7 @@ internal sealed class OwnCustomers(AgentTunnels tunnels, CustomerBook customers,
         }
     }
 
-    // The tunnels count their bytes anyway, so a customer's traffic costs nothing on a byte's way.
+    // Sums the tunnels' existing counters, so per-customer traffic adds no cost to the data path.
     private sealed class Account
     {
         public List<TunnelRecord> Open { get; } = [];

@@ -6,12 +6,12 @@ using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Fleet;
 
-/// <summary>The lists that this node obeys: what is wrong in them, and digests by which other nodes compare theirs. Any thread.</summary>
+/// <summary>Reports errors in this node's lists of customers, revoked tokens and ports, and the digests by which nodes compare lists. Thread-safe.</summary>
 internal sealed class OwnLists(CustomerBook customers, AuthGates gates, AuthSettings settings, IPortList ports, NodeLifecycle lifecycle, TimeProvider time)
 {
     private readonly DigestHistory _customers = new(time);
 
-    // A node without a list has the digest of an empty one, since it admits whom the others have revoked.
+    // A node without a revocation list reports an empty list's digest, since it admits tokens that other nodes have revoked.
     private readonly (string Name, RevokedList List, DigestHistory History)[] _revoked =
     [
         ("upstream.auth.revoked-file", gates.Upstream.Revoked, new(time)),
@@ -21,7 +21,7 @@ internal sealed class OwnLists(CustomerBook customers, AuthGates gates, AuthSett
 
     private bool AwaitsCustomers => customers is { IsEnabled: true, IsKnown: false };
 
-    /// <summary>Begins to listen, once, before the server starts.</summary>
+    /// <summary>Subscribes to events. Call once, before the server starts.</summary>
     public void Listen()
     {
         customers.Changed += () => _customers.Record(customers.List.Digest);
@@ -43,7 +43,8 @@ internal sealed class OwnLists(CustomerBook customers, AuthGates gates, AuthSett
             AwaitsCustomers
                 ? new(name, customers.FileError ?? "The node has not read the records, so it admits no customer. Its log says why.")
                 : new(name, customers.FileError, customers.List.Digest, _customers.Earlier()),
-            // The kubelet renews no file of a lingering pod. So that node keeps a line that the others have dropped, which admits nobody.
+            // The kubelet does not update a lingering pod's files, so the node may keep revocations that others have dropped.
+            // That grants no access, so report no digest.
             .. _revoked.Select(each => each.List.IsFed && lifecycle.Lingering is not null
                 ? new ListState(each.Name, each.List.FileError)
                 : new ListState(each.Name, each.List.FileError, each.List.Digest, each.History.Earlier())),

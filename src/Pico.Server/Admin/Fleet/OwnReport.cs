@@ -15,7 +15,7 @@ internal sealed class OwnReport(
     /// <summary>The path of the report.</summary>
     public const string Path = "/status/report";
 
-    /// <summary>The report for other nodes: with the endpoints' figures, and without what they know or do not need.</summary>
+    /// <summary>Builds the report for other nodes. It adds endpoint statistics, and omits facts that those nodes already know or do not need.</summary>
     public NodeReport Report()
     {
         var facts = Facts();
@@ -25,12 +25,12 @@ internal sealed class OwnReport(
         {
             Endpoints = [.. views.Where(IsNoteworthy).Select(view => endpoints.Describe(view, mostUpstreams: 0).At(facts.Node))],
             Outages = [.. facts.Outages.Where(static outage => outage.WasServed || outage.LastRefusal is not null)],
-            // Nobody asks when a connected customer was last seen, and an answer must fit a peer's question.
+            // Drop LastSeen for connected customers. It is not needed, and responses to peers have a size limit.
             Customers = [.. facts.Customers.Select(static customer => customer.Agents.Count > 0 ? customer with { LastSeen = null } : customer)],
         };
     }
 
-    /// <summary>All that this node knows, for its own views. They read its endpoints' figures from the routes.</summary>
+    /// <summary>Builds the report for this node's own views. It omits endpoint statistics, which the views read from the routes.</summary>
     public NodeReport Facts()
     {
         var (self, expected) = (nodes.Self(), expectations.Refresh());
@@ -69,7 +69,7 @@ internal sealed class OwnReport(
         var wasServed = offline.WasServed;
         var figures = endpoints.Look(offline.Id, offline.KnownTraffic).Figures;
         var isAskedFor = figures.FailingFor is not null && figures.SinceLastError < Outage.Grace;
-        // What happened while another agent still served it is no cause.
+        // Ignore departures and refusals that happened while another agent still served the endpoint. They do not explain the outage.
         return new Outage(
             offline.Id,
             offline.Protocol ?? expectedProtocol ?? "",
@@ -83,5 +83,5 @@ internal sealed class OwnReport(
     }
 }
 
-/// <summary>What the operator has given this node and must keep up to date, and what has become of its TCP connections.</summary>
+/// <summary>Groups the report's sources for the operator's configuration and the outcomes of TCP connections.</summary>
 internal sealed record OwnSetup(OwnLists Lists, OwnCertificates Certificates, TcpOutcomes Outcomes, AuthSettings Auth);

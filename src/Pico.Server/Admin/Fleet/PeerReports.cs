@@ -10,7 +10,7 @@ using Pico.Server.Cluster.Asking;
 
 namespace Pico.Server.Admin.Fleet;
 
-/// <summary>What the cluster's lists need from the other nodes. Released nodes answer most of these questions too.</summary>
+/// <summary>Fetches the other nodes' data for the cluster-wide lists. Older nodes support most of these queries too.</summary>
 internal sealed class PeerReports(PeerSurvey survey, ICluster cluster)
 {
     /// <summary>A node with more pages of tunnels counts as one that did not answer.</summary>
@@ -45,7 +45,7 @@ internal sealed class PeerReports(PeerSurvey survey, ICluster cluster)
         }
         catch (QuestionException exception) when (exception.Status == StatusCodes.Status404NotFound)
         {
-            // A released node has no report and no customers, but it has the figures.
+            // An older node has neither /status/report nor customers, so build a report from its endpoint statistics.
             var busiest = await AskAsync(node, $"/status?sort=rate&limit={AdminQuery.MaxLimit}", StatusJson.Default.ServerStatus);
             var unhealthy = await AskAsync(node, $"/status/endpoints?state=unhealthy&limit={AdminQuery.MaxLimit}", StatusJson.Default.StatusPageEndpointStatus);
             var endpoints = unhealthy.Items.UnionBy(busiest.Endpoints, static endpoint => endpoint.Id).Select(endpoint => endpoint.At(node));
@@ -69,7 +69,7 @@ internal sealed class PeerReports(PeerSurvey survey, ICluster cluster)
     private async Task<List<ServerEvent>> EventsAsync(string node, string question) =>
         [.. (await AskAsync(node, question, StatusJson.Default.EventPage)).Items.Select(each => each with { Node = node })];
 
-    // No caller's token ends the question, since others share it. It has a deadline of its own.
+    // Callers share the query, so no caller's token may cancel it. It has its own deadline.
     private async Task<T> AskAsync<T>(string node, string question, JsonTypeInfo<T> type)
     {
         // The answer arrives on a socket's thread, which must not parse it.

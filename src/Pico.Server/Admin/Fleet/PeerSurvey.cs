@@ -5,30 +5,32 @@ using Pico.Server.Cluster.Asking;
 namespace Pico.Server.Admin.Fleet;
 
 /// <summary>
-/// Asks all other nodes one question. Callers at nearly the same time share the answers. A node that is slow delays them once and briefly:
-/// its last answer then stands in for a while.
+/// Sends one query to all other nodes. Nearly simultaneous callers share the answers.
+/// A slow node delays callers only once and briefly, and its cached answer is then used for a while.
 /// </summary>
 internal sealed class PeerSurvey(ICluster cluster, FleetChanges changes, TimeProvider time)
 {
-    /// <summary>How long an answer is used again. It is less than the time between two messages of a stream.</summary>
+    /// <summary>How long an answer is reused. This is shorter than the interval between a status stream's messages.</summary>
     private static readonly TimeSpan Freshness = TimeSpan.FromMilliseconds(400);
 
-    /// <summary>The same after a change, whose cause the other nodes may know. It is less than a stream waits after a change.</summary>
+    /// <summary>
+    /// How long an answer is reused after a local change, whose cause other nodes may know. A status stream waits longer than this after a change.
+    /// </summary>
     private static readonly TimeSpan FreshnessAfterChange = TimeSpan.FromMilliseconds(80);
 
-    /// <summary>How long callers wait for a node whose last answer can stand in.</summary>
+    /// <summary>The time-out for a node that has a cached answer to fall back on.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(800);
 
-    /// <summary>How long callers wait for a node's first answer. It is less than a peer waits that has passed the caller's question on.</summary>
+    /// <summary>The time-out for a node without a cached answer. It is shorter than the time-out of a peer that forwarded the caller's request.</summary>
     private static readonly TimeSpan FirstPatience = TimeSpan.FromSeconds(3);
 
-    /// <summary>How long the last answer of a slow node stands in.</summary>
+    /// <summary>How long a node's cached answer remains usable as a fallback.</summary>
     private static readonly TimeSpan Memory = TimeSpan.FromSeconds(10);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<(string Node, string Topic), Question> _questions = []; // under _lock
 
-    /// <summary>Asks each node that is up. <paramref name="topic"/> names the question, and <paramref name="ask"/> puts it to one node.</summary>
+    /// <summary>Calls <paramref name="ask"/> for each other node that is up. <paramref name="topic"/> is the cache key of the query.</summary>
     public async Task<Survey<T>> AskAllAsync<T>(string topic, Func<string, Task<T>> ask, CancellationToken cancellationToken)
         where T : class
     {
@@ -85,7 +87,7 @@ internal sealed class PeerSurvey(ICluster cluster, FleetChanges changes, TimePro
         }
         catch (Exception exception) when (exception is QuestionException or JsonException)
         {
-            // The node is named as one that did not answer.
+            // The survey lists the node as unanswered, unless it has a cached answer.
         }
 
         lock (_lock)
@@ -97,7 +99,7 @@ internal sealed class PeerSurvey(ICluster cluster, FleetChanges changes, TimePro
         }
     }
 
-    // Answers are large, and nobody may ever ask again.
+    // Evicts an unused entry, because answers are large and the query may never be repeated.
     private async Task ForgetAsync(string topic, Question question, Task asking)
     {
         await asking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -4,16 +4,19 @@ using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Fleet;
 
-/// <summary>Says what is wrong in the cluster: nodes and files, then the latest losses, then failing endpoints, and last who never connected.</summary>
+/// <summary>
+/// Lists the cluster's problems in this order: nodes and files, recent outages, failing endpoints, and customers or endpoints that never connected.
+/// </summary>
 internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter endpoints, IPortList ports, TimeProvider time)
 {
-    /// <summary>How many problems are named.</summary>
     private const int MaxProblems = 10;
 
-    /// <summary>More that never connected are one problem, so that they do not hide the others.</summary>
+    /// <summary>Above this count, customers or endpoints that never connected are grouped, so that they do not hide other problems.</summary>
     private const int MaxUnseen = 3;
 
-    /// <summary>The warnings that are problems. Old agents and tokens are there on purpose or by the hundred, so only the list shows those.</summary>
+    /// <summary>
+    /// The warnings that count as problems. Old agents and agents with tokens are intentional or numerous, so they are not listed as problems.
+    /// </summary>
     public static IReadOnlyList<HealthCause> Warnings { get; } = [.. TcpWarnings.Causes, HealthCause.ClonedAgent];
 
     /// <summary>Sums up the cluster. <paramref name="unhealthy"/> are all endpoints that are not healthy.</summary>

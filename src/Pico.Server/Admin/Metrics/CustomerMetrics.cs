@@ -9,8 +9,8 @@ using Pico.Server.Upstreams.Metrics;
 namespace Pico.Server.Admin.Metrics;
 
 /// <summary>
-/// The verdicts on the customers, and their traffic. A scrape asks no other node. Every node knows the records and the routes, so each gives the whole
-/// cluster's states; warnings and traffic are those of its own tunnels.
+/// Metrics of customers' health and traffic. A scrape queries no other node. Every node knows the records and routes, so the states cover the whole cluster.
+/// Warnings and traffic cover only this node's tunnels.
 /// </summary>
 internal sealed class CustomerMetrics
 {
@@ -47,12 +47,12 @@ internal sealed class CustomerMetrics
             "Endpoints without an agent that are expected, or were lost within a day.");
     }
 
-    // A node that has not joined knows no routes, and would take everybody for offline.
+    // A node that has not joined knows no routes, and would report every customer as offline.
     private bool CanJudge => _lifecycle.IsReady && !_own.AreAwaited;
 
     private static KeyValuePair<string, object?> Customer(string name) => new("customer", name);
 
-    // The routes say nothing of a record without endpoints.
+    // Skips records without endpoints, whose state the routes cannot show.
     private IEnumerable<(string Name, CustomerHealth Health)> Assess()
     {
         if (!CanJudge || _customers.List.All.Count == 0)

@@ -6,7 +6,7 @@ using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Metrics;
 
-/// <summary>This node's lists and certificates. A scrape asks no other node, so the alerts compare the nodes.</summary>
+/// <summary>Metrics of this node's lists and certificates. A scrape queries no other node, so comparing nodes is left to the alert rules.</summary>
 internal sealed class HealthMetrics
 {
     private readonly OwnLists _lists;
@@ -24,7 +24,7 @@ internal sealed class HealthMetrics
 
     private static KeyValuePair<string, object?> List(string name) => new("list", name);
 
-    // Prometheus keeps 53 bits of a number.
+    // Use only 12 hex digits, because Prometheus values have 53 bits of precision.
     private static long NumberOf(string digest) =>
         long.TryParse(digest.AsSpan(0, Math.Min(digest.Length, 12)), NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var number) ? number : 0;
 

@@ -5,7 +5,7 @@ namespace Pico.Server.Admin.Metrics;
 /// <summary>What Prometheus calls an instrument. These are the rules of OpenTelemetry's exporter.</summary>
 public static class MetricNames
 {
-    /// <summary>Its name: points become underscores, the unit is appended, and <c>_total</c> to counters.</summary>
+    /// <summary>Returns the Prometheus name. Dots become underscores, the unit is appended, and counters end in <c>_total</c>.</summary>
     public static string NameOf(Instrument instrument) => TypeOf(instrument) == "counter" ? FamilyOf(instrument) + "_total" : FamilyOf(instrument);
 
     /// <summary>Its type: counter, gauge or histogram.</summary>

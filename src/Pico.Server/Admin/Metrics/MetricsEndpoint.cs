@@ -19,7 +19,7 @@ internal sealed class MetricsEndpoint(IMeterFactory meters, ServerMetrics reques
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
     private readonly Lock _collecting = new(); // the instruments' callbacks rely on collections that do not overlap
 
-    /// <summary>The step before the exporter's own.</summary>
+    /// <summary>Middleware that wraps the exporter's handler.</summary>
     public async Task AnswerAsync(HttpContext context, RequestDelegate exporter)
     {
         var (response, aborted) = (context.Response, context.RequestAborted);
@@ -94,7 +94,7 @@ internal sealed class MetricsEndpoint(IMeterFactory meters, ServerMetrics reques
 
         return families;
 
-        // Labels can come twice, since an endpoint may be called "other".
+        // Sum duplicate label sets, since a real endpoint may be called "other", like the overflow series.
         void Add(Instrument instrument, string labels, double value)
         {
             if (!families.TryGetValue(instrument, out var series))

@@ -5,12 +5,12 @@ using Pico.Server.Tunnels;
 namespace Pico.Server.Admin.Metrics;
 
 /// <summary>
-/// How many label sets an instrument may have. The exporter keeps each set that it ever had, so it gets only instruments whose labels have fixed values.
-/// The others bound their own series, and <see cref="MetricsEndpoint"/> writes those.
+/// Limits the cardinality of metrics. The exporter never frees a label set, so it gets only instruments with fixed label values.
+/// The other instruments limit their own series, and <see cref="MetricsEndpoint"/> writes them.
 /// </summary>
 internal static class SeriesLimits
 {
-    /// <summary>The bound for each instrument of the exporter. Their labels are reasons, states and the like.</summary>
+    /// <summary>The maximum number of label sets per instrument in the exporter. These labels are reasons, states and the like.</summary>
     public const int OfFixedLabels = 200;
 
     /// <summary>The instrument whose label names offline customers.</summary>
@@ -19,7 +19,7 @@ internal static class SeriesLimits
     /// <summary>How many customers' traffic a node reports: those with the most bytes.</summary>
     public const int MaxCustomers = 2000;
 
-    /// <summary>The instruments of that traffic.</summary>
+    /// <summary>The instruments of per-customer traffic.</summary>
     public const string CustomerBytes = "pico.customer.bytes", CustomerConnections = "pico.customer.connections", CustomerAgents = "pico.customer.agents";
 
     /// <summary>The instruments whose labels name endpoints.</summary>

@@ -6,14 +6,14 @@ using Pico.Server.Upstreams.Metrics;
 
 namespace Pico.Server.Admin.Metrics;
 
-/// <summary>Formats series as OpenTelemetry's exporter does. Each method returns whole lines without their ends.</summary>
+/// <summary>Formats series as OpenTelemetry's exporter does. <c>Format</c> returns whole lines without trailing newlines.</summary>
 /// <param name="isOpenMetrics">True for OpenMetrics, and false for Prometheus's text format.</param>
 /// <param name="startedAt">When the node began to count.</param>
 internal sealed class SeriesText(bool isOpenMetrics, DateTimeOffset startedAt)
 {
     private readonly string _created = Seconds(startedAt);
 
-    /// <summary>What stands between the braces of a series.</summary>
+    /// <summary>Formats the label list between a series' braces.</summary>
     public static string Labels(params ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
         var sorted = tags.ToArray();
@@ -24,7 +24,7 @@ internal sealed class SeriesText(bool isOpenMetrics, DateTimeOffset startedAt)
         return text.ToString();
     }
 
-    /// <summary>A counter or gauge, whose values are given by their <see cref="Labels"/>.</summary>
+    /// <summary>Formats a counter or gauge. Each value is keyed by its formatted <see cref="Labels"/>.</summary>
     public IEnumerable<string> Format(Instrument instrument, IEnumerable<KeyValuePair<string, double>> series)
     {
         var (name, family) = (MetricNames.NameOf(instrument), MetricNames.FamilyOf(instrument));
@@ -38,7 +38,9 @@ internal sealed class SeriesText(bool isOpenMetrics, DateTimeOffset startedAt)
         }
     }
 
-    /// <summary>A histogram by endpoint. Those with the same label are added up, since an endpoint may be called <c>other</c>.</summary>
+    /// <summary>
+    /// Formats a histogram per endpoint. Equal labels are summed, since a real endpoint may be called <c>other</c>, like the overflow series.
+    /// </summary>
     public IEnumerable<string> Format(Instrument instrument, ILookup<string, DurationHistogram> series)
     {
         var name = MetricNames.NameOf(instrument);
