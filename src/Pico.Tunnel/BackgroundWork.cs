@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Pico.Tunnel;
 
-/// <summary>For a task that nobody awaits, or only at the program's end. Its exception would otherwise be lost.</summary>
+/// <summary>Logs the exception of a task that is never awaited, or only at exit. It would otherwise be lost.</summary>
 public static partial class BackgroundWork
 {
     /// <summary>Completes with <paramref name="work"/>, and logs its exception at once. Never throws. A cancellation is no fault.</summary>

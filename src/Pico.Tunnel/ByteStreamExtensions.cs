@@ -2,16 +2,17 @@ using Pico.Tunnel.Streams;
 
 namespace Pico.Tunnel;
 
-/// <summary>What streams and sessions can do alike.</summary>
+/// <summary>Operations common to streams and sessions.</summary>
 public static class ByteStreamExtensions
 {
     /// <summary>
-    /// A token that is cancelled when the stream breaks. It replaces an <see cref="Splicing.ISpliceEnd.OnBroken"/> callback, and the reverse.
+    /// Returns a token that is cancelled when the stream breaks.
+    /// This and <see cref="Splicing.ISpliceEnd.OnBroken"/> share one callback, so the later call wins.
     /// </summary>
     public static CancellationToken CancelWhenBroken(this IByteStream stream)
     {
         ArgumentNullException.ThrowIfNull(stream);
-        // Not disposed of: the callback may come at any time, and there is no timer in it.
+        // The source is never disposed of, because the callback may come at any time. It holds no timer.
         var broken = new CancellationTokenSource();
         stream.OnBroken(static source => ((CancellationTokenSource)source!).Cancel(), broken);
         return broken.Token;

@@ -8,7 +8,7 @@ namespace Pico.Server.Auth;
 /// Reads what a token's claims restrict. It is pure, and the one reader for the server and for <c>pico token inspect</c>.
 /// (1) The exact spelling says what the token permits at most, and only a mistake in it refuses the token.
 /// (2) Each other spelling whose meaning is plain narrows that, and causes a warning. Serializers change the case of names, and people copy
-/// <c>pico.endpoints</c> from a manual as one name. (3) What looks like a restriction, and is none, causes a warning too.
+/// <c>pico.endpoints</c> from a manual as one name. (3) A claim that only looks like a restriction causes a warning too.
 /// </summary>
 /// <remarks>
 /// Other spellings are: another letter case, a name with _ or -, <c>pico.endpoints</c> as one name, the container <c>piko</c>, and <c>endpoint</c>. They
@@ -22,7 +22,7 @@ internal static class ClaimReader
     /// <summary>A token can have thousands of keys, and its warnings share one line of the log.</summary>
     private const int MaxWarnings = 8;
 
-    /// <summary>The tunnel whose tokens people bring along.</summary>
+    /// <summary>Piko is another reverse tunnel, whose tokens people reuse with Pico.</summary>
     private const string Piko = "piko";
 
     private static readonly string[] OwnClaims = [TokenClaims.Endpoints, TokenClaims.MaxStreams, TokenClaims.RateLimit, TokenClaims.CutOff];
@@ -160,7 +160,7 @@ internal static class ClaimReader
         ? reading with { Expires = reading.Expires < time ? reading.Expires : time }
         : reading with { NotBefore = reading.NotBefore > time ? reading.NotBefore : time };
 
-    // Such a claim may be meant for another program. So it is not obeyed, and it is reported only if the token lacks that restriction.
+    // A stray claim may be meant for another program, so it is not enforced. It is reported only if the token lacks that restriction.
     private static string? FindStray(JsonProperty claim, ClaimReading reading)
     {
         var folded = Fold(claim.Name);
@@ -200,7 +200,7 @@ internal static class ClaimReader
     private static string? FindJoined(string folded) =>
         folded.Length > Piko.Length && IsContainer(folded[..Piko.Length]) ? FindOwn(folded[Piko.Length..]) : null;
 
-    // Libraries that know only claims of text put an object into one.
+    // Libraries that support only string claims serialize an object into a string.
     private static JsonElement? ObjectOf(JsonElement value)
     {
         try

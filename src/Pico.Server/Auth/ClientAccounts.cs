@@ -8,8 +8,8 @@ using Pico.Server.Auth.Issuers;
 namespace Pico.Server.Auth;
 
 /// <summary>
-/// Verifies the tokens of ServiceAccounts that come as clients, at the door and for <c>forward</c>. Such a token names in full the IDs of each record
-/// whose <c>clients</c> lists its account. It asks the records each time, so a change also holds for a client that is connected.
+/// Verifies the tokens of ServiceAccounts that are clients of the door or <c>forward</c>. Such a token counts as explicitly naming the endpoints of each record
+/// whose <c>clients</c> lists its account. Every check reads the current records, so changes also apply to connected clients.
 /// </summary>
 /// <param name="settings">Has the audience of these tokens, and the cluster's keys.</param>
 /// <param name="proxy">The gate of all other clients. Its revoked list holds here too, and it counts the refusals.</param>
@@ -18,30 +18,30 @@ namespace Pico.Server.Auth;
 /// <param name="logger">The log.</param>
 internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, CustomerBook customers, TimeProvider time, ILogger logger)
 {
-    /// <summary>Checks the signature, the times and the audience. Its owner starts it, and disposes of it.</summary>
+    /// <summary>Checks signature, lifetime and audience. The owner of this instance starts and disposes of the gate.</summary>
     public TokenGate Gate { get; } = new(
         new(), "proxy.client-audience", time, logger, [IssuerOptions.OfThisCluster(settings.ClientAudience)], settings.PlatformKeys);
 
-    /// <summary>True if the token in <paramref name="authorization"/> says that it has the clients' audience. No other key may then judge it.</summary>
+    /// <summary>True if the token in <paramref name="authorization"/> claims the clients' audience. No other gate may then verify it.</summary>
     public bool Judges(string authorization) =>
         Gate.Find(Encoding.UTF8.GetBytes(authorization)) is not null || Says(authorization, token => token.Audience.Contains(settings.ClientAudience));
 
     /// <summary>
-    /// What to add to a refusal if <paramref name="authorization"/>, which this does not judge, holds a ServiceAccount's token, such as a pod's default one.
-    /// Else null. It says nothing of any endpoint.
+    /// Returns advice for a refusal if <paramref name="authorization"/> holds a ServiceAccount's token, such as a pod's default token; otherwise null.
+    /// Call it only if <c>Judges</c> is false. The advice reveals no endpoint.
     /// </summary>
     public string? ExplainAudience(string authorization) =>
         Says(authorization, token => token.Claim("sub")?.StartsWith("system:serviceaccount:", StringComparison.Ordinal) == true)
             ? $"This ServiceAccount's token does not count, because its audience is not '{settings.ClientAudience}'. Project a token with that audience."
             : null;
 
-    /// <summary>Verifies the value of an <c>Authorization</c> field that this <see cref="Judges"/>.</summary>
+    /// <summary>Verifies an <c>Authorization</c> value for which <see cref="Judges"/> is true.</summary>
     public async ValueTask<TokenResult> VerifyAsync(string authorization, CancellationToken cancellationToken)
     {
         var result = Gate.Find(Encoding.UTF8.GetBytes(authorization)) is { } known
             ? TokenResult.Valid(known)
             : await Gate.VerifyAsync(authorization, cancellationToken);
-        // Its holder is to try another node, and must not be told that a record lacks it.
+        // Until the records are loaded, the client should try another node, and must not be told it is unlisted.
         if (result.IsValid && customers is { IsEnabled: true, IsKnown: false })
             result = CustomerBook.NotKnown;
         if (!result.IsValid)

@@ -4,19 +4,19 @@ using Pico.Options.Files;
 namespace Pico.Server.Auth;
 
 /// <summary>
-/// A file that says who gets in, such as the customers or the revoked tokens. It is read again as keys are.
-/// A file that is still being written changes nothing: half of it would disconnect people.
+/// An access list in a file, such as the customers or the revoked tokens. It is polled as often as token keys.
+/// A partly written file is ignored, because applying it would disconnect people.
 /// </summary>
 /// <param name="name">The option and the path, for messages.</param>
 /// <param name="file">The file.</param>
-/// <param name="apply">Puts its text in force, as far as that is safe, and gives its mistakes. Throws <see cref="FormatException"/> to refuse a start.</param>
+/// <param name="apply">Applies the text as far as is safe, and returns its errors. Throws <see cref="FormatException"/> to fail startup.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">The log.</param>
 internal sealed partial class ListFile(string name, WatchedFile file, Func<string, string?> apply, TimeProvider time, ILogger logger) : IDisposable
 {
     private const int MaxRereads = 32;
 
-    /// <summary>How often strangers may cause a reading.</summary>
+    /// <summary>The minimum time between reads that unauthenticated peers can trigger.</summary>
     private static readonly TimeSpan LeastInterval = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan RereadDelay = TimeSpan.FromMilliseconds(250);
@@ -29,7 +29,7 @@ internal sealed partial class ListFile(string name, WatchedFile file, Func<strin
     private string? _contentError;
     private volatile string? _error;
 
-    /// <summary>Why the file's content is not all in force; null if it is.</summary>
+    /// <summary>Why the file is not fully applied; null if it is.</summary>
     public string? Error => _error;
 
     /// <summary>True if the text that is being applied was decoded from UTF-16.</summary>
@@ -52,7 +52,7 @@ internal sealed partial class ListFile(string name, WatchedFile file, Func<strin
         _watcher = new FileWatcher(TokenKeys.RefreshInterval, time, Poll);
     }
 
-    /// <summary>Reads the file now, for somebody who may have been added just now, unless it was asked for lately.</summary>
+    /// <summary>Rereads the file, in case an entry was just added. Calls within <c>LeastInterval</c> only await the latest read.</summary>
     public Task RefreshAsync(CancellationToken cancellationToken)
     {
         lock (_lock)
@@ -94,7 +94,7 @@ internal sealed partial class ListFile(string name, WatchedFile file, Func<strin
         _error = error;
     }
 
-    // Null if the file does not come to rest.
+    // Returns null if the file is still being written after all attempts.
     private async Task<byte[]?> ReadWholeAsync()
     {
         for (var rereads = 0; rereads < MaxRereads; rereads++)

@@ -11,12 +11,12 @@ internal sealed record RevokedEntry(int Number, string Text)
     /// <summary>The names that go into the digest. They are those that every version revokes, so that nodes agree during an upgrade.</summary>
     public required string[] DigestNames { get; init; }
 
-    /// <summary>The words that a token's subject or ID may equal, in any letter case, if the line was meant for it.</summary>
+    /// <summary>The line's words. If a token's subject or ID equals one, ignoring case, the line may have been meant for that token.</summary>
     public required string[] Words { get; init; }
 
-    /// <summary>Why it probably revokes nothing; null if it can. It never repeats the line, which may be most of a secret.</summary>
+    /// <summary>Why the line probably revokes nothing, or null. The text never quotes the line, which may be most of a secret.</summary>
     public string? Doubt { get; init; }
 
-    /// <summary>True if its bytes are no text in the file's encoding.</summary>
+    /// <summary>True if the line's bytes are invalid in the file's encoding.</summary>
     public bool IsUndecodable { get; init; }
 }

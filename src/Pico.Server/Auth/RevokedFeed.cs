@@ -11,7 +11,7 @@ public sealed class RevokedFeed
     /// <summary>The latest text; null if there never was one.</summary>
     internal string? Text => _text;
 
-    /// <summary>Replaces the list, which has the form of <c>revoked-file</c> and counts together with that. The server need not run yet.</summary>
+    /// <summary>Replaces the list, which has the format of <c>revoked-file</c> and applies in addition to that file. The server need not be running.</summary>
     public void Set(string text)
     {
         _text = text;

@@ -8,7 +8,7 @@ namespace Pico.Server.Auth;
 /// a secret, a hash or a fingerprint in any form that Pico or <c>sha256sum</c> prints. The line also always counts as a subject or <c>jti</c>.
 /// </summary>
 /// <param name="Names">The subjects, token IDs and fingerprints that it revokes.</param>
-/// <param name="Doubt">Why it probably revokes nothing; null if it can. It never repeats the line, which may be most of a secret.</param>
+/// <param name="Doubt">Why the line probably revokes nothing, or null. The text never quotes the line, which may be most of a secret.</param>
 internal readonly partial record struct RevokedLine(string[] Names, string? Doubt = null)
 {
     /// <summary>Reads a line that has no comment and no white space at its ends.</summary>
@@ -70,7 +70,7 @@ internal readonly partial record struct RevokedLine(string[] Names, string? Doub
     [GeneratedRegex("^[0-9a-f]{64}(?= [ *].)", RegexOptions.IgnoreCase)]
     private static partial Regex Checksum();
 
-    // As pico token inspect prints them, as text or as JSON.
+    // Matches a subject or token ID as pico token inspect prints it, in text or JSON.
     [GeneratedRegex("""^(?:(?:subject|token ID) {2,}(?<name>.+)|"(?:subject|tokenId)": *"(?<name>[^"]+)",?)$""")]
     private static partial Regex NamedClaim();
 
@@ -78,7 +78,7 @@ internal readonly partial record struct RevokedLine(string[] Names, string? Doub
     [GeneratedRegex(@"\b(?<digits>[0-9a-f]{64})\b|\bsha-?256\W+(?<digits>[0-9a-f]{16,})\b|^(?<digits>[0-9a-f]{16})$", RegexOptions.IgnoreCase)]
     private static partial Regex Hash();
 
-    // Token IDs of 32 and 40 digits are usual.
+    // Bare hex matches only from 48 digits, because token IDs often have 32 or 40.
     [GeneratedRegex(@"\b(sha-?256|fingerprint)\b|\b[0-9a-f]{48,}\b|^\w{64}$", RegexOptions.IgnoreCase)]
     private static partial Regex NearHash();
 }

@@ -6,8 +6,8 @@ using Pico.Options;
 namespace Pico.Server.Auth;
 
 /// <summary>
-/// Reads the text of a revoked list. It is pure. Every text is a valid subject, so a line in an unexpected form would revoke nothing in silence.
-/// Therefore a line counts in each of these readings: (1) without its comment, (2) also without a list's dash, quotes, comma or byte-order mark,
+/// Parses a revoked list, without side effects. Any text is a valid subject, so a line in an unexpected form would silently revoke nothing.
+/// Therefore each line is read in three ways: (1) without its comment, (2) also without a list's dash, quotes, comma or byte-order mark,
 /// and without what a web page or a terminal has added: spaces of other kinds, and colours,
 /// (3) with its <c>#</c>, but only as a literal subject or <c>jti</c>, so that a comment never revokes a hash that it mentions.
 /// </summary>
@@ -18,10 +18,10 @@ internal static partial class RevokedReader
 
     private const char ByteOrderMark = '\uFEFF';
 
-    /// <summary>What is left of UTF-16 that is read in another encoding: its zeros, and its line end and mark in the other byte order.</summary>
+    /// <summary>Characters that reveal wrongly decoded UTF-16: NUL, and a byte-swapped line feed or byte-order mark.</summary>
     private const string SignsOfUtf16 = "\0\u0A00\uFFFE";
 
-    /// <summary>How often a subject may have <c> #</c> if a comment follows it. Each place costs a copy of the line.</summary>
+    /// <summary>How many occurrences of <c> #</c> are tried as the start of a comment. Each costs a copy of the line.</summary>
     private const int MaxCuts = 4;
 
     private static readonly char[] Separators = [' ', ',', ';', '"', '\'', '`', '[', ']', '<', '>', '=', '#'];
@@ -38,7 +38,7 @@ internal static partial class RevokedReader
             var isUndecodable = line.AsSpan().ContainsAny(SignsOfUtf16) || cut.Contains('\uFFFD', StringComparison.Ordinal)
                 || (wasUtf16 && HidesUtf8(line, isLast: index == lines.Length - 1));
             string[] plain = cut.Length > 0 ? RevokedLine.Read(cut).Names : []; // 1
-            // Where two files were joined, the second one's mark begins a new line.
+            // In concatenated files, the second file's byte-order mark begins a new line.
             var parts = line.Split(ByteOrderMark).Where(part => Cut(part).Length > 0).ToArray();
             var items = parts.Select(part => Unwrap(Cut(Retype(part)))).Where(item => item.Length > 0).ToArray(); // 2
             var literals = parts.SelectMany(Literals).ToArray(); // 3
@@ -69,7 +69,7 @@ internal static partial class RevokedReader
         where !string.IsNullOrEmpty(literal)
         select literal;
 
-    // An item of a list in YAML or JSON.
+    // Strips the dash, comma and quotes of a YAML or JSON list item.
     private static string Unwrap(string text)
     {
         var item = (text is ['-', ' ' or '\t', .. var rest] ? rest : text).TrimEnd(',').Trim();
@@ -82,7 +82,7 @@ internal static partial class RevokedReader
         };
     }
 
-    /// <summary>The value of a JSON string whose content is <paramref name="text"/>; the text itself if it is none, as in <c>CORP\ann</c>.</summary>
+    /// <summary>Decodes the JSON escapes in <paramref name="text"/>. Text with an invalid escape, such as <c>CORP\ann</c>, is returned unchanged.</summary>
     public static string Unescape(string text)
     {
         try
@@ -108,7 +108,8 @@ internal static partial class RevokedReader
         : SeparateAccent().IsMatch(item) ? "it has a letter whose accent is a character of its own, which tokens seldom have: type it again"
         : null;
 
-    // UTF-8 that was added to UTF-16 reads as Chinese, and its line ends are lost. It is the file's last line, or it shows by such a line end.
+    // UTF-8 appended to a UTF-16 file decodes as Chinese, and loses its line breaks.
+    // So this searches the last line's bytes for text, and other lines' bytes for a UTF-8 line break.
     private static bool HidesUtf8(string line, bool isLast) => new[] { Encoding.Unicode, Encoding.BigEndianUnicode }.Any(encoding =>
     {
         var text = Encoding.UTF8.GetString(encoding.GetBytes(line));

@@ -41,10 +41,10 @@ internal sealed partial class SharedKeys(IssuerSet[] ports, ILogger logger)
         }
     }
 
-    // A port that asks for none takes the other's tokens too.
+    // A port that requires no audience or issuer also accepts the other port's tokens.
     private static bool Differ(string one, string other) => one.Length > 0 && other.Length > 0 && one.TrimEnd('/') != other.TrimEnd('/');
 
-    // The same for a key in PEM, in a certificate and in a JWKS.
+    // A key has the same thumbprint in PEM, in a certificate and in a JWKS.
     private static IEnumerable<string> Thumbprints(TokenKeys keys) =>
         keys.All.Where(key => key.CanComputeJwkThumbprint()).Select(key => Base64UrlEncoder.Encode(key.ComputeJwkThumbprint()));
 

@@ -5,8 +5,8 @@ using Pico.Server.Limits;
 namespace Pico.Server.Auth;
 
 /// <summary>
-/// Logs the <see cref="VerifiedToken.Warnings"/> of one port's tokens. Each text is throttled by itself: a token that is in use is verified only once,
-/// so an application that makes many tokens would otherwise hide the mistake of another. Thread-safe.
+/// Logs the <see cref="VerifiedToken.Warnings"/> of one port's tokens. Each text is throttled separately.
+/// A token is verified only once, so with a shared throttle an application that issues many tokens would hide another's mistake. Thread-safe.
 /// </summary>
 /// <param name="prefix">The options' prefix, such as <c>proxy.auth</c>.</param>
 /// <param name="time">The clock.</param>
@@ -19,7 +19,7 @@ internal sealed partial class TokenWarnings(string prefix, TimeProvider time, IL
     private readonly HashSet<string> _logged = []; // under its own lock
     private LogThrottle _throttle;
 
-    /// <summary>Warns of <paramref name="token"/>, which was verified just now, if there is a reason.</summary>
+    /// <summary>Logs any warnings of the newly verified <paramref name="token"/>.</summary>
     public void Look(VerifiedToken token)
     {
         if (token.Warnings.Count == 0)

@@ -9,7 +9,7 @@ internal sealed class TokenWatch(TokenGate gate, Action<TokenResult> end) : IDis
     private VerifiedToken? _token;
     private bool _isOver; // under _lock
 
-    /// <summary>Watches <paramref name="token"/> from now on, or none. It may end the user at once. Allocates nothing.</summary>
+    /// <summary>Watches <paramref name="token"/> from now on, or nothing if null. May call <c>end</c> synchronously. Allocates nothing.</summary>
     public void Follow(VerifiedToken? token)
     {
         // The exchange is a fence: either the gate's review sees this token, or the check below sees the gate's new list.
@@ -17,7 +17,7 @@ internal sealed class TokenWatch(TokenGate gate, Action<TokenResult> end) : IDis
             Review();
     }
 
-    /// <summary>Ends the user, once, if its token is withdrawn.</summary>
+    /// <summary>Ends the tunnel or request, at most once, if its token is withdrawn.</summary>
     public void Review()
     {
         if (Volatile.Read(ref _token) is not { } token || gate.FindWithdrawal(token) is not { } withdrawal)

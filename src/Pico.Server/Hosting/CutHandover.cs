@@ -7,7 +7,7 @@ using Pico.Tunnel.Relaying;
 
 namespace Pico.Server.Hosting;
 
-/// <summary>A node cuts its TCP connections just before it exits, when no scrape and no status sees its counts. So a node that stays counts them.</summary>
+/// <summary>Has another node count the TCP connections that this node cuts just before it exits, too late for any scrape or status query here.</summary>
 internal sealed class CutHandover
 {
     private readonly TcpOutcomes _outcomes;
@@ -17,7 +17,7 @@ internal sealed class CutHandover
     private readonly CutNotices _notices;
     private volatile bool _isFinished;
 
-    /// <summary>Takes the cuts of the node's stop from now on.</summary>
+    /// <summary>Starts collecting the cuts that this node's shutdown causes.</summary>
     public CutHandover(TcpOutcomes outcomes, OpenConnections open, ICluster cluster, TimeProvider time, ILogger<CutHandover> logger)
     {
         (_outcomes, _open, _cluster, _time) = (outcomes, open, cluster, time);
@@ -25,7 +25,9 @@ internal sealed class CutHandover
         outcomes.Heir = TryTell;
     }
 
-    /// <summary>The node is about to leave the cluster. Tells the last cuts, and those that its exit will make, for <paramref name="limit"/> at most.</summary>
+    /// <summary>
+    /// Reports the pending cuts and those that the exit will cause, waiting at most <paramref name="limit"/>. Call it before leaving the cluster.
+    /// </summary>
     public async Task FinishAsync(TimeSpan limit)
     {
         if (_isFinished)
@@ -40,14 +42,14 @@ internal sealed class CutHandover
     private bool TryTell(CutNotice cuts)
     {
         if (_isFinished)
-            return true; // they were counted in advance
+            return true; // FinishAsync counted these cuts in advance
         if (FindHeir() is null)
             return false;
         _notices.Add(cuts);
         return true;
     }
 
-    // In a roll, the youngest node stays for longest.
+    // In a rolling update, the youngest node stays longest.
     private StreamOpener? FindHeir()
     {
         var staying = _cluster.Others.Select(static node => node.Peer).OfType<PeerNode>().Where(static peer => peer is { IsUsable: true, IsDraining: false });

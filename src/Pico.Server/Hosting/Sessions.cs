@@ -5,17 +5,17 @@ using Pico.Server.Upstreams.Metrics;
 
 namespace Pico.Server.Hosting;
 
-/// <summary>What would break if this node stopped now: TCP connections, WebSockets and running requests, relayed ones included.</summary>
+/// <summary>The work that would break if this node stopped now: TCP connections, WebSockets and running requests, relayed ones included.</summary>
 internal sealed class Sessions(RawConnections raw, ClientConnections connections, ServerMetrics metrics, CarriedLegs legs, CutHandover cuts)
 {
-    // So that no session counts both as cut and as abandoned.
+    // Keeps a connection from counting as both cut and abandoned.
     private readonly Lock _counting = new();
     private int? _abandoned;
 
-    /// <summary>Tells another node what this one cuts.</summary>
+    /// <summary>Reports this node's cut connections to another node.</summary>
     public CutHandover Cuts => cuts;
 
-    /// <summary>How many are open.</summary>
+    /// <summary>The number of open connections and requests.</summary>
     public int Count => raw.Count + (int)metrics.InFlight;
 
     /// <summary>How many the drain has closed because they were idle.</summary>
@@ -27,12 +27,12 @@ internal sealed class Sessions(RawConnections raw, ClientConnections connections
     /// <inheritdoc cref="CarriedLegs.HandOver"/>
     public void HandOver(bool isAlone) => legs.HandOver(isAlone);
 
-    /// <summary>The drain gives up, so all that are open now will be cut.</summary>
+    /// <summary>Counts everything still open as cut, when the drain gives up.</summary>
     public void RecordAbandoned()
     {
         lock (_counting)
         {
-            var cut = connections.CountCut(); // first, since these are about to end
+            var cut = connections.CountCut(); // read before Count, because cut connections are about to end
             _abandoned = Math.Max(0, Count - cut);
         }
     }
@@ -44,7 +44,7 @@ internal sealed class Sessions(RawConnections raw, ClientConnections connections
             return _abandoned is null ? connections.CutLong() : 0;
     }
 
-    /// <summary>One look of a lingering node: closes what has been idle for <paramref name="limit"/>.</summary>
+    /// <summary>Closes connections that have been idle for <paramref name="limit"/>. A lingering node calls this periodically.</summary>
     public void CloseIdle(TimeSpan now, TimeSpan limit, TimeSpan spread)
     {
         raw.CloseIdle(now, limit, spread);

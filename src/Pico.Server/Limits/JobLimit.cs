@@ -9,6 +9,6 @@ internal sealed record JobLimit(string Key, string Name, int AtOnce, int PerSeco
 {
     private Rate? _rate;
 
-    /// <summary>The rate in the timestamps of <paramref name="time"/>, made once for all requests of a connection; null if there is none.</summary>
+    /// <summary>Returns the rate in the timestamp units of <paramref name="time"/>, cached for all requests of a connection; null if unlimited.</summary>
     public Rate? RateIn(TimeProvider time) => _rate ??= Rate.PerSecond(PerSecond, time);
 }

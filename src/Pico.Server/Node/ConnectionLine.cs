@@ -6,8 +6,8 @@ using Pico.Tunnel.Lines;
 namespace Pico.Server.Node;
 
 /// <summary>
-/// The socket of one of Kestrel's connections, written directly. A write that fails aborts the connection, and the next read says so.
-/// A pipe above it would otherwise keep its blocks, and Kestrel would log a fault of the server.
+/// Writes directly to the socket of a Kestrel connection. A failed write aborts the connection, which the next read reports.
+/// If the write threw instead, a pipe above this stream would keep its blocks, and Kestrel would log a server error.
 /// </summary>
 /// <param name="connection">Owns the socket.</param>
 /// <param name="socket">Its socket.</param>
@@ -27,6 +27,6 @@ internal class ConnectionLine(ConnectionContext connection, Socket socket) : Lin
         }
     }
 
-    /// <summary>Only a pipe that is completed with unsent bytes writes synchronously. That must not block the thread which serves all sockets.</summary>
+    /// <summary>Aborts, because a synchronous write could block the socket thread. Only a pipe that is completed with unsent bytes calls this.</summary>
     public override void Write(ReadOnlySpan<byte> buffer) => connection.Abort();
 }

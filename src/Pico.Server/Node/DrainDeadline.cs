@@ -28,7 +28,7 @@ internal sealed class DrainDeadline(TimeProvider time) : IDisposable
     /// <summary>Fires when the drain's time is over.</summary>
     public CancellationToken Over => _over.Token;
 
-    /// <summary>Fires when half of that time is over, but only if the pod's deadline has shortened it.</summary>
+    /// <summary>Fires halfway through the drain, but only if the pod's deadline has shortened the drain.</summary>
     public CancellationToken HalfOver => _halfOver.Token;
 
     /// <summary>The time until <see cref="Over"/> fires, once the drain has begun.</summary>
@@ -41,7 +41,7 @@ internal sealed class DrainDeadline(TimeProvider time) : IDisposable
         }
     }
 
-    /// <summary>When the node has stopped at the latest, once the drain has begun.</summary>
+    /// <summary>The time by which the node will have stopped. Valid once the drain has begun.</summary>
     public DateTimeOffset Until
     {
         get
@@ -57,14 +57,14 @@ internal sealed class DrainDeadline(TimeProvider time) : IDisposable
 
     private TimeSpan End => Min(_ownEnd, _podEnd - TimeToExit);
 
-    /// <summary>The drain begins, and the options give it <paramref name="limit"/>.</summary>
+    /// <summary>Starts the countdown, with the configured drain time <paramref name="limit"/>.</summary>
     public void Begin(TimeSpan limit)
     {
         lock (_lock)
         {
             _began = Now;
             _ownEnd = _began.Value + limit;
-            // A kubelet that was away sends its signal late, and then grants the whole grace period.
+            // A kubelet that was down sends SIGTERM late, and then grants the whole grace period.
             if (_deletion is { } deletion && End <= _began)
                 _podEnd = _began.Value + deletion.GracePeriod;
             Arm();

@@ -1,12 +1,12 @@
 namespace Pico.Server.Node;
 
-/// <summary>Finds out for how long a session has been idle, from its count of bytes at each look. One thread at a time.</summary>
+/// <summary>Measures how long a connection has been idle by polling its byte count. Not thread-safe.</summary>
 internal struct IdleWatch
 {
     private long? _bytes;
     private TimeSpan _usedAt;
 
-    /// <summary>For how long the looks have found the same count. Null stands for a session that is in use whatever its count is.</summary>
+    /// <summary>Returns how long the byte count has been unchanged. Pass null for a connection that is busy regardless of its count.</summary>
     public TimeSpan Look(long? bytes, TimeSpan now)
     {
         if (bytes is null || bytes != _bytes)

@@ -10,7 +10,7 @@ namespace Pico.Server.Proxy;
 /// <param name="HasLongBody">Its body may be more than <see cref="SentBody"/> can keep.</param>
 internal readonly record struct RequestKind(bool IsIdempotent, bool IsLong = false, bool Authenticates = false, bool HasLongBody = false);
 
-/// <summary>What <see cref="ExchangeRules"/> need to know of one try of a request, when that has ended. Each forwarder only collects it.</summary>
+/// <summary>The facts that <see cref="ExchangeRules"/> needs about one finished attempt of a request. The forwarders only collect them.</summary>
 /// <param name="Request">The request.</param>
 /// <param name="Fault">What the forwarder has seen go wrong; <see cref="ProxyError.None"/> if the response was passed on whole.</param>
 internal readonly record struct ExchangeFacts(RequestKind Request, ProxyError Fault)

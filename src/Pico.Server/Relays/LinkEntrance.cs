@@ -13,8 +13,8 @@ using Pico.Tunnel.Relaying;
 namespace Pico.Server.Relays;
 
 /// <summary>
-/// The way into the <see cref="Relay"/> for other nodes: each stream that they open names an endpoint, and gets one to a service behind this node.
-/// If there is none, it is refused, and the node that asked tries elsewhere. It never gets another node's upstream: a relayed stream has one hop.
+/// The entrance to the <see cref="Relay"/> for other nodes. It joins each stream that they open to a local upstream of the named endpoint.
+/// If there is none, the stream is refused, and the other node tries elsewhere. Remote upstreams are never used, so a stream is relayed only once.
 /// </summary>
 internal sealed class LinkEntrance(
     Relay relay, RouteTable routes, UpstreamConnector connector, ResumeConnector resumes, TcpOutcomes outcomes, ClusterMetrics metrics, Tracer tracer)
@@ -31,7 +31,7 @@ internal sealed class LinkEntrance(
         service.Traffic = metrics.Traffic;
         var link = new LinkedStream(asked.Tunnel.Remote.Id, open, IsShared: open.ClientAddress is null && service.Leg is null);
         if (link.IsShared)
-            tracer.End(span); // what comes next on the stream may be of other traces
+            tracer.End(span); // later requests on the stream may belong to other traces
         metrics.RelayBegan();
         try
         {
@@ -68,12 +68,12 @@ internal sealed class LinkEntrance(
 
     private ValueTask<ConnectResult> FindUpstreamAsync(TunnelStream asked, StreamOpen open)
     {
-        // An older node would give a private endpoint to any client, and pass on a reason that shows that it exists.
+        // An older node would let any client reach a private endpoint, and would pass on a refusal that reveals the endpoint's existence.
         var isFound = routes.TryGet(open.EndpointId, out var endpoint) && (!endpoint.Policy.IsPrivate || asked.Tunnel.Remote.KnowsPrivacy);
         if (!isFound || endpoint!.Policy.IsClosed || endpoint.Protocol != open.Protocol)
             return NoUpstream($"This node has no upstream of '{open.EndpointId}'.");
 
-        // Only the node that has the client can check it.
+        // Only the client's node can enforce the access rule.
         if (endpoint.Policy.Access.Restricts && !asked.Tunnel.Remote.KnowsPolicies)
             return NoUpstream($"'{open.EndpointId}' has an access rule that the version of the client's node does not know.");
 
@@ -83,7 +83,7 @@ internal sealed class LinkEntrance(
         static ValueTask<ConnectResult> NoUpstream(string detail) => new(ConnectResult.Failed(ProxyError.NoAvailableUpstreams, detail));
     }
 
-    // A resume needs no route, which would have brought this node's rule to the other. So this node judges the client itself.
+    // A resume needs no route, so the client's node may not know this node's access rule. This node therefore authorizes the client itself.
     private async ValueTask<RelayedStream?> ResumeAsync(TunnelStream asked, StreamOpen open)
     {
         var client = resumes.ReadRelayedClient(open);

@@ -19,17 +19,19 @@ internal sealed partial class MySqlProbes(ILogger logger)
 
     private const int ProtocolVersion = 10;
 
-    /// <summary>Clients choose the destinations, so only so many of an endpoint are watched.</summary>
+    /// <summary>Limits the destinations tracked per endpoint, because clients choose them.</summary>
     private const int MaxServices = 16;
 
-    // The services that have greeted like one of the two, by endpoint and destination.
+    // The services that have sent a MySQL or VNC greeting, by endpoint and destination.
     private readonly ConditionalWeakTable<EndpointUpstreams, ConcurrentDictionary<string, Probes>> _probes = [];
 
-    /// <summary>Records a connection that has ended. <paramref name="isProxy"/> is true if its destination chose the service.</summary>
+    /// <summary>
+    /// Records a connection that has ended. <paramref name="isProxy"/> is true for a proxy endpoint, where each destination is a separate service.
+    /// </summary>
     public void Record(EndpointUpstreams endpoint, bool isProxy, string? destination, SpliceBytes bytes)
     {
         if ((isProxy ? destination : "") is not { } service)
-            return; // only the agent has read where this client went
+            return; // only the agent knows this client's destination
 
         // A probe may reset before the greeting comes, so the greetings to other clients count too.
         var isVnc = IsVncGreeting(bytes.FirstBack);

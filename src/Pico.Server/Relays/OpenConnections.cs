@@ -15,8 +15,8 @@ internal sealed class OpenConnections(TimeProvider time)
     /// <summary>Lists a connection until the result is disposed of.</summary>
     /// <param name="endpointId">The endpoint that it has reached, in lower case.</param>
     /// <param name="caller">Its client.</param>
-    /// <param name="readBytes">Reads, from any thread, how many bytes the client has sent and has been sent.</param>
-    /// <param name="session">The number of the session that it is a leg of; 0 if it is none.</param>
+    /// <param name="readBytes">Returns the bytes received from and sent to the client. Must be thread-safe.</param>
+    /// <param name="session">The session's number if the connection is a leg; otherwise 0.</param>
     public OpenConnection Add(string endpointId, in TcpCaller caller, Func<(long In, long Out)> readBytes, ulong session = 0)
     {
         var connection = new OpenConnection(this)
@@ -32,7 +32,6 @@ internal sealed class OpenConnections(TimeProvider time)
         return connection;
     }
 
-    /// <summary>Takes <paramref name="connection"/> from the list.</summary>
     public void Remove(OpenConnection connection) => _open.TryRemove(connection.Number, out _);
 }
 
@@ -46,16 +45,14 @@ internal sealed class OpenConnection(OpenConnections list) : IDisposable
     /// <summary>When it reached its endpoint.</summary>
     public required DateTimeOffset OpenedAt { get; init; }
 
-    /// <summary>The endpoint.</summary>
     public required string EndpointId { get; init; }
 
-    /// <summary>Its client.</summary>
     public required TcpCaller Caller { get; init; }
 
-    /// <summary>Reads how many bytes the client has sent and has been sent.</summary>
+    /// <summary>Returns the bytes received from and sent to the client.</summary>
     public required Func<(long In, long Out)> ReadBytes { get; init; }
 
-    /// <summary>The number of the session that it is a leg of; 0 if it is none.</summary>
+    /// <summary>The session's number if the connection is a leg; otherwise 0.</summary>
     public ulong Session { get; init; }
 
     /// <summary>True for a TCP connection that is no session, and whose agent's tunnel is at this node. No other node sees it end.</summary>

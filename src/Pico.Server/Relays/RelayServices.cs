@@ -6,10 +6,10 @@ using Pico.Server.Relays.Outcomes;
 
 namespace Pico.Server.Relays;
 
-/// <summary>The services of this room.</summary>
+/// <summary>Registers the Relays module's services.</summary>
 internal static class RelayServices
 {
-    /// <summary>Adds them. Only a node that others can join makes the entrance for links.</summary>
+    /// <summary>Adds the services. <c>LinkEntrance</c> is created only on a node that others can join.</summary>
     public static IServiceCollection AddRelays(this IServiceCollection services) => services
         .AddSingleton<Relay>()
         .AddSingleton<TcpAdmission>()

@@ -10,17 +10,19 @@ using Pico.Tunnel.Proxying;
 
 namespace Pico.Server.Relays;
 
-/// <summary>A stream that this node relays for another, which has its client.</summary>
-/// <param name="NodeId">That node.</param>
-/// <param name="Open">What it has asked for.</param>
-/// <param name="IsShared">It serves one client's request after another's. Only that node knows when it lies idle, so it counts as no request here.</param>
+/// <summary>A stream that this node relays for another node's client.</summary>
+/// <param name="NodeId">The client's node.</param>
+/// <param name="Open">That node's OPEN.</param>
+/// <param name="IsShared">
+/// True if different clients' requests reuse the stream. Only the clients' node knows when it is idle, so it does not count as a request here.
+/// </param>
 internal sealed record LinkedStream(string NodeId, StreamOpen Open, bool IsShared)
 {
-    /// <summary>How a drain treats it.</summary>
+    /// <summary>How a drain treats the stream.</summary>
     public RawKind Kind => Open.Protocol == EndpointProtocol.Tcp ? RawKind.Tcp : IsShared ? RawKind.SharedHttp : RawKind.LongHttp;
 }
 
-/// <summary>A client's way to its service, for the <see cref="Relay"/>: the stream and what was counted in for it, or why there is none.</summary>
+/// <summary>The result of connecting a client to its service, for the <see cref="Relay"/>. Holds the stream and its permit, or the error.</summary>
 internal readonly record struct RelayedStream(
     ConnectResult Connected, RequestPermit Permit = default, ProxyError Error = ProxyError.None, string Detail = "", EndpointUpstreams? Endpoint = null,
     RequestWatch? Watch = null, TimeSpan IdleTimeout = default, AdmittedClient? Client = null, TcpCaller Caller = default)
@@ -34,7 +36,9 @@ internal readonly record struct RelayedStream(
     /// <summary>For a later leg: the token with which the session began.</summary>
     public VerifiedToken? FirstToken { get; init; }
 
-    /// <summary>For a leg whose client or endpoint has a limit here: counts the session in once more, and gives what counts it out.</summary>
+    /// <summary>
+    /// Takes another permit for a leg's session, and returns the action that releases it. Null unless the client or endpoint has a limit here.
+    /// </summary>
     public Func<Action>? CountInAgain { get; init; }
 
     /// <summary>The code with which a client's stream is refused.</summary>

@@ -24,10 +24,10 @@ internal enum TcpEntrance
     OwnPort,
 }
 
-/// <summary>Who asks for a TCP endpoint.</summary>
+/// <summary>The client of a TCP endpoint.</summary>
 /// <param name="Entrance">Where it comes in.</param>
 /// <param name="Peer">The other end of its connection.</param>
-/// <param name="Connection">Who is limited.</param>
+/// <param name="Connection">The client's identity for limits.</param>
 /// <param name="Work">Knows whether the node has cut its connection.</param>
 internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer, ConnectionClient? Connection, ConnectionWork? Work)
 {
@@ -40,25 +40,25 @@ internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer
     /// <summary>The address for limits and logs: the one that a trusted proxy names, else the peer's.</summary>
     public IPAddress? Address { get; init; } = Peer?.Address;
 
-    /// <summary>The address for access rules and sessions; null if it is in doubt.</summary>
+    /// <summary>The address for access rules and sticky sessions; null if it is in doubt.</summary>
     public IPAddress? SureAddress { get; init; } = Peer?.Address;
 
     /// <summary>Its verified token; null if it is anonymous.</summary>
     public VerifiedToken? Token { get; init; }
 
-    /// <summary>Why the token that it has shown does not count, for the text of a refusal; null if there is nothing to say.</summary>
+    /// <summary>Why the client's token was ignored, for the refusal message; null if there is no advice.</summary>
     public string? TokenAdvice { get; init; }
 
-    /// <summary>The host and port that it has asked this node for, by SOCKS5 or HTTP CONNECT; null if it has not.</summary>
+    /// <summary>The host and port that the client requested by SOCKS5, HTTP CONNECT or <c>forward</c>; null if none.</summary>
     public string? Destination { get; init; }
 
     /// <summary>The ticket with which a forwarder asks for a leg of a session; null for all other clients.</summary>
     public SessionTicket? Session { get; init; }
 
-    /// <summary>True if it has spoken SOCKS5 at the door.</summary>
+    /// <summary>True if the client used SOCKS5 at the door.</summary>
     public bool SpeaksSocks { get; init; }
 
-    /// <summary>What it speaks, as the access log names it.</summary>
+    /// <summary>The client's protocol, as the access log names it.</summary>
     public string Protocol => this switch
     {
         { SpeaksSocks: true } => "SOCKS5",

@@ -85,7 +85,7 @@ internal sealed class PortClient
     /// <summary>Answers the request, if there was one, and joins the client with <paramref name="relayed"/> until both directions have ended.</summary>
     public async Task RunAsync(Relay relay, RelayedStream relayed, CancellationToken cut)
     {
-        // Behind TLS, the end and the bytes before it still have to pass the transport when the splice has passed them on.
+        // With TLS, the last bytes and the close may still be in the transport after the splice has finished.
         using var last = relayed.Caller.Work?.LastBytes.Add(() => !_socket.Closing.IsCompleted);
         await AcceptAsync();
         await relay.RunAsync(_socket, relayed, cut);

@@ -11,15 +11,15 @@ namespace Pico.Server.Tls;
 
 /// <summary>
 /// Marks a connection whose client's certificate is refused. The framework would close it without an alert, which looks like a firewall's work.
-/// So the handshake ends well, and the client gets one answer with the reason. Nothing that it sends is parsed.
+/// So the handshake completes, and the client gets one HTTP response with the reason. Its request is never parsed.
 /// </summary>
 /// <param name="Reason">Names the certificate, and what is wrong with it.</param>
 internal sealed record CertificateRefusal(string Reason)
 {
-    // nginx answers so too. Released agents would take a 403 for the end of their access, and would neither resume nor try another node.
+    // nginx also returns 400. Released agents would treat a 403 as withdrawn access, and would neither resume nor try another node.
     private const int Status = StatusCodes.Status400BadRequest;
 
-    /// <summary>For the client to read the answer: closing with its request unread would reset the connection (RFC 9112 9.6).</summary>
+    /// <summary>How long the client has to read the response. Closing with its request unread would reset the connection (RFC 9112 9.6).</summary>
     private static readonly TimeSpan Linger = TimeSpan.FromSeconds(1);
 
     /// <summary>Writes the answer, after which the connection is to be closed.</summary>
@@ -41,7 +41,7 @@ internal sealed record CertificateRefusal(string Reason)
         }
         catch (Exception exception) when (exception is IOException or OperationCanceledException or SocketException)
         {
-            // The client has had its time.
+            // The client has left, or had time to read the response.
         }
     }
 }

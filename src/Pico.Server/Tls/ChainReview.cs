@@ -4,8 +4,8 @@ using Pico.Options.Net;
 
 namespace Pico.Server.Tls;
 
-/// <summary>What a client with this machine's authorities would make of a port's chain.</summary>
-/// <param name="Needed">The certificates that are sent and that it needs. A cross-signed one for older clients is not among them.</param>
+/// <summary>How a client that trusts this machine's certificate authorities would evaluate a port's chain.</summary>
+/// <param name="Needed">The sent certificates that such a client needs. This excludes a cross-signed certificate for older clients.</param>
 /// <param name="HasUnknownIssuer">The certificate stands alone, and neither its file nor this machine has its issuer.</param>
 internal sealed record ChainReview(IReadOnlyList<X509Certificate2> Needed, bool HasUnknownIssuer)
 {

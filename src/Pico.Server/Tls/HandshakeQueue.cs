@@ -3,22 +3,22 @@ using System.IO.Pipelines;
 namespace Pico.Server.Tls;
 
 /// <summary>
-/// Gives the TLS handshakes of one port their turns on a few threads of the pool. A handshake computes for milliseconds.
-/// On the thread that serves the sockets, a storm of them would delay all tunnels until their agents dial again, and so feed itself.
-/// The newest goes first: under overload, the client of an old one would give up before the end, and that work would be lost.
+/// Schedules one port's TLS handshakes on a few pool threads, because each takes milliseconds of CPU.
+/// On the socket thread, a burst would delay all tunnels until their agents redial, causing more handshakes.
+/// The newest runs first, because under overload an older handshake's client would give up before it completes, wasting the work.
 /// </summary>
 /// <param name="threads">How many handshakes may compute at once.</param>
-/// <param name="pool">Has the threads.</param>
+/// <param name="pool">Schedules the work.</param>
 internal sealed class HandshakeQueue(int threads, PipeScheduler pool)
 {
     private readonly Lock _lock = new();
     private readonly LinkedList<TaskCompletionSource> _waiting = []; // under _lock; the port's limits and time-out bound it
     private int _running; // under _lock
 
-    /// <summary>A caller that awaits this goes on in its turn, which lasts until its next wait. A turn that comes before the await passes unused.</summary>
+    /// <summary>Waits for a turn, which lasts until the caller next yields. A turn granted before the caller awaits is wasted.</summary>
     public async ValueTask WaitAsync(CancellationToken cancellationToken)
     {
-        var turn = new LinkedListNode<TaskCompletionSource>(new()); // the caller goes on inside SetResult
+        var turn = new LinkedListNode<TaskCompletionSource>(new()); // the caller's continuation runs inline in SetResult
         lock (_lock)
         {
             _waiting.AddLast(turn);
@@ -59,7 +59,7 @@ internal sealed class HandshakeQueue(int threads, PipeScheduler pool)
         }
 
         turn.SetResult();
-        // Timers and senders share the pool, so they get their turn between two handshakes.
+        // Rescheduling instead of looping lets timers and senders use the pool between handshakes.
         ScheduleRun();
     }
 }

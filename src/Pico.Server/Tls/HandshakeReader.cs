@@ -6,8 +6,8 @@ using Pico.Tunnel.Tls;
 namespace Pico.Server.Tls;
 
 /// <summary>
-/// The input under Kestrel's TLS, which keeps the dear steps of a handshake off the socket's thread. Afterwards it only passes calls on.
-/// At a port that checks clients' certificates, it does for a pipe what <see cref="HandshakeStream"/> does.
+/// The input under Kestrel's TLS, which keeps expensive handshake steps off the socket thread. After the handshake it only delegates.
+/// If the port checks client certificates, handshake reads complete on the thread pool, as in <see cref="HandshakeStream"/>.
 /// </summary>
 internal sealed class HandshakeReader(PipeReader input) : PipeReader
 {
@@ -20,12 +20,12 @@ internal sealed class HandshakeReader(PipeReader input) : PipeReader
 
     private Func<CancellationToken, ValueTask>? _waitForTurn;
 
-    /// <summary>Set once no certificate is to be checked any more.</summary>
+    /// <summary>True once no client certificate remains to be checked.</summary>
     public bool IsOver { get; set; }
 
     /// <summary>
-    /// Says that the first hello is read. If TLS asks for another key, as it does Pico's own programs, its dear work follows a second hello.
-    /// That is then given to it whole, after <paramref name="waitForTurn"/>.
+    /// Call this after the first ClientHello. If TLS requests another key share, as it does from Pico's own programs, the expensive work follows a second
+    /// ClientHello. That message is held until it is complete and <paramref name="waitForTurn"/> has finished.
     /// </summary>
     public void HoldSecondHello(Func<CancellationToken, ValueTask> waitForTurn) => _waitForTurn = waitForTurn;
 
@@ -45,11 +45,13 @@ internal sealed class HandshakeReader(PipeReader input) : PipeReader
 
     public override void Complete(Exception? exception = null) => input.Complete(exception);
 
-    /// <summary>True if <paramref name="bytes"/> begin with the whole record of a hello, false if with something else, and null if more must come.</summary>
+    /// <summary>
+    /// True if <paramref name="bytes"/> begin with a whole ClientHello record, false if with something else, and null if more bytes are needed.
+    /// </summary>
     internal static bool? IsHello(in ReadOnlySequence<byte> bytes)
     {
         var reader = new SequenceReader<byte>(bytes);
-        // Clients send this for the sake of old firewalls, and always something after it.
+        // Clients send ChangeCipherSpec for old firewalls, and another record always follows.
         if (reader.IsNext(ChangeCipherSpec))
             reader.Advance(Math.Min(ChangeCipherSpecSize, reader.Remaining));
         if (!reader.End && !reader.IsNext(Handshake))

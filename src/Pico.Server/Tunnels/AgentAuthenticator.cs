@@ -10,7 +10,7 @@ namespace Pico.Server.Tunnels;
 /// <summary>Checks an agent's credential when its tunnel begins, and ends the tunnel when that credential is withdrawn.</summary>
 internal sealed partial class AgentAuthenticator(AuthGates gates, TunnelAdmission admission, ILogger<AgentAuthenticator> logger)
 {
-    /// <summary>Gives what the request's credential permits. Null if it was refused, and the request is answered.</summary>
+    /// <summary>Returns the request's verified token, or null after writing a refusal to the response.</summary>
     public async ValueTask<VerifiedToken?> AuthenticateAsync(HttpContext context)
     {
         string? authorization = context.Request.Headers.Authorization;

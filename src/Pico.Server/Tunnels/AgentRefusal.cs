@@ -9,11 +9,11 @@ namespace Pico.Server.Tunnels;
 internal sealed record AgentRefusal(string Who, string Why, IEnumerable<string>? Endpoints, string Customer, string Address)
 {
     /// <summary>
-    /// How many refusals before it were not told. Null above <see cref="TunnelAdmission.RefusalsToldPerSecond"/>: it then belongs in the
-    /// customer's status, but in no log or list of events.
+    /// How many earlier refusals were suppressed.
+    /// Null if this refusal exceeds <see cref="TunnelAdmission.RefusalsToldPerSecond"/>, and so belongs only in the customer's status, not in logs or events.
     /// </summary>
     public int? Untold { get; init; }
 
-    /// <summary>What its token permits, if that is known. An agent that has mistyped an ID meant one of these.</summary>
+    /// <summary>The endpoints that the agent's token permits, if known. An agent that mistyped an ID meant one of these.</summary>
     public IEnumerable<string>? Permitted { get; init; }
 }

@@ -14,8 +14,8 @@ using Pico.Tunnel.Transports;
 namespace Pico.Server.Tunnels;
 
 /// <summary>
-/// Serves the connections that agents have upgraded. HELLO says what each is for: (1) a new tunnel, or (2) one that goes on.
-/// (3) If that cannot go on here, the agent may have asked for a new tunnel in its place.
+/// Serves agents' upgraded connections. The HELLO asks for (1) a new tunnel, or (2) a resume.
+/// (3) If the tunnel cannot be resumed here, the agent may have asked for a new one instead.
 /// A tunnel can outlive its connection, so the connection is held only until its tunnel lets go of it.
 /// </summary>
 internal sealed partial class AgentSockets(
@@ -27,7 +27,7 @@ internal sealed partial class AgentSockets(
     private readonly MessageLimits _limits = new();
     private readonly TunnelOptions _options = TunnelOptions.Default with
     {
-        MaxRegistrations = int.MaxValue, // that is the handler's to say
+        MaxRegistrations = int.MaxValue, // the server enforces upstream.max-endpoints-per-tunnel when it handles REGISTER
         SilentAfter = Upstream.SilentAfter,
         Timers = SharedTicks.For(time),
         ResumeTable = table,
@@ -44,7 +44,7 @@ internal sealed partial class AgentSockets(
         return transport.WhenDisposed;
     }
 
-    // Not with ConnectionClosed: a read finds the end anyway, and the abort after a refusal would hide its reason.
+    // ConnectionClosed does not cancel this. A read detects the close anyway, and the abort after a refusal would hide the refusal's reason.
     private async Task UseAsync(WebSocketTransport transport, TunnelOffer offer, AgentHandshake? pending)
     {
         try
@@ -52,7 +52,7 @@ internal sealed partial class AgentSockets(
             var handshake = new Handshake(transport, _options, time);
             var agent = await handshake.ReceiveAsync(CancellationToken.None);
             _limits.Follow(transport, agent.Id);
-            // The agent would leave that node's cluster without a tunnel.
+            // Replacing a tunnel to another cluster would leave that cluster without a tunnel from this agent.
             if (agent.Replaces.Length > 0 && agent.Replaces != acceptor.NodeId && !others.Knows(agent.Replaces))
                 await handshake.RefuseAsync(TunnelError.NodeUnreachable, $"The node {agent.Replaces} belongs to another cluster.", CancellationToken.None);
             if (agent.Resumption is null)

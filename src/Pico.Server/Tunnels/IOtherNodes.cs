@@ -4,10 +4,10 @@ using Pico.Tunnel;
 
 namespace Pico.Server.Tunnels;
 
-/// <summary>The way to the tunnels of other nodes.</summary>
+/// <summary>Reaches the tunnels of other nodes.</summary>
 internal interface IOtherNodes
 {
-    /// <summary>True if this node is part of a cluster, or tries to be. Then it can be cut off.</summary>
+    /// <summary>True if this node is in a cluster or tries to join one, so a partition can isolate it.</summary>
     bool IsInCluster { get; }
 
     /// <summary>True if another node is up.</summary>

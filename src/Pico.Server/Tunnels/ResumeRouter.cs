@@ -11,15 +11,14 @@ using Pico.Tunnel.Resuming;
 namespace Pico.Server.Tunnels;
 
 /// <summary>
-/// Leads a connection that resumes to its tunnel: (1) at this node, or (2) over the peer link to the node that has it.
-/// The agent has shown a valid credential. The tunnel keeps the rights of its first one, and no limit counts it a second time.
-/// (3) An agent that has nothing to save waits a moment at a node that is still joining. That node knows neither which nodes are gone,
-/// nor whether it is alone, so each answer would cost the agent another handshake.
+/// Routes a resuming connection to its tunnel, (1) at this node, or (2) over the link to the tunnel's node. The agent is already authenticated. The tunnel
+/// keeps the rights of its first credential, and no limit counts it again. (3) If this node is still joining, an agent without open streams waits briefly. The
+/// node does not yet know which nodes are gone or whether it is alone, so an immediate answer would cost the agent another handshake.
 /// </summary>
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "It has no timer and is linked to nothing.")]
 internal sealed partial class ResumeRouter
 {
-    /// <summary>The tunnel's node may wait for only 5 s, and the agent shall have time for another try.</summary>
+    /// <summary>The tunnel's node may wait only 5 s, and the agent needs time for another attempt.</summary>
     private static readonly TimeSpan LinkTimeout = TimeSpan.FromSeconds(2);
 
     private readonly ResumeTable _table;
@@ -29,17 +28,17 @@ internal sealed partial class ResumeRouter
     private readonly TimeProvider _time;
     private readonly CancellationTokenSource _draining = new();
 
-    /// <summary>Follows the node's life from now on.</summary>
+    /// <summary>Subscribes to the node's lifecycle events.</summary>
     public ResumeRouter(
         ResumeTable table, IOtherNodes others, AgentTunnels tunnels, NodeIdentity node, NodeLifecycle lifecycle, TimeProvider time,
         ILogger<ResumeRouter> logger)
     {
         (_table, _others, _node, _lifecycle, _time) = (table, others, node, lifecycle, time);
-        // What passes through this node does not need it: those agents resume elsewhere, once the balancer sends them there.
+        // Relayed tunnels do not need this node. Their agents resume elsewhere once the balancer sends them there.
         lifecycle.AgentsSentAway += _draining.Cancel;
         lifecycle.Stopped.Register(_draining.Cancel);
         table.OutageBegan += () => LogOutage(logger);
-        // Tunnels that can resume would outlive the node's connections.
+        // Resumable tunnels must be closed explicitly, because they outlive their connections.
         lifecycle.Stopped.Register(() =>
         {
             foreach (var tunnel in tunnels.All.Where(static t => t.Connection.CanResume))
@@ -47,11 +46,14 @@ internal sealed partial class ResumeRouter
         });
     }
 
-    /// <summary>Null if the connection has found its tunnel. Else why not, and it is still unanswered. Throws <see cref="TunnelException"/>.</summary>
+    /// <summary>
+    /// Returns null if the connection reached its tunnel. Otherwise returns the reason, and the caller must answer the HELLO.
+    /// Throws <see cref="TunnelException"/>.
+    /// </summary>
     /// <param name="handshake">The agent's connection.</param>
     /// <param name="agent">Its HELLO.</param>
-    /// <param name="address">Where it comes from.</param>
-    /// <param name="pending">Its time-out, which must not cut a connection that is relayed.</param>
+    /// <param name="address">The agent's address.</param>
+    /// <param name="pending">The handshake's time-out, which must not cut a relayed connection.</param>
     public async Task<TunnelEnd?> ResumeAsync(Handshake handshake, TunnelHello agent, string address, AgentHandshake? pending)
     {
         var asked = agent.Resumption!;
@@ -88,7 +90,7 @@ internal sealed partial class ResumeRouter
             return Unreachable("it is draining");
         try
         {
-            // Read first: a node that becomes ready during the search has not searched all of its cluster.
+            // Readiness is read first, because a search that began before the node was ready may have missed members.
             var isReady = _lifecycle.IsReady;
             if (await _others.OpenResumeAsync(nodeId, address, timeout) is { } stream)
                 return (stream, null);
@@ -103,7 +105,10 @@ internal sealed partial class ResumeRouter
             (null, new TunnelEnd(TunnelError.NodeUnreachable, $"The node {_node.Id} does not lead to the node {nodeId}: {why}."));
     }
 
-    /// <summary>A crash and a partition look the same from here, so the agent weighs the report. An older one would only go on trying for minutes.</summary>
+    /// <summary>
+    /// Chooses the error code for a missing node. A crash and a partition look alike here, so the agent decides when to give up.
+    /// Older agents get a final code, since they would retry for minutes.
+    /// </summary>
     private TunnelError ReportMissing(TunnelHello agent) =>
         !agent.WeighsReports || !_others.IsInCluster ? TunnelError.UnknownTunnel
         : _others.SeesAny ? TunnelError.NodeMissing

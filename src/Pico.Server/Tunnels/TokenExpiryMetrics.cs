@@ -27,7 +27,7 @@ internal sealed class TokenExpiryMetrics
     private IEnumerable<Measurement<double>> Measure()
     {
         var now = _time.GetUtcNow();
-        // The kubelet renews a ServiceAccount's token every hour; those would hide the tokens that need a person.
+        // ServiceAccount tokens are skipped. The kubelet renews them hourly, and they would hide tokens that need manual renewal.
         return _tunnels.All.Where(tunnel => tunnel is { IsInUse: true, Token.Account: "" })
             .Select(tunnel => (
                 Subject: tunnel.Token.Subject.Length > 0 ? tunnel.Token.Subject : tunnel.Connection.Remote.Name,

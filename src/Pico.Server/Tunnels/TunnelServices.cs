@@ -6,13 +6,13 @@ using Pico.Tunnel.Resuming;
 
 namespace Pico.Server.Tunnels;
 
-/// <summary>The services of this room, and what answers on the upstream port.</summary>
+/// <summary>Registers the Tunnels module's services and the upstream port's pipeline.</summary>
 internal static class TunnelServices
 {
     /// <summary>How many tunnels may be without a connection, also where <c>upstream.max-tunnels</c> sets no limit.</summary>
     private const int MaxResuming = 10_000;
 
-    /// <summary>Adds them, with the <paramref name="options"/> of the upstream port.</summary>
+    /// <summary>Adds the services, with the upstream port's <paramref name="options"/>.</summary>
     public static IServiceCollection AddTunnels(this IServiceCollection services, UpstreamOptions options) => services
         .AddTransient<AgentTunnelHandler>()
         .AddSingleton<Func<AgentTunnelHandler>>(provider => provider.GetRequiredService<AgentTunnelHandler>)

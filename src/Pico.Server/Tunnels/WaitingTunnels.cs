@@ -1,9 +1,8 @@
 namespace Pico.Server.Tunnels;
 
 /// <summary>
-/// The tunnels without a connection, of which a full node ends an idle one to admit another. After a balancer's restart all tunnels wait, and
-/// nearly all have streams. So a search examines only a few, and moves the busy ones to the end: the next search goes on with the others.
-/// The caller locks.
+/// The tunnels that are waiting to resume. A full node evicts an idle one to admit a new tunnel. After a balancer's restart all tunnels wait, and nearly all
+/// have streams. So each search examines only a few, and moves busy ones to the back of the list. The caller must hold a lock.
 /// </summary>
 /// <typeparam name="T">A tunnel.</typeparam>
 /// <param name="identityOf">Names a tunnel's credential.</param>
@@ -18,7 +17,7 @@ internal sealed class WaitingTunnels<T>(Func<T, string> identityOf, Predicate<T>
     private readonly Dictionary<string, LinkedList<T>> _byIdentity = new(StringComparer.Ordinal);
     private readonly Dictionary<T, (LinkedListNode<T> InAll, LinkedListNode<T> InOwn)> _places = [];
 
-    /// <summary>Adds a tunnel. An idle one is found by the next search, and one that becomes idle later within a round of searches.</summary>
+    /// <summary>Adds a tunnel, at the front if it is idle. A tunnel that becomes idle later is found as searches rotate the list.</summary>
     public void Add(T tunnel)
     {
         Remove(tunnel);
@@ -39,7 +38,7 @@ internal sealed class WaitingTunnels<T>(Func<T, string> identityOf, Predicate<T>
             _byIdentity.Remove(identityOf(tunnel));
     }
 
-    /// <summary>Removes and gives an idle tunnel of <paramref name="identity"/>, or of anybody if that is null. Null if it finds none.</summary>
+    /// <summary>Removes and returns an idle tunnel of <paramref name="identity"/>, or of any identity if null. Returns null if none is found.</summary>
     public T? TakeIdle(string? identity)
     {
         var candidates = identity is null ? _all : _byIdentity.GetValueOrDefault(identity);

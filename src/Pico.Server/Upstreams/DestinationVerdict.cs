@@ -3,20 +3,20 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Upstreams;
 
 /// <summary>
-/// What the agents have said of one client's destination. Their lists can differ, and a client does not retry what is forbidden.
+/// Combines the agents' answers about one client's destination. Their allow lists can differ, and a client does not retry a forbidden destination.
 /// So a destination counts as forbidden only if every agent that was tried has said so.
 /// </summary>
 internal struct DestinationVerdict
 {
     private StreamError _error;
-    private Dictionary<ulong, Exception>? _withoutVerdict; // by the agents that could not judge the destination
+    private Dictionary<ulong, Exception>? _withoutVerdict; // the failures of agents that could not check the destination
 
-    /// <summary>If one agent has forbidden the destination, why another could not judge it; else null.</summary>
+    /// <summary>The failure that kept an agent from checking a destination that another agent forbade; otherwise null.</summary>
     public readonly Exception? Obstacle => IsForbidden ? _withoutVerdict?.Values.FirstOrDefault() : null;
 
     private readonly bool IsForbidden => _error == StreamError.DestinationForbidden;
 
-    /// <summary>The open at <paramref name="agent"/> has failed. The agent is 0 if a node has answered for several.</summary>
+    /// <summary>Records a failed open at <paramref name="agent"/>, which is 0 if a node answered for several agents.</summary>
     public void Record(ulong agent, StreamError error, Exception failure)
     {
         if (!StreamErrors.IsOfDestination(error))
@@ -25,7 +25,7 @@ internal struct DestinationVerdict
             return;
         }
 
-        // An agent that has tried to connect knows more than one that forbids it.
+        // A failed connect is more informative than "forbidden", so it takes precedence.
         if (_error is StreamError.None or StreamError.DestinationForbidden)
             _error = error;
         if (agent != 0)

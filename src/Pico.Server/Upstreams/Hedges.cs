@@ -2,23 +2,25 @@ namespace Pico.Server.Upstreams;
 
 /// <summary>
 /// The hedged opens of one request. A hedged open begins while another is still under way, so that a hung upstream only delays the request.
-/// Each endpoint has a number of its own, so that the clients of one that hangs take none from another.
+/// Each endpoint has its own quota, so a hung endpoint cannot use up another's hedges.
 /// </summary>
-/// <param name="endpoint">Whose hedges they are.</param>
+/// <param name="endpoint">The endpoint whose quota is used.</param>
 internal struct Hedges(EndpointUpstreams endpoint)
 {
     /// <summary>
-    /// How many an endpoint may have at this node. If one upstream hangs, hedges finish quickly and few are needed. If all are slow, more hedges
-    /// only add load.
+    /// An endpoint's maximum of concurrent hedges at this node. If one upstream hangs, hedges finish quickly and few are needed.
+    /// If all are slow, more hedges only add load.
     /// </summary>
     public const int MaxPerEndpoint = 32;
 
-    /// <summary>An agent whose firewall drops the packets to a destination is never ejected. So each client that meets it pays this wait.</summary>
+    /// <summary>
+    /// Kept short, because an agent whose firewall drops a destination's packets is never ejected, so every client routed to it waits this long.
+    /// </summary>
     private static readonly TimeSpan DestinationDelay = TimeSpan.FromSeconds(1);
 
     private int _taken;
 
-    /// <summary>How long an open has to itself, if each upstream has <paramref name="share"/> of the time-out.</summary>
+    /// <summary>How long an open runs before it is hedged, if each upstream has <paramref name="share"/> of the time-out.</summary>
     public static TimeSpan Delay(TimeSpan share, bool goesToDestination) => goesToDestination && DestinationDelay < share ? DestinationDelay : share;
 
     /// <summary>Takes one of the endpoint's hedges; false if it has none left.</summary>
@@ -31,14 +33,14 @@ internal struct Hedges(EndpointUpstreams endpoint)
         return false;
     }
 
-    /// <summary>Returns the one that was just taken, because no upstream is left for it.</summary>
+    /// <summary>Releases the hedge just taken, when no upstream is left for it.</summary>
     public void ReturnOne()
     {
         _taken--;
         endpoint.CountHedges(-1);
     }
 
-    /// <summary>Returns all: the request's opens are over.</summary>
+    /// <summary>Releases all hedges once the request's opens have finished.</summary>
     public void ReturnAll()
     {
         if (_taken > 0)

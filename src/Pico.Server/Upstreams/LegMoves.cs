@@ -5,33 +5,35 @@ using Pico.Tunnel.Sessions;
 namespace Pico.Server.Upstreams;
 
 /// <summary>
-/// Asks the sessions in one agent's tunnel to follow that agent to another. If they stayed, they would end with this tunnel or its credential. Any thread.
+/// Asks the sessions in one tunnel to move to another tunnel of the same agent. Otherwise they would end with this tunnel or its credential. Thread-safe.
 /// </summary>
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "The source has no timer.")]
 internal sealed class LegMoves
 {
-    /// <summary>Most outages are over by then, and cause no move. An agent that has given its tunnel up still waits for as long again.</summary>
+    /// <summary>
+    /// The silence after which legs move. Most outages are shorter, and an agent that has abandoned the tunnel keeps its sessions twice this long.
+    /// </summary>
     private static readonly TimeSpan LongBreak = SessionWait.ForPath / 2;
 
     private CancellationTokenSource? _asked; // made by the first leg
     private volatile bool _isLeft;
 
-    /// <summary>True after <see cref="Leave"/>. No move may lead here then.</summary>
+    /// <summary>True after <see cref="Leave"/>. No session may then move to this tunnel.</summary>
     public bool IsLeft => _isLeft;
 
     private CancellationTokenSource Asked => LazyInitializer.EnsureInitialized(ref _asked, static () => new());
 
-    /// <summary>Has <paramref name="ask"/> called for one leg, until the result is disposed of.</summary>
+    /// <summary>Registers <paramref name="ask"/>, which asks one leg to move, until the result is disposed of.</summary>
     public CancellationTokenRegistration Follow(Action ask) => Asked.Token.UnsafeRegister(static ask => ((Action)ask!)(), ask);
 
-    /// <summary>Another tunnel has taken over, or this one's token has expired. Asks all legs, also one that is just being joined.</summary>
+    /// <summary>Asks all legs to move, including any still being set up. Called when the tunnel is replaced or its token expires.</summary>
     public void Leave()
     {
         _isLeft = true;
         _ = Asked.CancelAsync();
     }
 
-    /// <summary><paramref name="tunnel"/> has lost its connection. Asks its present legs if that lasts, since the agent may have other tunnels.</summary>
+    /// <summary>Asks the current legs to move if <paramref name="tunnel"/> stays disconnected for long, since the agent may have other tunnels.</summary>
     public async Task RecordLossAsync(TunnelConnection tunnel, TimeProvider time)
     {
         if (Volatile.Read(ref _asked) is null)

@@ -11,7 +11,7 @@ internal sealed class LongSilence
     /// <summary>Raised when <see cref="IsReached"/> may have changed.</summary>
     public event Action? Changed;
 
-    /// <summary>True from the end of that time until the agent answers.</summary>
+    /// <summary>True once the silence has lasted <c>UnresponsiveAfter</c>, until the agent answers.</summary>
     public bool IsReached => _lastLong is { Task.IsCompleted: false };
 
     /// <summary>Records the tunnel's state. A silent tunnel that then loses its connection is still in the same silence.</summary>

@@ -3,7 +3,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Upstreams;
 
-/// <summary>What OPEN says about the client of a stream that is for this client's connection alone.</summary>
+/// <summary>The client's details in OPEN, for a stream dedicated to one client connection.</summary>
 /// <param name="Address">The client's address.</param>
 /// <param name="Destination">The host and port that it has asked for. See <see cref="UpstreamTraits.Announced"/>.</param>
 /// <param name="Subject">The subject of its token, if the agent is to log it.</param>

@@ -3,7 +3,7 @@ using Pico.Tunnel;
 
 namespace Pico.Server.Upstreams;
 
-/// <summary>What a node knows of the line between an upstream's node and its agent.</summary>
+/// <summary>The known state of an upstream's line, the network connection between its node and its agent.</summary>
 internal static class UpstreamLines
 {
     /// <summary>True while the upstream's tunnel, which ends at this node, has no connection.</summary>
@@ -31,7 +31,9 @@ internal static class UpstreamLines
         return false;
     }
 
-    /// <summary>True while the upstream's line is silent, and another agent can take its requests. Its own agent's other tunnels may be silent too.</summary>
+    /// <summary>
+    /// True while the upstream's line is silent and another agent can serve. The same agent's other tunnels do not count, as they may be silent too.
+    /// </summary>
     public static bool IsSilentBesideAnotherAgent(this Upstream upstream, EndpointUpstreams endpoint)
     {
         foreach (var other in upstream.IsLineSilent(endpoint) ? endpoint.Upstreams : [])
@@ -44,8 +46,8 @@ internal static class UpstreamLines
     }
 
     /// <summary>
-    /// Takes a kept stream. Nobody probes a quiet tunnel's agent, and a request on a kept stream cannot go elsewhere. So where another agent could
-    /// serve, only a stream that was heard lately will do.
+    /// Rents a pooled stream. Nodes do not probe quiet tunnels, and a request on a pooled stream cannot go elsewhere.
+    /// So if another agent could serve, only a recently used stream is rented.
     /// </summary>
     public static bool TryRentIdle(this Upstream upstream, EndpointUpstreams endpoint, StreamReuse reuse, [NotNullWhen(true)] out TunnelStream? stream) =>
         upstream.Idle.TryRent(reuse == StreamReuse.Any && endpoint.HasOtherAgent(upstream) ? StreamReuse.Heard : reuse, out stream);

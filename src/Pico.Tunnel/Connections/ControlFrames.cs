@@ -3,7 +3,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Tunnel.Connections;
 
-/// <summary>Queues the control frames whose payloads have a common form. The caller holds the gate.</summary>
+/// <summary>Queues the control frames whose payloads have a common form. The caller holds the sender's <c>Gate</c> lock.</summary>
 internal static class ControlFrames
 {
     /// <summary>A frame whose payload is a number of 4 bytes.</summary>

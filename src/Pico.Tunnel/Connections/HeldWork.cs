@@ -1,18 +1,17 @@
 namespace Pico.Tunnel.Connections;
 
 /// <summary>
-/// Work that waits until the tunnel's reader has handled all that has arrived. After a stalled line, the RESET of a stream comes together with its OPEN.
-/// Only the reader uses it.
+/// Defers work until the tunnel's reader has handled all received frames, because after a network stall a stream's RESET can arrive together with its OPEN.
+/// Only the reader uses this class.
 /// </summary>
 internal sealed class HeldWork
 {
-    /// <summary>A reader under load may never run out of input.</summary>
+    /// <summary>Deferred work starts after this many bytes, because a busy reader may never run out of input.</summary>
     private const int MaxBytes = 256 * 1024;
 
     private readonly List<Action> _work = [];
     private int _bytes;
 
-    /// <summary>Holds <paramref name="work"/>.</summary>
     public void Add(Action work) => _work.Add(work);
 
     /// <summary>The reader has handled a read of <paramref name="bytes"/>, and found more waiting.</summary>
@@ -22,7 +21,9 @@ internal sealed class HeldWork
             Start();
     }
 
-    /// <summary>The reader has nothing left to do. A socket's thread runs a lone piece itself; many of them would keep its other sockets waiting.</summary>
+    /// <summary>
+    /// Starts the work once the reader is idle. A socket thread runs a single item inline. Several go to the pool, since they would delay its other sockets.
+    /// </summary>
     public void StartAtRest()
     {
         if (_work is not [var only] || !EventRound.IsOn)
@@ -36,7 +37,7 @@ internal sealed class HeldWork
         only();
     }
 
-    /// <summary>Starts what is held, on the thread pool.</summary>
+    /// <summary>Starts the deferred work on the thread pool.</summary>
     public void Start()
     {
         foreach (var work in _work)

@@ -1,17 +1,16 @@
 namespace Pico.Tunnel.Connections;
 
 /// <summary>
-/// Lets the timers of all tunnels fire at the same moments. Each timer alone would wake two threads, which costs more than its work.
-/// The runtime also goes through all of its timers whenever one of them fires. So it gets only one timer for each moment, and the thread of that
-/// timer runs the moment's callbacks, one after the other. They must not block.
+/// Coalesces the timers of all tunnels onto shared ticks (<c>Moment</c>). A separate timer would wake two threads, which costs more than its work, and the
+/// runtime scans all its timers whenever one fires. So each tick has one runtime timer, whose thread runs the callbacks in sequence. They must not block.
 /// </summary>
-/// <param name="time">The clock, which makes the timers of the moments.</param>
+/// <param name="time">The clock, which creates each tick's timer.</param>
 public sealed class SharedTicks(TimeProvider time) : TimeProvider
 {
-    /// <summary>The time between two moments.</summary>
+    /// <summary>The time between two ticks.</summary>
     public static readonly TimeSpan Step = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The time between the moments of timers that are in no hurry.</summary>
+    /// <summary>The tick interval for timers that need little precision.</summary>
     public static readonly TimeSpan QuietStep = TimeSpan.FromSeconds(1);
 
     private static readonly SharedTicks OfProcess = new(System);
@@ -23,13 +22,13 @@ public sealed class SharedTicks(TimeProvider time) : TimeProvider
     /// <inheritdoc/>
     public override long TimestampFrequency => time.TimestampFrequency;
 
-    /// <summary>Where a server makes a timer that it has for each tunnel or upstream.</summary>
+    /// <summary>Returns the provider for a server's per-tunnel and per-upstream timers. Only the system clock is coalesced.</summary>
     public static TimeProvider For(TimeProvider time) => time == System ? OfProcess : time;
 
-    /// <summary>The time until the first moment that is at least <paramref name="delay"/> away.</summary>
+    /// <summary>The time until the first tick that is at least <paramref name="delay"/> away.</summary>
     public static TimeSpan After(TimeSpan delay, TimeProvider time) => After(delay, Step, time);
 
-    /// <summary>The same for moments that are <paramref name="step"/> apart. It must divide a second.</summary>
+    /// <summary>Extends <paramref name="delay"/> to the next tick, for ticks <paramref name="step"/> apart. The step must divide a second.</summary>
     public static TimeSpan After(TimeSpan delay, TimeSpan step, TimeProvider time)
     {
         ArgumentNullException.ThrowIfNull(time);
@@ -42,7 +41,7 @@ public sealed class SharedTicks(TimeProvider time) : TimeProvider
     public override long GetTimestamp() => time.GetTimestamp();
 
     /// <summary>
-    /// Makes a timer that fires at the nearest moment, so up to half a <see cref="Step"/> early.
+    /// Creates a timer that fires at the nearest tick, so up to half a <see cref="Step"/> early.
     /// Disposing of it does not wait for a callback that is running.
     /// </summary>
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
@@ -69,7 +68,7 @@ public sealed class SharedTicks(TimeProvider time) : TimeProvider
     /// <summary>The caller holds the lock.</summary>
     private void Arm(Entry timer, TimeSpan due)
     {
-        // A moment that has passed would fire at once, and a periodic timer would then make up for all that it has missed.
+        // A past tick is never chosen. It would fire at once, and a periodic timer would replay every missed period.
         var now = GetElapsedTime(_origin);
         var number = Math.Max((due + (Step / 2)).Ticks / Step.Ticks, (now.Ticks / Step.Ticks) + 1);
         if (!_moments.TryGetValue(number, out var moment))
@@ -124,7 +123,7 @@ public sealed class SharedTicks(TimeProvider time) : TimeProvider
     /// <summary>A timer. The lock guards its properties.</summary>
     private sealed class Entry(SharedTicks ticks, TimerCallback callback, object? state) : ITimer
     {
-        /// <summary>Its place in a moment, while it is armed.</summary>
+        /// <summary>The timer's node in a tick's list, while it is armed.</summary>
         public LinkedListNode<Entry> Node => field ??= new(this);
 
         public TimeSpan Period { get; set; }

@@ -3,14 +3,14 @@ using Pico.Tunnel.Resuming;
 namespace Pico.Tunnel.Connections;
 
 /// <summary>
-/// Notices within seconds that the peer is frozen or cut off, long before the tunnel ends for it. Its timer runs only while the tunnel is watched:
+/// Detects within seconds that the peer is frozen or cut off, long before the tunnel times out. The timer runs only in these cases:
 /// <code>
 ///   1 a node, or a forwarder              from sending OPEN or DATA until it hears the peer; a forwarder also while an open waits
 ///   2 an agent                            from any use until a later probe is answered, and for one probe after <see cref="IdleProbeInterval"/>
-///   3 a node with another kind of peer    while streams may be kept
+///   3 a node with another kind of peer    while idle streams may be pooled
 ///   4 an agent with an older node         while it has streams, and for one probe after <see cref="OlderIdleProbeInterval"/>
 /// </code>
-/// So on a quiet tunnel only the agent probes: only it can dial. The watch also keeps this side from looking silent while it only receives.
+/// So on a quiet tunnel only the agent probes, because only it can redial. The watch also keeps this side from looking silent while it only receives.
 /// </summary>
 /// <param name="tunnel">The tunnel that is watched.</param>
 /// <param name="resumable">Its transport, if it can be resumed.</param>
@@ -20,41 +20,41 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
     /// <summary>An agent whose tunnel was just used probes after this much silence.</summary>
     public static readonly TimeSpan AgentProbeInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>Otherwise it does after this much. A client that comes just after a NAT has forgotten the tunnel then waits for 7 s and a dial.</summary>
+    /// <summary>An agent probes an idle tunnel after this much silence. If a NAT has just dropped the tunnel, a client waits 7 s plus a dial.</summary>
     public static readonly TimeSpan IdleProbeInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>An older node keeps a tunnel for only 5 s after a reset.</summary>
+    /// <summary>Shorter, because an older node keeps a tunnel for only 5 s after a reset.</summary>
     private static readonly TimeSpan OlderIdleProbeInterval = TimeSpan.FromSeconds(4);
 
-    /// <summary>A process sends no more probes. Where more tunnels are watched, each is asked less often.</summary>
+    /// <summary>The limit for the whole process. When many tunnels are watched, each is probed less often.</summary>
     private const double MaxProbesPerSecond = 2000;
 
     private const long Never = long.MinValue;
 
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(400);
 
-    /// <summary>Nearly every answer comes in time. So a node's polls are few, and each serves many tunnels.</summary>
+    /// <summary>A node's timer granularity. Nearly every answer comes in time, so polls can be rare, and each tick serves many tunnels.</summary>
     private static readonly TimeSpan NodeStep = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long after its last data a tunnel of case 3 is watched: longer than idle streams are kept.</summary>
+    /// <summary>How long a tunnel is watched after its last data (case 3 above). This exceeds the time that idle streams stay pooled.</summary>
     private static readonly TimeSpan WatchedFor = TimeSpan.FromSeconds(90);
 
     /// <summary>A side that receives data sends something at least this often.</summary>
     private static readonly TimeSpan AnswerInterval = TimeSpan.FromMilliseconds(500);
 
-    private static int _watchedTunnels; // on a node; an agent has few, and an interval of its own
+    private static int _watchedTunnels; // excludes an agent's tunnels, which are few and have a fixed interval
 
     private readonly TimeSpan? _timeout = tunnel.DialsToResume ? TunnelOptions.DialAfter : tunnel.Options.SilentAfter;
     private bool _isWatched;
-    private int _opens; // of a forwarder: those that wait for their answer
+    private int _opens; // a forwarder's unanswered OPENs
     private long _usedAt = Never; // cases 1 and 2: the first use since SettledAt; case 3: the last poll that found new data
     private long _probedAt = Never + 1;
     private long _silentSince = Never; // when the peer was last heard, once a probe has gone unanswered
-    private TaskCompletionSource? _lineBack; // guarded by the gate
+    private TaskCompletionSource? _lineBack; // guarded by tunnel.Sender.Gate
 
     // Owned by whoever has set _isWatched, and then by the timer.
     private ITimer? _timer;
-    private long _heardAtProbe = Never; // until the probe is answered
+    private long _heardAtProbe = Never; // LastReceived when the pending probe was sent; Never if none is pending
     private TimeSpan _waited;
     private (long Received, long Sent) _bytes;
 
@@ -65,7 +65,7 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
     /// <summary>True from a probe that went unanswered until the peer is heard.</summary>
     public bool HasMissedProbe => Volatile.Read(ref _silentSince) is not Never and var since && since == LastReceived;
 
-    /// <summary>After how much silence an agent probes at the latest.</summary>
+    /// <summary>The longest silence before an agent probes.</summary>
     public TimeSpan IdleInterval => IsOnDemand ? IdleProbeInterval : OlderIdleProbeInterval;
 
     private bool IsAgent => tunnel.DialsToResume;
@@ -74,7 +74,10 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
 
     private long LastReceived => tunnel.KeepAlive.LastReceived;
 
-    /// <summary>No use before this needs a probe. What an agent hears does not settle a use: more requests may follow, and be lost.</summary>
+    /// <summary>
+    /// Stream activity before this timestamp needs no probe. For an agent this is its last probe.
+    /// Hearing the node is not enough, because more requests may follow and be lost.
+    /// </summary>
     private long SettledAt => IsAgent ? Volatile.Read(ref _probedAt) : LastReceived;
 
     private TimeProvider Time => tunnel.Time;
@@ -88,7 +91,7 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
         : IsAgent ? tunnel.StreamCount > 0 // 4
         : Time.GetElapsedTime(_usedAt) < (tunnel.StreamCount > 0 ? WatchedFor : _timeout); // 3
 
-    /// <summary>This side is about to use a stream. Keeps <see cref="HasMissedProbe"/> up to date from now on. Cheap enough for every write.</summary>
+    /// <summary>Call this before using a stream, to keep <see cref="HasMissedProbe"/> up to date. Cheap enough for every write.</summary>
     public void Watch()
     {
         if (_timeout is null)
@@ -99,25 +102,27 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
             PollAfter(Interval);
     }
 
-    /// <summary>An open begins or ends. A node may take seconds for its answer, and only a forwarder can do something if it dies meanwhile.</summary>
+    /// <summary>Counts a forwarder's pending OPENs. A node may take seconds to answer, and only a forwarder can react if the node dies meanwhile.</summary>
     public void CountOpen(int change)
     {
         if (tunnel.Options.ProbesOnDemand)
             Interlocked.Add(ref _opens, change);
     }
 
-    /// <summary>OPEN or DATA has come. The peer owes a node nothing for that, but in case 3 the stream may be kept, also by another node.</summary>
+    /// <summary>
+    /// Called when OPEN or DATA arrives. A node expects no answer then, so it watches only in case 3, where it or another node may pool the stream.
+    /// </summary>
     public void OnUsedByPeer()
     {
         if (IsAgent || !IsOnDemand)
             Watch();
     }
 
-    /// <summary>On an agent's keep-alive timer: probes if the node has been silent for long. Gives the time until the next call is due.</summary>
+    /// <summary>Probes if the node has long been silent, and returns the time until the next call. An agent's keep-alive timer calls this.</summary>
     public TimeSpan ProbeIfIdle()
     {
         var left = IdleInterval - Time.GetElapsedTime(LastReceived);
-        // The last probe's answer came a round trip after it. Waiting for that rest would wake the agent once more.
+        // Probe slightly early to save a wake-up. The last probe's answer took a round trip, so that much time is still left.
         if (left > AnswerInterval)
             return left;
         if (!tunnel.IsResuming && TryBeginWatch())
@@ -145,7 +150,10 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
         }
     }
 
-    /// <summary>Data has come. The peer's pings may wait behind more of it, so it gets an answer unasked: it must not take this side for frozen.</summary>
+    /// <summary>
+    /// Called when data arrives.
+    /// Periodically sends an unsolicited answer, because the peer's pings may be queued behind its data, making this side look frozen.
+    /// </summary>
     public void KeepAnswering()
     {
         var (sender, now) = (tunnel.Sender, LastReceived);
@@ -183,7 +191,7 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
         if (!IsAgent)
             Interlocked.Decrement(ref _watchedTunnels);
         Interlocked.Exchange(ref _isWatched, false);
-        if (NeedsWatch && TryBeginWatch()) // a use came just now
+        if (NeedsWatch && TryBeginWatch()) // a stream was used concurrently
             PollAfter(Interval);
     }
 
@@ -197,7 +205,7 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
 
         if (!IsOnDemand && tunnel.Bytes != _bytes)
             (_bytes, _usedAt) = (tunnel.Bytes, Time.GetTimestamp());
-        // A node gives the answer to its own frames the whole interval.
+        // A node waits a whole interval for an answer to its own frames before probing.
         var untilProbe = Interval - Time.GetElapsedTime(IsOnDemand && !IsAgent ? Math.Max(Volatile.Read(ref _usedAt), LastReceived) : LastReceived);
         if (tunnel.IsEnding || !NeedsWatch)
             EndWatch();
@@ -207,13 +215,13 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
             Probe();
     }
 
-    /// <summary>Also tells the handler of a change.</summary>
+    /// <summary>Also notifies the handler when the tunnel falls silent or recovers.</summary>
     private bool IsProbeAnswered()
     {
         if (tunnel.IsResuming)
         {
             _waited = TimeSpan.Zero;
-            return false; // the handler has heard of that
+            return false; // the handler already knows that the connection is lost
         }
 
         var isAnswered = LastReceived != _heardAtProbe || (_waited >= _timeout && tunnel.HasUnread);
@@ -239,8 +247,8 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
         {
             lock (tunnel.Sender.Gate)
             {
-                // With the stamp 0 it does not start the time-out that ends the tunnel.
-                // A busy peer answers only its newest ping, so none may follow one that counts.
+                // A ping with stamp 0 does not start the time-out that ends the tunnel.
+                // A busy peer answers only the newest ping, so no probe may follow an unanswered keep-alive ping.
                 if (!tunnel.KeepAlive.AwaitsPong)
                     tunnel.Sender.AppendPing(stamp: 0);
             }
@@ -249,7 +257,7 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
         AwaitAnswer();
     }
 
-    // Rounds are counted, not time: a pause of this process is not the peer's silence.
+    // Counts poll intervals instead of elapsed time, so that a pause of this process is not mistaken for the peer's silence.
     private void AwaitAnswer()
     {
         var interval = Interval;
@@ -260,7 +268,7 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
     private void PollAfter(TimeSpan delay) =>
         (_timer ??= CreateTimer()).Change(SharedTicks.After(delay - (Step / 2), Step, Time), Timeout.InfiniteTimeSpan);
 
-    /// <summary>It needs no disposal: its last poll leaves it unarmed.</summary>
+    /// <summary>The timer needs no disposal, because the last poll leaves it unarmed.</summary>
     private ITimer CreateTimer()
     {
         // The timer outlives the request that starts it, and must not keep that request's context.

@@ -6,9 +6,9 @@ namespace Pico.Server.Admin.Status;
 /// <summary>An endpoint as it is at one moment.</summary>
 /// <param name="Id">Its ID.</param>
 /// <param name="Endpoint">Its upstreams; null while it is offline.</param>
-/// <param name="Traffic">What this node's clients did; null if there were none.</param>
+/// <param name="Traffic">The traffic of this node's clients; null if there were none.</param>
 /// <param name="Figures">The figures of <paramref name="Traffic"/>.</param>
-/// <param name="StateHere">How it does for this node's clients.</param>
+/// <param name="StateHere">Its health for this node's clients.</param>
 internal readonly record struct EndpointView(string Id, EndpointUpstreams? Endpoint, EndpointTraffic? Traffic, TrafficFigures Figures, EndpointState StateHere)
 {
     /// <summary>Why it is offline; null while it is served.</summary>
@@ -17,19 +17,18 @@ internal readonly record struct EndpointView(string Id, EndpointUpstreams? Endpo
     /// <summary>Its figures at the other nodes that have any; none in one node's view.</summary>
     public IReadOnlyList<EndpointAtNode> Others { get; init; } = [];
 
-    /// <summary>The customer whose record has it; null if none has, and in one node's view.</summary>
+    /// <summary>The customer whose record lists the endpoint; null if none does, or in a single node's view.</summary>
     public string? Customer { get; init; }
 
     /// <summary>See <see cref="EndpointStatus.ServiceError"/>.</summary>
     public ServiceChange? ServiceFailure { get; init; }
 
-    /// <summary>Its upstreams.</summary>
     public ReadOnlySpan<Upstream> Upstreams => Endpoint is null ? [] : Endpoint.Upstreams;
 
-    /// <summary>What it speaks; empty if it is offline and that is not known.</summary>
+    /// <summary>The protocol's name; empty if unknown for an offline endpoint.</summary>
     public string Protocol => Endpoint is null ? Outage?.Protocol ?? "" : ProtocolNames.Of(Endpoint.Protocol);
 
-    /// <summary>The other node at which it does worst, if that is worse than here. Whether it is offline, this node's routes say.</summary>
+    /// <summary>The other node where the endpoint's state is worst, if worse than here. Only this node's routes decide whether it is offline.</summary>
     public EndpointAtNode? Worst => Others.Count == 0 ? null : WorstBeyond(Others, StateHere);
 
     /// <summary>Its worst state at any node. An endpoint whose service is unreachable fails also while it has no clients.</summary>

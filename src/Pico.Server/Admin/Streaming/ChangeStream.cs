@@ -9,17 +9,17 @@ namespace Pico.Server.Admin.Streaming;
 
 /// <summary>
 /// The controller's stream: this node's ports and customers once in full (<c>status</c>), then only what has changed (<c>change</c>).
-/// It is asked for by a header on the path of the ports, so a released node answers the same request with whole lists.
+/// A request header on the ports' path selects this stream, so an older node answers the same request with whole lists.
 /// </summary>
 internal sealed class ChangeStream(PortReporter ports, OwnCustomers own, FleetChanges changes, TimeProvider time)
 {
-    /// <summary>The header that asks for it.</summary>
+    /// <summary>The request header that selects this stream.</summary>
     public const string HeaderName = "Pico-Changes";
 
-    /// <summary>The controller takes a longer silence for a server that hangs.</summary>
+    /// <summary>After a longer silence, the controller assumes that the server hangs.</summary>
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(2);
 
-    /// <summary>Changes within at least this time are one message.</summary>
+    /// <summary>The shortest time over which changes are batched into one message.</summary>
     private static readonly TimeSpan Coalescing = TimeSpan.FromMilliseconds(100);
 
     /// <summary>True if the client asks for this stream.</summary>
@@ -38,7 +38,7 @@ internal sealed class ChangeStream(PortReporter ports, OwnCustomers own, FleetCh
             var next = changes.NextAsync(cancellationToken);
             var began = time.GetTimestamp();
             var (head, page) = (ports.Head, ports.Report());
-            // A port's connections come and go all the time, and are no change.
+            // A port's connection count changes constantly, so the comparison ignores it.
             var (items, removed) = sentPorts.Compare(
                 page.Items.GroupBy(static port => port.Endpoint), static all => all.Key,
                 static all => string.Concat(all.Select(static port => Json(port with { Connections = 0 }, StatusJson.Compact.PortStatus))));
@@ -61,7 +61,7 @@ internal sealed class ChangeStream(PortReporter ports, OwnCustomers own, FleetCh
                 (sentHead, saidAt) = (head, time.GetTimestamp());
             }
 
-            // The range and the file's error have no event, and cost nothing to read with each beat.
+            // The port range and the file error raise no event, but are cheap to poll at each heartbeat.
             while (!next.IsCompleted && head == ports.Head)
             {
                 var left = Heartbeat - time.GetElapsedTime(saidAt);
@@ -76,7 +76,7 @@ internal sealed class ChangeStream(PortReporter ports, OwnCustomers own, FleetCh
         }
     }
 
-    // A comparison costs as much as there are customers, and in a large fleet something changes all the time.
+    // Limits CPU use, because a comparison visits every customer and a large fleet changes constantly.
     private static TimeSpan PauseAfter(TimeSpan comparison) => TimeSpan.FromTicks(Math.Clamp(comparison.Ticks * 10, Coalescing.Ticks, Heartbeat.Ticks));
 
     private static string Json<T>(T value, JsonTypeInfo<T> type) => JsonSerializer.Serialize(value, type);
@@ -90,12 +90,12 @@ internal sealed class ChangeStream(PortReporter ports, OwnCustomers own, FleetCh
         return time.GetTimestamp();
     }
 
-    /// <summary>What the client has of one list, as JSON by key.</summary>
+    /// <summary>The items of one list as last sent to the client, as JSON by key.</summary>
     private sealed class Sent
     {
         private Dictionary<string, string> _sent = [];
 
-        /// <summary>Gives what is new or different in <paramref name="present"/>, and the keys that are gone. Both count as sent.</summary>
+        /// <summary>Returns the new or changed items of <paramref name="present"/> and the removed keys, and records both as sent.</summary>
         public (List<T> Changed, List<string> Removed) Compare<T>(IEnumerable<T> present, Func<T, string> keyOf, Func<T, string> jsonOf)
         {
             var (before, changed) = (_sent, new List<T>());

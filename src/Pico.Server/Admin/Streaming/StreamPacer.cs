@@ -3,15 +3,15 @@ using Pico.Server.Admin.Fleet;
 namespace Pico.Server.Admin.Streaming;
 
 /// <summary>
-/// Says when one stream looks at its resource again. A change of the fleet ends the pause early, so a lost agent shows at once.
-/// While the fleet changes all the time, the pauses have their whole length.
+/// Decides when an event stream polls its resource again. A fleet change ends the pause early, so a lost agent shows at once.
+/// While the fleet changes constantly, pauses are not shortened.
 /// </summary>
 internal sealed class StreamPacer(FleetChanges changes, TimeProvider time)
 {
-    /// <summary>How many pauses may end early after a calm one. A loss can be two changes: one here, and one that the gossip brings.</summary>
+    /// <summary>How many consecutive pauses may end early. A lost agent can cause two changes, one local and one through gossip.</summary>
     public const int MaxEarly = 2;
 
-    /// <summary>Changes within this time are one message.</summary>
+    /// <summary>Changes within this time are batched into one message.</summary>
     public static readonly TimeSpan Coalescing = TimeSpan.FromMilliseconds(100);
 
     private Task _next = Task.CompletedTask;
@@ -22,7 +22,7 @@ internal sealed class StreamPacer(FleetChanges changes, TimeProvider time)
     /// <summary>Waits for <paramref name="pause"/>, or for a change since the last wait.</summary>
     public async Task WaitAsync(TimeSpan pause, CancellationToken cancellationToken)
     {
-        // A task whose change has come may complete only later.
+        // The count is compared too, because the task may complete some time after its change.
         if (_next.IsCompleted || _nextAfter != changes.Count)
             (_nextAfter, _next) = (changes.Count, changes.NextAsync(cancellationToken));
         var mayEndEarly = _early < MaxEarly;

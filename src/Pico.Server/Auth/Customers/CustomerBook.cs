@@ -8,7 +8,7 @@ using Pico.Options.Files;
 namespace Pico.Server.Auth.Customers;
 
 /// <summary>
-/// The customers that this node admits: their records from the customers file or from an <see cref="ICustomerSource"/>, and the verdict on a secret.
+/// Holds the customers' records, from the customers file or an <see cref="ICustomerSource"/>, and verifies agents' secrets against them.
 /// Readers take no lock, since each change replaces the whole <see cref="List"/>.
 /// </summary>
 internal sealed partial class CustomerBook : IDisposable
@@ -21,7 +21,7 @@ internal sealed partial class CustomerBook : IDisposable
     private readonly TaskCompletionSource _known = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly FormerSecrets _formerSecrets = new();
     private readonly Lock _lock = new();
-    private CancellationTokenSource? _expiries; // ends the wait for those of the last list; under _lock
+    private CancellationTokenSource? _expiries; // cancels the wait for the current list's credentials to expire; under _lock
     private bool _isDisposed; // under _lock
     private volatile CustomerList _list = CustomerList.Empty;
 
@@ -39,7 +39,7 @@ internal sealed partial class CustomerBook : IDisposable
         _file = new ListFile($"--upstream.auth.customers-file ({path})", file, text => ApplyFile(options.ReadDocuments(text)), time, logger);
     }
 
-    /// <summary>Raised just before records come into force that have the names of deleted ones.</summary>
+    /// <summary>Raised just before new records that reuse the names of deleted records take effect.</summary>
     public event Action<IReadOnlyList<CustomerRecord>>? Recreating;
 
     /// <summary>Raised after the records have changed, or a credential has expired.</summary>
@@ -51,10 +51,10 @@ internal sealed partial class CustomerBook : IDisposable
     /// <summary>Raised with a customer's name when its <see cref="CustomerRecord.HasUnknownIds"/> changes, which concerns IDs that no entry names.</summary>
     public event Action<string>? UnknownIdsChanged;
 
-    /// <summary>The refusal of whoever comes before the records have been read.</summary>
+    /// <summary>The refusal for a secret or ServiceAccount token presented before the records have been read.</summary>
     public static TokenResult NotKnown { get; } = TokenResult.Refused(TokenFailure.CustomersNotKnown, "this server has not read the customers' records yet");
 
-    /// <summary>True if the records come from anywhere.</summary>
+    /// <summary>True if a customers file or source is configured.</summary>
     public bool IsEnabled => _file is not null || _source is not null;
 
     /// <summary>Completes when the records have been read for the first time; never, unless <see cref="IsEnabled"/>.</summary>
@@ -66,7 +66,7 @@ internal sealed partial class CustomerBook : IDisposable
     /// <summary>The records in force; empty until they are known.</summary>
     public CustomerList List => _list;
 
-    /// <summary>Why the content of the customers file is not all in force; null if it is.</summary>
+    /// <summary>Why the customers file is not fully applied; null if it is.</summary>
     public string? FileError => _file?.Error;
 
     /// <summary>
@@ -95,7 +95,7 @@ internal sealed partial class CustomerBook : IDisposable
         return _list.HoldersOf(hash) is [var record] ? TokenResult.Valid(TokenOf(record, hash)) : Unknown(hash);
     }
 
-    /// <summary>Why the secret of <paramref name="token"/> no longer admits its customer; null if it does, or if it is no customer's.</summary>
+    /// <summary>Why the secret of <paramref name="token"/> no longer admits its customer; null if it still does, or the token has no customer.</summary>
     public TokenResult? FindWithdrawal(VerifiedToken token)
     {
         if (token.Customer.Length == 0)
@@ -127,7 +127,7 @@ internal sealed partial class CustomerBook : IDisposable
         _stop.Dispose();
     }
 
-    // Its endpoints are for messages. What the agent may register is looked up in the record each time.
+    // The token's endpoints appear only in messages. Each registration is checked against the current record.
     private static VerifiedToken TokenOf(CustomerRecord record, string hash) => new()
     {
         Customer = record.Name,
@@ -156,7 +156,7 @@ internal sealed partial class CustomerBook : IDisposable
             return Refuse(TokenFailure.UnknownSecret, $"{secret} belongs to an earlier record of the customer {record.Name}; use the new invitation");
         if (credential is null)
             return Refuse(TokenFailure.UnknownSecret, $"{secret} was removed from the record of the customer {record.Name}");
-        // It may be the agent of either customer, so it learns no name.
+        // The agent may belong to either customer, so the refusal names neither.
         if (list.HoldersOf(hash).Count > 1)
             return TokenResult.Refused(TokenFailure.UnknownSecret, $"{secret} stands in two customers' records, so it admits neither");
         if (record.IsSuspended)
@@ -188,7 +188,7 @@ internal sealed partial class CustomerBook : IDisposable
     private string? ApplyFile(IReadOnlyList<YamlDocument> documents)
     {
         var file = CustomerDocuments.Read(documents, _list);
-        // A server that starts has no former record to keep for such a document. Its refusal stops a roll at the first node.
+        // At startup there is no earlier record to keep for a document without a name. Failing here stops a rolling update at the first node.
         if (!file.NamesAll && !IsKnown)
             throw new FormatException(file.Error);
         Apply(file.List);
@@ -236,7 +236,7 @@ internal sealed partial class CustomerBook : IDisposable
             UnknownIdsChanged?.Invoke(name);
     }
 
-    // A fault in one handler must neither keep a withdrawal from the others, nor end the loop that has brought the change.
+    // An exception in one handler must neither hide a withdrawal from the other handlers nor end the loop that watches the records.
     private void RaiseChanged()
     {
         foreach (var handler in Delegate.EnumerateInvocationList(Changed))

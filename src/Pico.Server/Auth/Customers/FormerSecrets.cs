@@ -8,7 +8,7 @@ namespace Pico.Server.Auth.Customers;
 internal sealed record FormerHolder(string Customer, DateTimeOffset? DeletedAt);
 
 /// <summary>
-/// The latest secrets that have left the records. With them, an agent that has missed a rotation or a new invitation shows in its customer's status.
+/// The secrets most recently removed from the records. They let a customer's status show an agent that missed a rotation or a new invitation.
 /// One thread writes; any may read.
 /// </summary>
 internal sealed class FormerSecrets
@@ -23,7 +23,7 @@ internal sealed class FormerSecrets
     /// <summary>Who had the secret with <paramref name="hash"/>; null if that is not known.</summary>
     public FormerHolder? Find(string hash) => _holders.GetValueOrDefault(hash);
 
-    /// <summary>Those of the <paramref name="added"/> records whose name a deleted record had.</summary>
+    /// <summary>Returns the <paramref name="added"/> records that reuse a deleted record's name.</summary>
     public List<CustomerRecord> FindNamesakes(IEnumerable<CustomerRecord> added) =>
         [.. added.IntersectBy(_holders.Values.Select(static holder => holder.Customer), static record => record.Name)];
 
@@ -36,7 +36,7 @@ internal sealed class FormerSecrets
         .Take(Capacity)
         .ToDictionary(static former => former.Hash, former => MarkIfDeleted(former.Holder, after, now), StringComparer.Ordinal);
 
-    // A deleted record is also kept under its name, which is shorter than any hash, because it may leave no secret behind.
+    // A deleted record may leave no secret, so its name is a key too. Names are shorter than hashes, so they cannot collide.
     private static IEnumerable<string> KeysOf(CustomerRecord record, CustomerList after) =>
         record.Credentials.Select(static credential => credential.Sha256).Concat(after.Find(record.Name) is null ? [record.Name] : []);
 

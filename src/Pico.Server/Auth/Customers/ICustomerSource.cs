@@ -6,11 +6,11 @@ namespace Pico.Server.Auth.Customers;
 /// <remarks>A node keeps no copy of the records over a restart, since an old copy could admit what was withdrawn since.</remarks>
 public interface ICustomerSource
 {
-    /// <summary>Follows the records until <paramref name="stop"/>. Troubles never end it: the last list then stays in force.</summary>
+    /// <summary>Watches the records until <paramref name="stop"/> is cancelled. After an error, watching continues and the last list stays in force.</summary>
     /// <param name="apply">
-    /// Takes all records, first when they have all been read and then after each change, from one thread at a time. Their names differ.
+    /// Receives all records after the first complete read and after each change, on one thread at a time. Their names are unique.
     /// Until the first call the server admits no customer.
     /// </param>
-    /// <param name="stop">The server stops.</param>
+    /// <param name="stop">Cancelled when the server stops.</param>
     Task RunAsync(Action<IReadOnlyCollection<CustomerRecord>> apply, CancellationToken stop);
 }

@@ -4,7 +4,7 @@ using Pico.Tunnel.Relaying;
 
 namespace Pico.Server.Cluster.Links;
 
-/// <summary>The node's relay, as its links need it.</summary>
+/// <summary>The relay operations that peer links use.</summary>
 internal interface ILinkRelay
 {
     /// <summary>Answers another node's stream to an endpoint, and relays it until it is over. The caller disposes of <paramref name="asked"/>.</summary>

@@ -10,7 +10,7 @@ using Pico.Tunnel.Resuming;
 namespace Pico.Server.Cluster.Links;
 
 /// <summary>
-/// What other nodes ask on their links. The endpoint ID of a stream says what it is for:
+/// Handles the streams that other nodes open on their links. A stream's endpoint ID selects its purpose:
 /// <code>
 ///   .resume      the connection of an agent that resumes a tunnel of this node. The other node has verified its credential
 ///   .rules       changed access rules
@@ -61,7 +61,7 @@ internal sealed partial class LinkHandler(
             try
             {
                 if (open.EndpointId == CutNotice.Address && CutNotice.Read(open) is { } cuts)
-                    relay.RecordCuts(cuts); // the stream's end refuses it
+                    relay.RecordCuts(cuts); // disposing of the stream refuses it
                 else
                     await (open.EndpointId == PeerQuestion.EndpointId ? AnswerAsync(asked) : relay.RelayAsync(asked, open));
             }

@@ -44,7 +44,7 @@ internal sealed class OtherNodes(ICluster cluster, RouteTable routes, TimeProvid
 
         bool Fits(Upstream upstream) => upstream is { Protocol: EndpointProtocol.Tcp, AgentKey: 0 } && (!isAccount || upstream.LeadsToCustomer);
 
-        // That node itself sees to it that an account reaches only a customer's agent.
+        // The peer itself ensures that a ServiceAccount reaches only a customer's agent.
         RemoteUpstream Unrouted(PeerNode peer) =>
             new(peer, endpointId, agentKey: 0, new(EndpointProtocol.Tcp, 1), time) { Traits = isAccount ? UpstreamTraits.OfCustomer : UpstreamTraits.None };
     }

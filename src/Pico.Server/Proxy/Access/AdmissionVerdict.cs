@@ -9,8 +9,8 @@ namespace Pico.Server.Proxy.Access;
 /// <summary>What <see cref="Admission"/> has decided. It says nothing of an endpoint that is hidden from the client.</summary>
 /// <param name="Error">Why the client is refused; <see cref="ProxyError.None"/> if it is admitted.</param>
 /// <param name="Policy">The policy that holds for the client and its answer.</param>
-/// <param name="Endpoint">Where an admitted client goes, and where a refused one counts; null if it counts for no endpoint.</param>
-/// <param name="Offline">Where the client counts if it is refused because its endpoint is offline.</param>
+/// <param name="Endpoint">The endpoint that serves an admitted client, or whose metrics count the refusal; null if there is none.</param>
+/// <param name="Offline">The offline endpoint whose metrics count the refusal, if any.</param>
 internal readonly record struct AdmissionVerdict(ProxyError Error, EndpointPolicy Policy, EndpointUpstreams? Endpoint, OfflineEndpoint? Offline)
 {
     /// <summary>How the refusal is worded.</summary>

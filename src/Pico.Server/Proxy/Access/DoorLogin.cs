@@ -8,8 +8,8 @@ using Pico.Tunnel.Proxying;
 namespace Pico.Server.Proxy.Access;
 
 /// <summary>
-/// The login of one connection or plain request at the door. The password must be a token that names the user in full.
-/// It never looks at the routes, so neither its answer nor its time tells which endpoints exist.
+/// The login of one connection or plain request at the door. The user name is an endpoint ID, and the password a token that explicitly names that ID.
+/// Routes are never consulted, so neither the answer nor its timing reveals which endpoints exist.
 /// </summary>
 /// <param name="gates">Verify the tokens of clients.</param>
 /// <param name="cancellationToken">Ends a wait for keys.</param>
@@ -26,13 +26,15 @@ internal sealed class DoorLogin(AuthGates gates, CancellationToken cancellationT
     /// <summary>Why the login was refused; <see cref="ProxyError.None"/> if it was accepted, or if the client has sent none.</summary>
     public ProxyError Error { get; private set; }
 
-    /// <summary>The same for the server's log. It holds no password, and the user only if that is an endpoint ID: people mix the two up.</summary>
+    /// <summary>
+    /// The refusal's reason for the server log. It omits the password, and any user name that is not an endpoint ID, because people swap the two.
+    /// </summary>
     public string Reason { get; private set; } = "";
 
-    /// <summary>The same for the access log. It has the endpoint if the login was accepted before.</summary>
+    /// <summary>The refusal's details for the access log. They include the endpoint if the login was accepted earlier.</summary>
     public RefusalNote Note { get; private set; }
 
-    /// <summary>The ID that the client has asked for, if it was refused only because its valid token does not name that; else null.</summary>
+    /// <summary>The requested endpoint ID, if the client was refused only because its valid token does not name that ID; otherwise null.</summary>
     public string? Unnamed => Error == ProxyError.EndpointNotPermitted ? _login!.User : null;
 
     /// <summary>Judges <paramref name="login"/>. True if it is accepted.</summary>

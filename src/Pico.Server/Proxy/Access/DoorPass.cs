@@ -4,7 +4,7 @@ using Pico.Server.Limits;
 namespace Pico.Server.Proxy.Access;
 
 /// <summary>
-/// Says that HTTP requests have passed the door or <c>forward</c>. They go to this endpoint whatever they name, and each is judged by this token.
+/// Marks HTTP requests that came through the door or <c>forward</c>. They go to this endpoint whatever host they name, and each is authorized by this token.
 /// It is a feature of a connection that leads to an HTTP endpoint, or of one plain request with a login.
 /// </summary>
 /// <remarks>
@@ -27,7 +27,7 @@ internal sealed record DoorPass(string EndpointId, VerifiedToken Token, string? 
     /// <summary>The limits that the token carries; null if it has none.</summary>
     public JobLimit? Limit { get; } = ClientAccess.LimitOf(Token);
 
-    /// <summary>From when on the port refuses the token; null if it never expires.</summary>
+    /// <summary>When the port starts refusing the token; null if it never expires.</summary>
     public DateTimeOffset? RefusedFrom { get; } = Token.CutOffAt ?? Token.Expires + Token.ClockSkew;
 
     /// <summary>Equal for two requests only if they have the same login and destination, so that one stream may serve both.</summary>

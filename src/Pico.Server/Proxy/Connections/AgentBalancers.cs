@@ -9,8 +9,8 @@ using Pico.Server.Upstreams;
 namespace Pico.Server.Proxy.Connections;
 
 /// <summary>
-/// The balancers in front of the upstream port. It puts an agent's own address in the place of theirs, before status, logs and limits read it.
-/// They have a list of their own, since agents often come by another way than clients.
+/// Replaces a load balancer's address with the agent's own on the upstream port, before status, logs and limits read it.
+/// This port has its own trusted proxies, since agents often take a different route than clients.
 /// </summary>
 internal sealed partial class AgentBalancers
 {
@@ -36,10 +36,12 @@ internal sealed partial class AgentBalancers
         return isRead;
     }
 
-    /// <summary>Request middleware: believes <c>X-Forwarded-For</c> or <c>Forwarded</c> from a trusted proxy. They name no port, so that becomes 0.</summary>
+    /// <summary>
+    /// Request middleware that applies <c>X-Forwarded-For</c> or <c>Forwarded</c> from a trusted proxy. The remote port is then unknown, and becomes 0.
+    /// </summary>
     public Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
-        // A balancer that sends the PROXY protocol passes on the headers that the agent wrote.
+        // A balancer that uses the PROXY protocol passes on the agent's own headers, so they are not trusted.
         var isFromProxy = context.Features.Get<ProxySender>() is null && _trusted.Contains(context.Connection.RemoteIpAddress);
         if (isFromProxy && ContextObservation.FindClient(context, _trusted) is { } agent)
             (context.Connection.RemoteIpAddress, context.Connection.RemotePort) = (agent, 0);

@@ -5,9 +5,9 @@ namespace Pico.Server.Proxy.Connections;
 
 /// <summary>
 /// Tells a service that its HTTP/1.1 client has left. TCP shows the same FIN for a client that half-closes and for one that closes.
-/// But the first sends it together with its request, and the second gives up later. So a late FIN is passed on, and the service decides as it does
-/// without Pico. An early one is kept back, because many servers would drop the request.
-/// One serves all requests of a connection, and allocates nothing. <see cref="Record"/> may come from any thread.
+/// But a half-close comes with the request, while a client that gives up closes later.
+/// So a late FIN is passed on, and the service reacts as it would without Pico. An early FIN is withheld, because many servers would drop the request.
+/// One instance serves all requests of a connection, and allocates nothing. Any thread may call <see cref="Record"/>.
 /// </summary>
 /// <param name="time">The clock.</param>
 internal sealed class ClientFin(TimeProvider time)
@@ -21,7 +21,7 @@ internal sealed class ClientFin(TimeProvider time)
     private long _requestEndedAt = NotYet;
     private object? _service; // a TunnelStream or an Action, while the service has the whole request
 
-    /// <summary>True if the FIN has come, and is late for the present request.</summary>
+    /// <summary>True if the FIN arrived more than <c>HalfCloseTime</c> after the current request's end.</summary>
     public bool HasClientLeft =>
         Volatile.Read(ref _finAt) is not NotYet and var finAt
         && Volatile.Read(ref _requestEndedAt) is not NotYet and var endedAt
@@ -35,7 +35,7 @@ internal sealed class ClientFin(TimeProvider time)
     }
 
     /// <summary>
-    /// A request's head was read at the timestamp <paramref name="now"/>. <paramref name="isWhole"/>: nothing more of the request is to come.
+    /// Records that a request's head was read at timestamp <paramref name="now"/>. <paramref name="isWhole"/> is true if the request is already complete.
     /// </summary>
     public void BeginRequest(long now, bool isWhole)
     {
@@ -43,18 +43,18 @@ internal sealed class ClientFin(TimeProvider time)
         Volatile.Write(ref _requestEndedAt, isWhole ? now : NotYet);
     }
 
-    /// <summary>The whole request is written to <paramref name="stream"/>. A late FIN half-closes that, also one that has come already.</summary>
+    /// <summary>
+    /// Call this once the whole request is written to <paramref name="stream"/>. A late FIN, even one already received, then half-closes the stream.
+    /// </summary>
     public void PassTo(TunnelStream stream) => Follow(stream);
 
-    /// <summary>The same for a service that speaks HTTP/2, which has no half-close after a request. A late FIN calls <paramref name="cancel"/>.</summary>
+    /// <summary>Makes a late FIN call <paramref name="cancel"/>. This is for HTTP/2 services, which have no half-close after a request.</summary>
     public void PassTo(Action cancel) => Follow(cancel);
 
-    /// <summary>
-    /// The exchange is over. Gives <see cref="HasClientLeft"/>. If that is false, the stream will not be touched, and may serve another client.
-    /// </summary>
+    /// <summary>Ends the exchange and returns <see cref="HasClientLeft"/>. If false, the stream will not be touched, and may serve another client.</summary>
     public bool Release()
     {
-        // The exchange is a fence, as in Record: either that sees no stream, or this sees the FIN.
+        // Interlocked.Exchange is a fence, so either Record sees no stream, or this method sees the FIN.
         Interlocked.Exchange(ref _service, null);
         return HasClientLeft;
     }

@@ -5,13 +5,13 @@ using Pico.Tunnel.Tls;
 namespace Pico.Server.Proxy.Connections;
 
 /// <summary>
-/// The output of an HTTP/2 connection with TLS. Kestrel flushes each response by itself, which would make it a record and a system call.
-/// Here a small flush that follows another at once lets Kestrel go on, and a thread of the pool sends all that has come by then.
+/// Batches the output of an HTTP/2 connection with TLS. Kestrel flushes each response separately, which would cost a TLS record and a system call each.
+/// Here a small flush right after another returns immediately, and a pool thread sends everything written by then.
 /// This pipe takes the place of Kestrel's own buffer above TLS, so it adds no copy.
 /// </summary>
 internal sealed class Http2Output
 {
-    /// <summary>About what waking a thread takes.</summary>
+    /// <summary>Roughly the time needed to wake a thread.</summary>
     private static readonly TimeSpan AtOnce = TimeSpan.FromMicroseconds(50);
 
     private static readonly PipeOptions Options = new(BlockPool.Medium, PipeScheduler.Inline, PipeScheduler.Inline, useSynchronizationContext: false);
@@ -19,7 +19,7 @@ internal sealed class Http2Output
     private readonly Pipe _pipe = new(Options);
     private readonly Task _sending;
 
-    /// <summary>Begins to send to <paramref name="tls"/>, which stays its owner's.</summary>
+    /// <summary>Starts sending to <paramref name="tls"/>, which the caller still owns.</summary>
     public Http2Output(Stream tls, TimeProvider time) => _sending = SendAsync(tls, time);
 
     /// <summary>Where Kestrel writes.</summary>

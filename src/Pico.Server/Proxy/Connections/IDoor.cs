@@ -2,15 +2,15 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Pico.Server.Proxy.Connections;
 
-/// <summary>The proxy port's way in for clients of SOCKS5 and HTTP CONNECT.</summary>
+/// <summary>Serves SOCKS5 and HTTP CONNECT clients on the proxy port.</summary>
 internal interface IDoor
 {
-    /// <summary>False if the port has no keys, so that no login can succeed. CONNECT then stays a bad request of HTTP.</summary>
+    /// <summary>False if the port can verify no token, so no login can succeed. CONNECT is then a bad HTTP request.</summary>
     bool IsOpen { get; }
 
-    /// <summary>Serves a connection to its end. Nothing of it has been consumed.</summary>
+    /// <summary>Serves a connection until it ends. Its input must be unconsumed.</summary>
     Task ServeAsync(ConnectionContext connection);
 
-    /// <summary>Refuses a connection that is over a limit, if its client speaks SOCKS5. False for any other: nothing of it has been consumed then.</summary>
+    /// <summary>Refuses an over-limit connection if its client speaks SOCKS5. Otherwise returns false without consuming any input.</summary>
     Task<bool> TryRefuseAsync(ConnectionContext connection);
 }

@@ -1,14 +1,14 @@
 namespace Pico.Server.Proxy.Connections;
 
 /// <summary>
-/// Tells a node that stops whether a client's connection carries a transfer that its sender has finished, and whose last bytes are still under way.
-/// Such a stream is not cut: it has an end, which a slow reader is to get. Any thread.
+/// Tells a stopping node whether a client's connection is still delivering the last bytes of a transfer that the sender has finished.
+/// Such a connection is not cut, so that a slow reader gets the whole transfer. Thread-safe.
 /// </summary>
 internal sealed class LastBytes
 {
     private readonly HashSet<Func<bool>> _streams = []; // under its own lock
 
-    /// <summary>True if one of its streams has such bytes.</summary>
+    /// <summary>True if any stream is still delivering its last bytes.</summary>
     public bool AreLeft
     {
         get
@@ -18,7 +18,7 @@ internal sealed class LastBytes
         }
     }
 
-    /// <summary>Asks <paramref name="hasLastBytes"/> for one stream, until the result is disposed of.</summary>
+    /// <summary>Registers one stream's <paramref name="hasLastBytes"/> check, until the result is disposed of.</summary>
     public Entry Add(Func<bool> hasLastBytes)
     {
         lock (_streams)
@@ -26,7 +26,6 @@ internal sealed class LastBytes
         return new(this, hasLastBytes);
     }
 
-    /// <summary>One stream.</summary>
     public readonly struct Entry(LastBytes all, Func<bool> hasLastBytes) : IDisposable
     {
         /// <inheritdoc/>

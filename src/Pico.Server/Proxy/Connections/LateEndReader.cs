@@ -10,7 +10,7 @@ namespace Pico.Server.Proxy.Connections;
 /// <param name="input">The connection's input.</param>
 internal sealed class LateEndReader(PipeReader input) : PipeReader
 {
-    private ReadResult _heldBack; // the last result, if its end was hidden
+    private ReadResult _heldBack; // the last result, if its IsCompleted was hidden
     private bool _hasExaminedAll;
 
     /// <inheritdoc/>

@@ -10,8 +10,8 @@ using Pico.Tunnel.Transports;
 namespace Pico.Server.Proxy.Connections;
 
 /// <summary>
-/// A client after an upgrade, on the lean or the general path, as an end of a splice. Its half-close is passed on.
-/// The service's ends the connection, since a client's connection cannot be half-closed from here. What the service sent before arrives.
+/// The client's end of a splice after an HTTP upgrade, on the lean or general path. The client's half-close is passed on.
+/// The service's half-close ends the connection once its data is delivered, because the client's connection cannot be half-closed from here.
 /// </summary>
 /// <param name="input">What the client sends.</param>
 /// <param name="stream">The stream to the service.</param>
@@ -20,16 +20,16 @@ internal sealed class UpgradedClient(PipeReader input, TunnelStream stream) : IS
     private readonly TaskCompletionSource _broken = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _isOver;
 
-    /// <summary>Sends to the client, and throws if that is gone.</summary>
+    /// <summary>Sends to the client, and throws if the client is gone.</summary>
     public required Func<ReadOnlySequence<byte>, ValueTask> Send { get; init; }
 
-    /// <summary>Called when bytes of the client have come or have passed. The path has the idle time-out.</summary>
+    /// <summary>Called when the client's bytes arrive or are forwarded, so that the owner can reset its idle time-out.</summary>
     public required Action OnProgress { get; init; }
 
     /// <summary>Called with the running splice when the stream has broken. It has to limit the wait for a client that does not read.</summary>
     public required Action<Task> OnStreamBroken { get; init; }
 
-    /// <summary>Watches the client's socket, if the path knows one.</summary>
+    /// <summary>Watches the client's socket, if one is available.</summary>
     public SocketWatch? Watch { get; init; }
 
     /// <inheritdoc/>
@@ -68,7 +68,7 @@ internal sealed class UpgradedClient(PipeReader input, TunnelStream stream) : IS
     public void CompleteOutput() => stream.Abort(StreamError.Cancelled);
 
     /// <inheritdoc/>
-    /// <remarks>This only stops the reads. The path closes the connection, as it does after any response.</remarks>
+    /// <remarks>This only stops the reads. The owner closes the connection, as after any response.</remarks>
     public void Abort(StreamError error)
     {
         if (Interlocked.Exchange(ref _isOver, 1) == 0)

@@ -14,11 +14,11 @@ namespace Pico.Server.Proxy.General;
 
 /// <summary>
 /// A plain request for an <c>http://</c> or <c>ws://</c> URL with a door's login, which is what <c>HTTP_PROXY</c> makes most clients send.
-/// The login names the endpoint. The URL's host is a customer's, and never routes: an endpoint can happen to have that name.
+/// The login names the endpoint. The URL's host belongs to the customer's network and is never used for routing, because it could match an unrelated endpoint.
 /// </summary>
 internal static class DoorRequest
 {
-    /// <summary>True if the request of <paramref name="context"/> is one. HTTP/2 has no other form of a request than that of an absolute URL.</summary>
+    /// <summary>True if <paramref name="context"/> holds a plain request with a door login. Every HTTP/2 request counts as having an absolute URL.</summary>
     public static bool Is(HttpContext context, ClientAccess access) =>
         HasLogin(context.Request.Headers) && HasDoor(context, access) && (HttpProtocol.IsHttp2(context.Request.Protocol) || OriginTarget.IsAbsolute(context));
 
@@ -32,7 +32,9 @@ internal static class DoorRequest
         ? new(ProxyError.Unauthorized, EndpointPolicy.None) { Problem = ProblemCase.AsksForLogin }
         : new(ProxyError.BadRequest, EndpointPolicy.None);
 
-    /// <summary>Takes the login off the request, and judges it. Gives the refusal, or null after it has given the request its <see cref="DoorPass"/>.</summary>
+    /// <summary>
+    /// Removes the login from the request and verifies it. Returns the refusal, or null after attaching a <see cref="DoorPass"/> to the request.
+    /// </summary>
     public static async ValueTask<ContextAdmission?> LogInAsync(HttpContext context, ClientAccess access)
     {
         var headers = context.Request.Headers;
@@ -47,7 +49,7 @@ internal static class DoorRequest
             return new(login.Error, EndpointPolicy.None, Token: refused) { Problem = ProblemCase.RefusesLogin, Note = login.Note };
         }
 
-        // The node would send what is meant to be encrypted in clear.
+        // Otherwise the node would send an https request in cleartext.
         if (!OriginTarget.IsPlainHttp(context))
             return new(ProxyError.BadRequest, EndpointPolicy.None, Token: TokenResult.Valid(login.Token!))
             {
@@ -60,7 +62,7 @@ internal static class DoorRequest
         return null;
     }
 
-    /// <summary>Takes a door's login off a request that is inside the door already. A client can send it with every request.</summary>
+    /// <summary>Removes a door login from a request that has already passed the door. Clients may repeat the login with every request.</summary>
     public static void HideLogin(IHeaderDictionary headers)
     {
         if (HasLogin(headers))

@@ -40,7 +40,7 @@ internal sealed class Http2PathEncoding : Encoding
     /// <inheritdoc/>
     public override int GetMaxByteCount(int charCount) => Latin1.GetMaxByteCount(charCount);
 
-    /// <summary>Null if Kestrel takes the target as it is.</summary>
+    /// <summary>Returns the percent-encoded target, or null if Kestrel accepts the original.</summary>
     private static string? Escape(ReadOnlySpan<byte> target)
     {
         var path = target.IndexOf((byte)'?') is >= 0 and var mark ? target[..mark] : target;

@@ -7,16 +7,16 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Pico.Server.Proxy.General;
 
 /// <summary>
-/// Shows Kestrel <c>GET http://</c> where a request begins with <c>GET ws://</c>, a scheme that Kestrel refuses. A feature of a connection to the door.
-/// It changes bytes only where a request is sure to begin. It loses that place after a chunked body or an upgrade, until the next request.
+/// A feature of a door connection that rewrites <c>GET ws://</c> to <c>GET http://</c>, because Kestrel refuses that scheme.
+/// It rewrites only at a known request boundary. After a chunked body or an upgrade, boundaries are unknown until Kestrel has parsed another request.
 /// </summary>
 /// <param name="input">The connection's input, at the start of a request.</param>
 internal sealed class WsTargetReader(PipeReader input) : PipeReader
 {
     private const long Unknown = -1;
 
-    private long _toNextRequest; // how many bytes Kestrel has yet to consume before it
-    private ReadOnlySequence<byte> _lent; // the input's last result, unless the place is unknown
+    private long _toNextRequest; // bytes that Kestrel must still consume before the next request
+    private ReadOnlySequence<byte> _lent; // the last buffer read; empty while the request boundary is unknown
     private bool _isLentChanged;
     private bool _hasChangedRequest;
 

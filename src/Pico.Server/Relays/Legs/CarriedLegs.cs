@@ -7,7 +7,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Relays.Legs;
 
-/// <summary>The legs of sessions that pass this node, those relayed for other nodes included. It tells them when this node or another goes.</summary>
+/// <summary>Tracks the session legs through this node, including relayed ones. Moves or ends them when this node stops or a peer is lost.</summary>
 internal sealed class CarriedLegs
 {
     private readonly ConcurrentDictionary<LegJoin, byte> _legs = new();
@@ -16,20 +16,22 @@ internal sealed class CarriedLegs
     private volatile bool _asksToMove;
     private volatile bool _stopsAlone;
 
-    /// <summary>Follows the node's end.</summary>
+    /// <summary>Subscribes to the node's stop.</summary>
     public CarriedLegs(NodeLifecycle lifecycle, ServerMetrics metrics, TimeProvider time)
     {
         (_metrics, _stopped, Places) = (metrics, lifecycle.Stopped, new SessionPlaces(time));
         _stopped.Register(() => Lose(_legs.Keys, EndCause.NodeStopped));
     }
 
-    /// <summary>True once a tunnel that breaks is this node's own doing.</summary>
+    /// <summary>True once this node is stopping, and so is itself the cause of broken tunnels.</summary>
     public bool IsStopping => _stopsAlone || _stopped.IsCancellationRequested;
 
-    /// <summary>The sessions that count here, although they may have no leg.</summary>
+    /// <summary>Keeps sessions counted against this node's limits between legs.</summary>
     public SessionPlaces Places { get; }
 
-    /// <summary>Counts a leg that is judged, and not accepted yet. True if its session has a limit here, and so one of the <see cref="Places"/>.</summary>
+    /// <summary>
+    /// Counts a leg after its access check and before its ACCEPT. Returns true if its session has a limit here, and so a slot in <see cref="Places"/>.
+    /// </summary>
     public bool CountIn(LegJoin leg)
     {
         if (leg.Relayed is { Link: null, Caller.Session.IsResume: true })
@@ -40,17 +42,19 @@ internal sealed class CarriedLegs
         return true;
     }
 
-    /// <summary>Adds an accepted leg. It is asked to move when this node goes, or when its agent's tunnel does before the result is disposed of.</summary>
+    /// <summary>
+    /// Adds an accepted leg, which is asked to move when this node drains. Until the result is disposed of, its agent's tunnel can request a move too.
+    /// </summary>
     public CancellationTokenRegistration Add(LegJoin leg)
     {
         _legs.TryAdd(leg, 0);
-        Interlocked.MemoryBarrier(); // either the hand-over finds this leg, or this finds the hand-over
+        Interlocked.MemoryBarrier(); // either HandOver sees this leg, or this method sees _asksToMove
         if (_asksToMove)
             leg.AskToMove();
         return (leg.Upstream as LocalUpstream)?.Record?.Moves.Follow(leg.AskToMove) ?? default;
     }
 
-    /// <summary>The leg is over. <paramref name="hasPlace"/> is what <see cref="CountIn"/> has given.</summary>
+    /// <summary>Removes an ended leg. <paramref name="hasPlace"/> is the result of <see cref="CountIn"/>.</summary>
     public void Remove(LegJoin leg, bool hasPlace)
     {
         _legs.TryRemove(leg, out _);
@@ -58,8 +62,8 @@ internal sealed class CarriedLegs
             Places.EndLeg(leg.Answer, leg.Break);
     }
 
-    /// <summary>The draining node has sent its forwarders and agents away. It asks each session to move, also those that come later.</summary>
-    /// <param name="isAlone">It has no others, and soon cuts its connections. The sessions are to wait for its next start.</param>
+    /// <summary>Asks current and future sessions to move to another node. The drain calls this after sending forwarders and agents away.</summary>
+    /// <param name="isAlone">True if there is no other node. Sessions then do not move, but lose their legs and await this node's restart.</param>
     public void HandOver(bool isAlone)
     {
         (_stopsAlone, _asksToMove) = (isAlone, !isAlone);
@@ -69,7 +73,9 @@ internal sealed class CarriedLegs
             leg.AskToMove();
     }
 
-    /// <summary>The node <paramref name="nodeId"/> is down. Its links may hang for longer than its sessions should. Returns at once.</summary>
+    /// <summary>
+    /// Ends, in the background, the legs through the failed node <paramref name="nodeId"/>, because its links may hang longer than sessions should wait.
+    /// </summary>
     public void LosePeer(string nodeId)
     {
         var lost = _legs.Keys.Where(leg => leg.Passes(nodeId)).ToArray();

@@ -3,12 +3,12 @@ using Pico.Server.Limits;
 namespace Pico.Server.Relays.Legs;
 
 /// <summary>
-/// Bounds the resumes of one forwarder's tunnel that fail, since each makes this node ask others. Above the rate, tries are refused for a moment without
-/// asking anybody. Agents are counted apart, in a few groups, so that one that is gone seldom delays the sessions of another. Any thread.
+/// Rate-limits the failed resumes of one forwarder's tunnel, since each makes this node query others. Above the rate, attempts are briefly refused outright.
+/// Agents are hashed into separately limited groups, so a lost agent seldom delays another agent's sessions. Thread-safe.
 /// </summary>
 internal sealed class FailedResumes(TimeProvider time)
 {
-    /// <summary>How many may fail in a second for one group of agents.</summary>
+    /// <summary>The failed resumes allowed per second for one group of agents.</summary>
     public const int PerSecond = 200;
 
     private const int Groups = 16;
@@ -18,10 +18,10 @@ internal sealed class FailedResumes(TimeProvider time)
     private readonly long[] _paidUntil = new long[Groups];
     private readonly long[] _pausedUntil = new long[Groups];
 
-    /// <summary>True if a try for <paramref name="agentId"/> is to be refused at once.</summary>
+    /// <summary>True if a resume for <paramref name="agentId"/> must be refused at once.</summary>
     public bool IsPaused(string agentId) => time.GetTimestamp() < Volatile.Read(ref _pausedUntil[GroupOf(agentId)]);
 
-    /// <summary>Counts a try that has failed.</summary>
+    /// <summary>Counts a failed resume.</summary>
     public void Record(string agentId)
     {
         var (group, now) = (GroupOf(agentId), time.GetTimestamp());

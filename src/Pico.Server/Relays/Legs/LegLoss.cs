@@ -16,13 +16,13 @@ internal enum LegSide
     Peer,
 }
 
-/// <summary>What one side of a leg is told when its other side breaks, by <see cref="SessionRules"/>. Pure.</summary>
+/// <summary>Chooses, by <see cref="SessionRules"/>, the error code for one side of a leg when its other side breaks. Has no side effects.</summary>
 internal static class LegLoss
 {
     /// <summary>The code for a leg whose tunnel to <paramref name="side"/> has ended, and the reason if the code does not tell it.</summary>
-    /// <param name="side">Who was at its far end.</param>
-    /// <param name="end">Why it has ended.</param>
-    /// <param name="silence">For how long its far end had not been heard.</param>
+    /// <param name="side">The tunnel's remote side.</param>
+    /// <param name="end">Why the tunnel ended.</param>
+    /// <param name="silence">How long the remote side had been silent.</param>
     /// <param name="isNodeStopping">This node cuts its own connections.</param>
     public static (StreamError Code, string? Reason) OfTunnel(LegSide side, TunnelError end, TimeSpan silence, bool isNodeStopping)
     {
@@ -32,7 +32,7 @@ internal static class LegLoss
         return SessionRules.OfTunnel(end, isAgents, isAtNode: true) switch
         {
             StreamError.EndLost when isNodeStopping => (StreamError.PathLost, null),
-            // The tunnel has waited for a resume for longer than the agent waits for a leg.
+            // The tunnel was silent for longer than the agent waits for a new leg, so the session is over.
             StreamError.EndLost when isAgents && silence >= SessionWait.ForPath =>
                 (StreamError.ServiceReset, $"its agent has not been heard for {silence.TotalSeconds:0} s"),
             StreamError.ServiceReset when end == TunnelError.TokenExpired => (StreamError.ServiceReset, "its agent's token has expired"),
@@ -41,7 +41,7 @@ internal static class LegLoss
         };
     }
 
-    /// <summary>What counts if <paramref name="side"/> has said <paramref name="code"/>.</summary>
+    /// <summary>Returns <paramref name="code"/>, or a protocol error if only nodes may send that code and <paramref name="side"/> is not a node.</summary>
     public static StreamError OfWord(LegSide side, StreamError code) =>
         side != LegSide.Peer && SessionRules.Of(code).IsNodesWord ? StreamError.ProtocolError : code;
 }

@@ -7,14 +7,14 @@ using Pico.Server.Upstreams.Access;
 namespace Pico.Server.Relays.Legs;
 
 /// <summary>
-/// What the client's node tells the tunnel's node of a client that resumes, such as <c>named 10.1.2.3 jobs/acme-sync</c>. For a new connection, the
-/// rule of the tunnel's node comes with its route. A resume needs no route, so that node has to judge the client itself.
+/// Describes a resuming client to the tunnel's node, such as <c>named 10.1.2.3 jobs/acme-sync</c>. For a new connection, the client's node enforces the access
+/// rule in the gossiped route. A resume needs no route, so the tunnel's node must authorize the client itself.
 /// </summary>
 internal static class RelayedClient
 {
     private const string Named = "named", Permitted = "permitted", Nothing = "-";
 
-    /// <summary>Says what the token of <paramref name="client"/> has for the endpoint, its address and its ServiceAccount.</summary>
+    /// <summary>Encodes the address and ServiceAccount of <paramref name="client"/>, and its token's permission for the endpoint.</summary>
     public static byte[] Write(AdmittedClient client, string endpointId)
     {
         var endpoints = client.Token?.Endpoints ?? EndpointPatterns.None;

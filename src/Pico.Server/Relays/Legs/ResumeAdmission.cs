@@ -16,17 +16,17 @@ using Pico.Tunnel.Sessions;
 namespace Pico.Server.Relays.Legs;
 
 /// <summary>
-/// Admits a session's next leg at its client's node (docs/protocol.md, section 8). A first leg is admitted like any connection. A resume takes this way:
+/// Admits a session's next leg at its client's node (docs/protocol.md, section 8). A first leg is admitted like any connection. A resume takes these steps:
 /// <code>
-///   OPEN ─1▶ what the tokens alone rule out ─2▶ the session's agent ─3▶ counted in, and never limited ─▶ the relay judges it as an open stream
+///   OPEN ─1▶ check the tokens ─2▶ ask the session's agent ─3▶ count against limits, without refusing ─▶ the relay checks access, as for any open stream
 /// </code>
-/// Only the agent can tell the session's client from a stranger. So a rule's refusal is told after the agent's ACCEPT, unless the client may know of the
-/// endpoint anyway. In both cases the agent hears of it too, and closes its connection to the service without waiting. No byte passes.
+/// Only the agent can tell the session's client from a stranger. So a refusal by an access rule is sent after the agent's ACCEPT, unless the client may know of
+/// the endpoint anyway. Either way the agent is notified, and closes its connection to the service at once. No data passes.
 /// </summary>
 internal sealed class ResumeAdmission(
     ClientAccess access, ResumeConnector connector, IOtherNodes others, RouteTable routes, RequestObserver observer, TcpOutcomes outcomes)
 {
-    /// <summary>Gives the stream for the resume that <paramref name="caller"/> asks for. If there is none, it has refused <paramref name="stream"/>.</summary>
+    /// <summary>Returns the stream to the agent for a resume by <paramref name="caller"/>, or null after refusing <paramref name="stream"/>.</summary>
     public async Task<RelayedStream?> ConnectAsync(TunnelStream stream, string endpointId, TcpCaller caller, FailedResumes failures)
     {
         var ticket = caller.Session!;
@@ -43,7 +43,7 @@ internal sealed class ResumeAdmission(
             return null;
         }
 
-        // A token that does not permit the endpoint withdraws nothing: the forwarder may get a better one, and may still have a leg.
+        // A token that does not permit the endpoint does not end the session. The forwarder may get a better token, and may still have a leg.
         var withdrawal = FindWithdrawalToTell(id, client, note); // 1
         var lacksPermission = withdrawal is null && access.AsksClientsOf(id) && caller.Token?.Endpoints.Permit(id) != true;
         if (lacksPermission || (ticket.IsMove && FailsOnlyByNewToken(id, client, note)))
@@ -80,14 +80,17 @@ internal sealed class ResumeAdmission(
     public void RecordLost(CutNotice lost, TcpCaller caller)
     {
         if (lost.Cause is not (CutCause.AgentLost or CutCause.NodeLost))
-            return; // the others are a node's to tell
+            return; // only nodes may report the other causes
         var (id, client) = (lost.EndpointId, new AdmittedClient(caller.SureAddress, caller.Token, IsAtOwnPort: false));
         var hasToken = !access.AsksClientsOf(id) || caller.Token?.Endpoints.Permit(id) == true;
         if (hasToken && !connector.IsStranger(client, id) && (!routes.TryRoute(id, out var endpoint) || client.MayReach(id, endpoint.Policy)))
             outcomes.RecordNotice(lost);
     }
 
-    /// <summary>The agent must not hear of such a move. It would give up the session's present leg, which an earlier token still permits.</summary>
+    /// <summary>
+    /// True if the client's new token is refused while its first token is not withdrawn.
+    /// Such a move must not reach the agent, which would drop the current leg that an earlier token still permits.
+    /// </summary>
     private bool FailsOnlyByNewToken(string endpointId, AdmittedClient client, SessionNote note)
     {
         if (client.Token is not { } token || note.Token is not { } first)
@@ -137,12 +140,12 @@ internal sealed class ResumeAdmission(
             StreamError.TooManyStreams => (ResumeOutcome.Limited, "too many resumes have failed just now"),
             _ => (ResumeOutcome.NoAgent, "no way leads to its agent"),
         };
-        if (!ticket.IsReset) // each reset of a client is followed by such a question, which is no resume
+        if (!ticket.IsReset) // the forwarder confirms each client reset with such a ticket, which is not a real resume
             observer.Metrics.Resumed(outcome);
         stream.Refuse(refusal, reason ?? message);
     }
 
-    // Other refusals are repeated until the session has a leg, and would flood the access log.
+    // Only withdrawals are logged. Other refusals repeat until the session has a leg, and would flood the access log.
     private void RecordWithdrawal(string endpointId, TcpCaller caller, EndCause cause)
     {
         var watch = caller.Observe(observer);

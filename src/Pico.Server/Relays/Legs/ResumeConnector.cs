@@ -10,47 +10,50 @@ using Pico.Tunnel.Sessions;
 
 namespace Pico.Server.Relays.Legs;
 
-/// <summary>The stream on which an agent has gone on with a session, or the code to refuse the resume with.</summary>
-/// <param name="Connected">The stream and its upstream. The caller owes what it owes for any <see cref="ConnectResult"/>.</param>
+/// <summary>The stream on which an agent has resumed a session, or the code to refuse the resume with.</summary>
+/// <param name="Connected">The stream and its upstream. The caller must release both, as for any <see cref="ConnectResult"/>.</param>
 /// <param name="Refusal"><see cref="StreamError.None"/> if there is a stream.</param>
 internal readonly record struct ResumeResult(ConnectResult Connected, StreamError Refusal)
 {
-    /// <summary>No way leads to the agent just now. That is also all that a stranger learns.</summary>
+    /// <summary>The agent is currently unreachable. Unauthorized clients get this result too, so they learn nothing.</summary>
     public static ResumeResult NoAgent => Refused(StreamError.UnknownEndpoint);
 
-    /// <summary>The result for <paramref name="refusal"/>.</summary>
     public static ResumeResult Refused(StreamError refusal) => new(ConnectResult.Failed(ProxyError.NoAvailableUpstreams, ""), refusal);
 }
 
 /// <summary>
-/// Gets a stream to the one agent that has a session. That needs no route or registration, which an open connection outlives.
+/// Opens a stream to the agent that holds a session. This needs no route or registration, because an open connection can outlive both.
 /// <code>
 ///   the agent's tunnels here, the newest first ─▶ nodes with a route ─▶ other nodes ─▶ draining nodes
 /// </code>
-/// A round begins when the one before has failed or has had its <see cref="HeadStart"/>, and the agent's first answer counts. It takes a try only once, so
-/// asking in several ways is safe. Nobody is ejected and no restart is awaited, since the forwarder tries again.
+/// Each round begins when the previous round has failed or used its <see cref="HeadStart"/>, and the agent's first answer wins.
+/// The agent accepts an attempt only once, so parallel paths are safe. No upstream is ejected and no restart is awaited, since the forwarder retries.
 /// </summary>
 internal sealed class ResumeConnector(
     AgentTunnels tunnels, RouteTable routes, EndpointOwnership ownership, OpenStreams streams, CarriedLegs legs, NodeLifecycle lifecycle, TimeProvider time)
 {
     private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Only for a forwarder that does not give its try up.</summary>
+    /// <summary>A fallback time-out, in case the forwarder never cancels its attempt.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>As <see cref="ConnectAsync"/>, for the resume on <paramref name="asked"/>. Its session keeps its place meanwhile.</summary>
+    /// <summary>
+    /// Calls <see cref="ConnectAsync"/> for the resume on <paramref name="asked"/>. The session keeps its slot in <c>SessionPlaces</c> meanwhile.
+    /// </summary>
     public Task<ResumeResult> TryAsync(TunnelStream asked, string endpointId, StreamClient client, AdmittedClient admitted, IOtherNodes? others) =>
         legs.Places.TryAsync(client.Session!, asked, () => ConnectAsync(endpointId, client, admitted, others, asked.CancelWhenBroken()));
 
     /// <summary>The client of a resume that another node has relayed.</summary>
     public AdmittedClient ReadRelayedClient(StreamOpen open) => RelayedClient.Read(open.Session!.FirstToken.Span, open.EndpointId, streams);
 
-    /// <summary>Asks the agent of the ticket in <paramref name="client"/>. Never throws. The caller still has to judge the stream.</summary>
+    /// <summary>
+    /// Sends the resume to the agent named by the ticket in <paramref name="client"/>. Never throws. The caller must still authorize the stream.
+    /// </summary>
     /// <param name="endpointId">The session's endpoint, in lower case.</param>
-    /// <param name="client">What the OPEN says.</param>
-    /// <param name="admitted">The client, as rules judge it.</param>
+    /// <param name="client">The client's details for OPEN.</param>
+    /// <param name="admitted">The client, for access checks.</param>
     /// <param name="others">The nodes to ask as well; null for a resume that another node has relayed.</param>
-    /// <param name="cancellationToken">The try is given up.</param>
+    /// <param name="cancellationToken">Cancels the attempt.</param>
     public async Task<ResumeResult> ConnectAsync(
         string endpointId, StreamClient client, AdmittedClient admitted, IOtherNodes? others, CancellationToken cancellationToken)
     {
@@ -79,13 +82,13 @@ internal sealed class ResumeConnector(
             var stream = await upstream.OpenAsync(client, trace: default, cancellationToken);
             if (stream.Leg is not null)
                 return new(ConnectResult.Opened(upstream, stream), StreamError.None);
-            stream.Abort(StreamError.ProtocolError); // a plain ACCEPT is another connection, which must get no byte of this one
+            stream.Abort(StreamError.ProtocolError); // an ACCEPT without a ticket means a new connection, which must get none of the session's bytes
             await stream.DisposeAsync();
             return null;
         }
         catch (StreamException refusal)
         {
-            // This node's own dismissal of the tunnel is no word of the agent's.
+            // If this node ended the tunnel itself, the error code did not come from the agent.
             var isAgents = upstream is LocalUpstream local && refusal.Error != local.Tunnel.BreaksStreamsWith;
             var code = LegLoss.OfWord(isAgents ? LegSide.Agent : LegSide.Peer, refusal.Error);
             return SessionRules.Of(code).IsVerdict || code is StreamError.SessionBehind or StreamError.OtherAgent ? ResumeResult.Refused(code) : null;
@@ -97,9 +100,9 @@ internal sealed class ResumeConnector(
     }
 
     /// <summary>The first answer of an agent. Null when all <paramref name="opens"/> have failed, or when <paramref name="enough"/> completes.</summary>
-    /// <param name="opens">Those that have ended are removed.</param>
+    /// <param name="opens">The pending opens. Completed ones are removed.</param>
     /// <param name="enough">Ends the wait.</param>
-    /// <param name="onOtherAgent">Called if a node has only another agent. The session's own may still be elsewhere.</param>
+    /// <param name="onOtherAgent">Called if a node reports only a different agent. The session's agent may still be elsewhere.</param>
     private static async Task<ResumeResult?> NextAnswerAsync(List<Task<ResumeResult?>> opens, Task? enough, Action onOtherAgent)
     {
         while (opens.Count > 0)
@@ -152,7 +155,7 @@ internal sealed class ResumeConnector(
         void OnOtherAgent() => unanswered = ResumeResult.Refused(StreamError.OtherAgent);
     }
 
-    // Each node speaks only of its own tunnels, since a route may be out of date.
+    // Only this node's own tunnels count, since a gossiped route may be stale.
     private bool HasOtherAgent(string agentId, string endpointId, AdmittedClient client) =>
         routes.TryGet(endpointId, out var endpoint) && client.MayReach(endpointId, endpoint.Policy) && endpoint.Upstreams.ToArray().Any(upstream =>
             upstream is LocalUpstream { IsOpen: true, IsSilent: false, Record: { } tunnel } && upstream.AgentId != agentId

@@ -5,19 +5,19 @@ using Pico.Server.Auth;
 namespace Pico.Server.Relays.Legs;
 
 /// <summary>
-/// What the client's node notes when a session begins. Nodes store nothing, so the forwarder keeps the note and states it in each resume.
-/// It cannot change it, since the hash that the agent compares covers it (<see cref="Seal"/>). Pure.
+/// State that the client's node creates when a session begins. Nodes store nothing, so the forwarder repeats the note in each resume.
+/// The forwarder cannot alter the note, because the hash that the agent compares covers it (<see cref="Seal"/>). Has no side effects.
 /// </summary>
-/// <param name="Token">What can withdraw the first token: its fingerprint, names and cut-off. Null for an anonymous client.</param>
-/// <param name="IdleTimeout">The session's idle time-out. A later node may have no route that tells it.</param>
+/// <param name="Token">The first token's fingerprint, names and cut-off, for withdrawal checks. Null for an anonymous client.</param>
+/// <param name="IdleTimeout">The session's idle time-out. A later node may have no route to read it from.</param>
 internal sealed record SessionNote(VerifiedToken? Token, TimeSpan IdleTimeout)
 {
-    /// <summary>What a ticket has room for.</summary>
+    /// <summary>The largest note that fits in a ticket, in bytes.</summary>
     private const int MaxLength = 1024;
 
     private const byte Version = 1;
 
-    /// <summary>What a splice's timer can take. An agent may accept any note, so the hash does not vouch for that.</summary>
+    /// <summary>The limit of a splice's timer. The hash does not guarantee a valid value, because an agent could accept any note.</summary>
     private static readonly TimeSpan MaxIdleTimeout = TimeSpan.FromDays(196);
 
     /// <summary>Reads what <see cref="Write"/> wrote; null if it is something else.</summary>
@@ -52,7 +52,7 @@ internal sealed record SessionNote(VerifiedToken? Token, TimeSpan IdleTimeout)
     /// <param name="secret">The forwarder's secret.</param>
     /// <param name="endpointId">The endpoint, in lower case.</param>
     /// <param name="caller">The client.</param>
-    /// <param name="note">What <see cref="Write"/> gave for the first leg.</param>
+    /// <param name="note">The result of <see cref="Write"/> for the first leg.</param>
     public static UInt128 Seal(UInt128 secret, string endpointId, in TcpCaller caller, ReadOnlySpan<byte> note)
     {
         using var input = new MemoryStream();
@@ -66,7 +66,9 @@ internal sealed record SessionNote(VerifiedToken? Token, TimeSpan IdleTimeout)
         return BinaryPrimitives.ReadUInt128BigEndian(SHA256.HashData(input.ToArray()));
     }
 
-    /// <summary>The bytes for the ticket. Null if the token's names do not fit: their revocation would miss the session.</summary>
+    /// <summary>
+    /// Serializes the note for the ticket. Returns null if the token's names do not fit, because revoking an omitted name would miss the session.
+    /// </summary>
     public byte[]? Write()
     {
         using var output = new MemoryStream();

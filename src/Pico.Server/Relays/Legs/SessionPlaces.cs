@@ -5,19 +5,21 @@ using Pico.Tunnel.Sessions;
 namespace Pico.Server.Relays.Legs;
 
 /// <summary>
-/// Keeps a session counted against its limits while its client has left it without a leg. No limit refuses a resume, so a client could else
-/// park its sessions, open more, and resume them all. It knows only the sessions that have a limit of their own. Any thread.
+/// Keeps a session counted against its limits while its client has left it without a leg. Limits never refuse a resume, so a client could otherwise park its
+/// sessions, open more, and resume them all. Only sessions with a token or endpoint limit have such a slot. Thread-safe.
 /// </summary>
 internal sealed class SessionPlaces(TimeProvider time)
 {
-    /// <summary>The agent's wait begins a moment after this node's.</summary>
+    /// <summary>Extra time to hold a slot, because the agent starts waiting slightly after this node.</summary>
     private static readonly TimeSpan Slack = TimeSpan.FromSeconds(1);
 
-    private readonly Dictionary<(string Agent, ulong Number), Place> _places = []; // its own lock
+    private readonly Dictionary<(string Agent, ulong Number), Place> _places = []; // under its own lock
 
-    /// <summary>A leg of <paramref name="session"/> begins, and counts by itself. Call <see cref="EndLeg"/> once for each call.</summary>
+    /// <summary>
+    /// Releases any slot held for <paramref name="session"/>, because its new leg has its own permit. Pair each call with <see cref="EndLeg"/>.
+    /// </summary>
     /// <param name="session">Names the session.</param>
-    /// <param name="countIn">Counts the session in once more, and gives what counts it out.</param>
+    /// <param name="countIn">Takes another permit for the session, and returns the action that releases it.</param>
     public void BeginLeg(SessionTicket session, Func<Action> countIn)
     {
         lock (_places)
@@ -29,12 +31,12 @@ internal sealed class SessionPlaces(TimeProvider time)
         }
     }
 
-    /// <summary>A leg is over. If its session may come back at its client's will, it keeps its place for as long as its agent waits.</summary>
+    /// <summary>Records a leg's end. If the client broke or moved the leg, the session keeps its slot for as long as its agent awaits a resume.</summary>
     /// <param name="session">Names the session.</param>
-    /// <param name="end">How the leg has broken; null if it has ended in order.</param>
+    /// <param name="end">How the leg broke; null if it ended gracefully.</param>
     public void EndLeg(SessionTicket session, LegBreak? end)
     {
-        // A lost agent is not the client's doing, and its successor must find the places free.
+        // A lost agent is not the client's fault, and the slots must be free for the replacement agent.
         var wait = end is { IsClients: true } or { Code: StreamError.Moved }
             ? SessionWait.After(end.Code, tunnelEnd: null, silence: default, isConfirmed: true, isFirst: false, isAgent: true)
             : null;
@@ -45,7 +47,9 @@ internal sealed class SessionPlaces(TimeProvider time)
         }
     }
 
-    /// <summary>Gives the answer of <paramref name="ask"/> to a resume. If its client gives that up, the agent may have accepted it, and waits anew.</summary>
+    /// <summary>
+    /// Runs <paramref name="ask"/> for a resume. If the client cancels, the slot is held anew, because the agent may have accepted and restarted its wait.
+    /// </summary>
     /// <param name="session">Names the session.</param>
     /// <param name="asked">The stream of the resume.</param>
     /// <param name="ask">Asks the agent. It never throws.</param>
@@ -70,7 +74,7 @@ internal sealed class SessionPlaces(TimeProvider time)
 
     private static (string, ulong) KeyOf(SessionTicket session) => (session.Agent, session.Number);
 
-    /// <summary>With the lock held. Keeps the place of a session without a leg for <paramref name="wait"/>, or forgets the session.</summary>
+    /// <summary>Holds the slot of a session without a leg for <paramref name="wait"/>, or forgets the session. The caller holds the lock.</summary>
     private void Settle((string, ulong) key, TimeSpan? wait)
     {
         var place = _places[key];
@@ -93,7 +97,7 @@ internal sealed class SessionPlaces(TimeProvider time)
         lock (_places)
         {
             if (place.Kept is null)
-                return; // a leg has come just now
+                return; // a new leg has just released the slot
             place.Free();
             Settle(key, wait: null);
         }
@@ -107,7 +111,7 @@ internal sealed class SessionPlaces(TimeProvider time)
 
         public int Tries { get; set; }
 
-        /// <summary>True after a try that was given up. However its leg ends then, the agent may not have heard of that.</summary>
+        /// <summary>True after a cancelled resume, which the agent may have accepted. The agent would then not learn how the current leg ends.</summary>
         public bool MayHaveLeft { get; set; }
 
         public (Action CountOut, ITimer Timer)? Kept { get; set; }

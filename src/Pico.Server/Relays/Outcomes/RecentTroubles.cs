@@ -3,17 +3,17 @@ using Pico.Server.Upstreams.Restarts;
 
 namespace Pico.Server.Relays.Outcomes;
 
-/// <summary>The last troubles of one kind, for the status. One that pauses for <see cref="TcpWarnings.Memory"/> is over. Any thread.</summary>
+/// <summary>Recent TCP problems of one kind, for the status. An entry expires unless it recurs within <see cref="TcpWarnings.Memory"/>. Thread-safe.</summary>
 /// <param name="time">The clock.</param>
 internal sealed class RecentTroubles(TimeProvider time)
 {
-    /// <summary>How many are kept. Those that have paused for longest make room.</summary>
+    /// <summary>The maximum number of entries. The least recently updated is evicted first.</summary>
     public const int Capacity = 1000;
 
     private readonly RecentMap<Entry> _entries = new(Capacity);
     private readonly Lock _adding = new();
 
-    /// <summary>Those that are not over, in no order.</summary>
+    /// <summary>The unexpired entries, in no order.</summary>
     public IEnumerable<TcpTrouble> All => _entries.Values.Where(IsRecent).Select(static entry => entry.Trouble);
 
     /// <summary>Counts <paramref name="count"/> connections. The other parameters are those of <see cref="TcpTrouble"/>.</summary>

@@ -19,16 +19,18 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
 {
     private const int MaxClientName = 320; // a namespace and an account
 
-    // Apart, so that a client which tries many endpoints hides no cut.
+    // The lists are separate, so that a client which tries many endpoints cannot evict the cuts.
     private readonly RecentTroubles _refusals = new(time);
     private readonly RecentTroubles _cuts = new(time);
     private readonly RecentTroubles _notHttp = new(time);
     private readonly UnknownEndpointClients _unknown = new(time);
 
-    /// <summary>Takes the cuts that this node's stop makes, since nobody may scrape it again. It gives false if no other node can count them.</summary>
+    /// <summary>
+    /// Hands the cuts of this node's shutdown to another node, since this one may never be scraped again. Returns false if no node can count them.
+    /// </summary>
     public Func<CutNotice, bool>? Heir { get; set; }
 
-    /// <summary>What the status is to show. An account that is listed again is no trouble any more.</summary>
+    /// <summary>The problems to show in the status. A refused ServiceAccount is omitted once the endpoint's record lists it.</summary>
     public IReadOnlyList<TcpTrouble> Troubles =>
         [.. _refusals.All.Where(refusal => !IsListedAgain(refusal)), .. _cuts.All, .. _notHttp.All.Where(trouble => IsHttpInDoubt(trouble.EndpointId))];
 
@@ -46,13 +48,13 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
     }
 
     /// <summary>Counts a client that has asked for <paramref name="endpointId"/>. An unknown ID counts only if the client has a valid token.</summary>
-    /// <param name="endpointId">What it has asked for, which can be any text.</param>
-    /// <param name="error">What it was answered.</param>
+    /// <param name="endpointId">The requested ID, which can be any text.</param>
+    /// <param name="error">The result sent to the client.</param>
     /// <param name="token">Its verified token; null if it has none.</param>
-    /// <param name="isHidden">It was told that there is no such endpoint. If there is one, the client must not know of it.</param>
+    /// <param name="isHidden">True if the client was told that the endpoint does not exist, whether or not it does.</param>
     public void RecordOpen(string endpointId, ProxyError error, VerifiedToken? token, bool isHidden = false)
     {
-        // Only a token that names an HTTP endpoint in full leads there. Any other mismatch is about an admitted client's destination.
+        // A TCP client reaches an HTTP endpoint only if its token names that endpoint explicitly. Other mismatches concern an admitted client's destination.
         var lacksFullName = error == ProxyError.ProtocolMismatch && SpeaksHttp(endpointId) && token?.Endpoints.Name(endpointId) != true;
         var isUnadmitted = isHidden || lacksFullName || error is ProxyError.EndpointNotPermitted or ProxyError.Unauthorized or ProxyError.TokenExpired;
         // A stranger who guesses an ID must not raise an alert.
@@ -84,7 +86,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
             series.CountFailure(id, FailureCause.Unreachable);
     }
 
-    /// <summary>Counts cuts that another node or a forwarder has told. The caller has judged that it may speak of their endpoint.</summary>
+    /// <summary>Counts cuts reported by another node or a forwarder. The caller has authorized the sender for that endpoint.</summary>
     public void RecordNotice(CutNotice cuts)
     {
         if (Find(cuts.EndpointId) is not null && !SpeaksHttp(cuts.EndpointId))
@@ -110,7 +112,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
         return PrintableText.Of(name.Length <= MaxClientName ? name : name[..MaxClientName]);
     }
 
-    // A text that is no ID is not kept, because it may be long or a secret.
+    // An invalid ID is not stored, because it may be long or a secret.
     private void RecordUnknown(string endpointId, VerifiedToken token)
     {
         series.CountUnknownEndpoint();
@@ -124,7 +126,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
         _refusals.Add(endpointId, isUnlisted ? TcpWarnings.Unlisted : TcpWarnings.NotAdmitted, NameOf(token), count: 1);
     }
 
-    // A withdrawal is somebody's will, and no trouble.
+    // A withdrawal is intentional, so the status does not list it as a problem.
     private void Count(CutNotice cuts)
     {
         series.CountCuts(cuts);

@@ -27,7 +27,7 @@ internal enum FailureCause
 
 /// <summary>
 /// The metrics of failed and cut TCP connections. Prometheus sees no rise in the first value of a series, so each TCP endpoint has its series before
-/// anything fails. That is why they are no part of <see cref="EndpointSeries"/>, where they would take the places of endpoints with traffic. Any thread.
+/// anything fails. They are kept out of <see cref="EndpointSeries"/>, where they would use up the slots of endpoints with traffic. Thread-safe.
 /// </summary>
 internal sealed class TcpSeries
 {
@@ -42,7 +42,6 @@ internal sealed class TcpSeries
     private int _named;
     private long _unknownEndpoints;
 
-    /// <summary>Makes the instruments.</summary>
     public TcpSeries(IMeterFactory meters, RouteTable routes, CustomerBook customers, TimeProvider time)
     {
         (_routes, _customers, _time) = (routes, customers, time);
@@ -116,7 +115,7 @@ internal sealed class TcpSeries
 
         public bool IsInUse => Failures.Sum() + Cuts.Sum() > 0;
 
-        /// <summary>Since when the endpoint is unknown. Only a collection uses it, and those do not overlap.</summary>
+        /// <summary>When the endpoint was first found missing. Only metric collections use this, and they never overlap.</summary>
         public DateTimeOffset? GoneSince { get; set; }
     }
 }

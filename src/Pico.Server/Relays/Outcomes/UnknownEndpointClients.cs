@@ -10,7 +10,7 @@ namespace Pico.Server.Relays.Outcomes;
 /// <param name="time">The clock.</param>
 internal sealed class UnknownEndpointClients(TimeProvider time)
 {
-    /// <summary>How many clients are kept. The one that has paused for longest is dropped first.</summary>
+    /// <summary>How many clients are kept. The least recently seen is evicted first.</summary>
     public const int Capacity = 100;
 
     private readonly RecentMap<Entry> _entries = new(Capacity);

@@ -34,10 +34,10 @@ internal sealed partial class DoorAcceptor(
     TcpAdmission admission, Relay relay, HttpEntrance http, ClientAccess access, ProxyOptions options, NodeLifecycle lifecycle, TimeProvider time,
     ILogger<DoorAcceptor> logger) : IDoor
 {
-    /// <summary>How many connections that are over a limit may be waited for at once, to learn what they speak.</summary>
+    /// <summary>How many over-limit connections may be held at once to detect their protocol.</summary>
     private const int MaxOverLimit = 64;
 
-    /// <summary>How long that may take, and then again the talk with a client of SOCKS5.</summary>
+    /// <summary>The time-out for detecting an over-limit client's protocol, and again for reading its SOCKS5 request.</summary>
     private static readonly TimeSpan OverLimitTimeout = TimeSpan.FromSeconds(2);
 
     private LogThrottle _refusals;
@@ -101,7 +101,7 @@ internal sealed partial class DoorAcceptor(
         {
             if (Interlocked.Increment(ref _overLimit) > MaxOverLimit || !await SpeaksSocksAsync(connection))
                 return false;
-            // SOCKS5 has a reply for it only after the request. The login opens nothing, so it is not judged.
+            // SOCKS5 can report a limit only after the request. The login grants nothing here, so it is not verified.
             var client = new PortClient(connection, options, time);
             if (await client.ReadRequestAsync(admit: null, OverLimitTimeout, lifecycle.Stopped) is { Target: not null })
                 await client.RefuseAsync(ProxyReply.Limited);
@@ -126,7 +126,7 @@ internal sealed partial class DoorAcceptor(
         }
     }
 
-    // Fixed sentences only: an agent's own words could tell of the customer's network.
+    // Only fixed texts are sent, because an agent's message could reveal the customer's network.
     private static string? TextOf(in RelayedStream relayed) => relayed switch
     {
         { Connected.HasOnlyOldUpstreams: true } => "The endpoint's agents, or the nodes that hold their tunnels, are too old for the door.",

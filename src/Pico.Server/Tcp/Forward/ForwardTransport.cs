@@ -16,7 +16,7 @@ using Pico.Tunnel.Transports;
 namespace Pico.Server.Tcp.Forward;
 
 /// <summary>
-/// The transport of a forwarder's tunnel. Kestrel's upgraded stream would copy each byte, and hold a queue in which a query waits behind a dump.
+/// The transport of a forwarder's tunnel. Kestrel's upgraded stream would copy each byte, and queue small messages behind bulk transfers.
 /// So the tunnel reads below HTTP, and writes straight to the socket. Reads still pass the pipe of Kestrel's transport, which cannot be stopped.
 /// </summary>
 internal static class ForwardTransport
@@ -28,7 +28,7 @@ internal static class ForwardTransport
         if (FindOwnConnection(context) is not { } connection || TryOpenLine(connection) is not { } line)
             return new(upgraded, isClient: false, address, context.Abort);
 
-        // Nothing overtakes the answer to the upgrade: the node writes only after the client's HELLO.
+        // Direct writes cannot overtake the upgrade response, because the node writes only after the client's HELLO.
         line.Tune(CongestionControl.OfSystem, time);
         var records = connection.Features.Get<RecordWriter>();
         records?.Redirect(RecordWriter.WriterOf(line));
@@ -36,7 +36,7 @@ internal static class ForwardTransport
         return new(stream, isClient: false, address, context.Abort) { Line = line };
     }
 
-    /// <summary>Null if the request shares its connection, or if that has come through the door or another tunnel.</summary>
+    /// <summary>Returns null if the request's connection is multiplexed, or came through the door or another tunnel.</summary>
     private static HalfOpenConnection? FindOwnConnection(HttpContext context) =>
         HttpProtocol.IsHttp11(context.Request.Protocol) && context.Features.Get<DoorPass>() is null ? context.Features.Get<HalfOpenConnection>() : null;
 

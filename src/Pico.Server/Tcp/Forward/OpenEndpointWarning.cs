@@ -6,7 +6,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Tcp.Forward;
 
-/// <summary>Warns about TCP endpoints that anyone can reach through the proxy port. A firewall around an endpoint's own port leaves that way open.</summary>
+/// <summary>Warns about TCP endpoints that anyone can reach through the proxy port. A firewall around an endpoint's own port does not prevent that.</summary>
 internal sealed partial class OpenEndpointWarning(RouteTable routes, ClientAccess access, ILogger<OpenEndpointWarning> logger)
 {
     private const int MaxNamed = 10;

@@ -4,10 +4,10 @@ using Pico.Server.Auth;
 
 namespace Pico.Server.Upstreams.Access;
 
-/// <summary>What an endpoint has against a client. If there are several reasons, the first one counts.</summary>
+/// <summary>Why an endpoint refuses a client. If several reasons apply, the first one counts.</summary>
 internal enum AccessRefusal : byte
 {
-    /// <summary>Nothing.</summary>
+    /// <summary>The client is admitted.</summary>
     None,
 
     /// <summary>The client is a ServiceAccount, and no record with this endpoint lists it.</summary>
@@ -16,16 +16,16 @@ internal enum AccessRefusal : byte
     /// <summary>The endpoint is private. The client is not at one of its own ports, and has no token that names it in full.</summary>
     Private,
 
-    /// <summary>Its rule asks for a token, and the client has none that permits the endpoint.</summary>
+    /// <summary>The access rule requires a token, and the client has none that permits the endpoint.</summary>
     Token,
 
-    /// <summary>Its rule does not admit the client's address.</summary>
+    /// <summary>The access rule does not admit the client's address.</summary>
     Address,
 }
 
 /// <summary>
-/// All that an endpoint's rule of access judges of a client. <see cref="FindRefusal"/> is that rule, and its only copy.
-/// A new client, an open stream and a client that waits for a restart all ask it.
+/// The facts about a client that an endpoint's access rule checks.
+/// <see cref="FindRefusal"/> is the only implementation of that check, for new clients, open streams and clients that wait for a restart.
 /// </summary>
 /// <param name="Address">The address that access rules judge; null if it is in doubt.</param>
 /// <param name="Token">Its token; null if admission verified none.</param>
@@ -59,7 +59,7 @@ internal readonly record struct AdmittedClient(IPAddress? Address, VerifiedToken
         return hasCustomer;
     }
 
-    /// <summary>What <paramref name="rule"/> and the endpoint's privacy have against this client. Allocates nothing.</summary>
+    /// <summary>Returns why <paramref name="rule"/> or the endpoint's privacy refuses this client, if at all. Allocates nothing.</summary>
     public AccessRefusal FindRefusal(ReadOnlySpan<char> endpointId, AccessRule rule, bool isPrivate)
     {
         if (IsAccount && !Token!.Endpoints.Name(endpointId))

@@ -7,12 +7,12 @@ using Pico.Model.Customers;
 namespace Pico.Server.Upstreams.Access;
 
 /// <summary>
-/// A record's <c>clients</c> as one node tells them to another. A list can have 32 KB, but its hashes always fit into one value of the gossip.
+/// A record's <c>clients</c>, hashed for other nodes. A list can have 32 KB, but its hashes always fit into one gossip value.
 /// <code>
 ///   0 (1) │ salt (8) │ for each item: the start of the SHA-256 of salt and item (7)
 /// </code>
 /// Only nodes know the salt, so nobody can search for an account's name that has the hash of a listed one.
-/// The first byte is no protocol's, so older nodes do not take the value for a route.
+/// The first byte is not a valid protocol number, so older nodes do not mistake the value for a route.
 /// </summary>
 internal sealed class ClientHashes
 {
@@ -21,15 +21,15 @@ internal sealed class ClientHashes
     private const int HashesAt = SaltAt + SaltLength;
     private const int HashLength = 7;
 
-    // One for the process, so that the same list gives the same value, which the gossip does not send again.
+    // The process has one salt, so an unchanged list yields the same value, which gossip does not resend.
     private static readonly byte[] OwnSalt = RandomNumberGenerator.GetBytes(SaltLength);
 
     private readonly byte[] _value;
-    private volatile string? _lastAdmitted; // most endpoints have one account, which then costs no hash
+    private volatile string? _lastAdmitted; // saves hashing, since most endpoints have one account
 
     private ClientHashes(byte[] value) => _value = value;
 
-    /// <summary>What is sent.</summary>
+    /// <summary>The wire format.</summary>
     public ReadOnlySpan<byte> Value => _value;
 
     /// <summary>The hashes of <paramref name="items"/>, which are at most <see cref="CustomerClients.MaxItems"/>.</summary>
@@ -42,7 +42,7 @@ internal sealed class ClientHashes
         return new(value);
     }
 
-    /// <summary>Reads a <see cref="Value"/>. What it cannot read admits nobody.</summary>
+    /// <summary>Reads a <see cref="Value"/>. A malformed value admits nobody.</summary>
     public static ClientHashes Read(ReadOnlySpan<byte> value) =>
         value is [0, ..] && value.Length >= HashesAt && (value.Length - HashesAt) % HashLength == 0 ? new(value.ToArray()) : Of([]);
 
@@ -65,7 +65,7 @@ internal sealed class ClientHashes
         return true;
     }
 
-    /// <summary>The value as one word.</summary>
+    /// <summary>The value in base64url.</summary>
     public override string ToString() => Base64Url.EncodeToString(_value);
 
     private static void Hash(ReadOnlySpan<byte> salt, ReadOnlySpan<char> item, Span<byte> target)

@@ -9,19 +9,20 @@ using Pico.Server.Limits;
 namespace Pico.Server.Upstreams.Access;
 
 /// <summary>
-/// Ends what is open to an endpoint when its permission is withdrawn: TCP connections, WebSockets, running responses, and streams that other nodes relay.
+/// Ends open streams when their permission is withdrawn: TCP connections, WebSockets, running responses, and streams that other nodes relay.
 /// <code>
 ///   a record or a PicoEndpoint changes ─▶ new terms for that endpoint ─▶ each of its watches judges its stream again
 ///   another node gossips other clients ────────────────────────────────▶ the watches of that endpoint do
 ///   a client's token is revoked ───────────────────────────────────────▶ all watches do
 ///   a token with the claim pico.cutOff expires ────────────────────────▶ its own watches do
 /// </code>
-/// Each stream is judged as its admission would be now, so a change that only widens ends nothing. A change costs what its endpoint has open.
+/// Each stream is checked as if it were new, so a change that only widens access ends nothing. The cost is proportional to the endpoint's open streams.
 /// </summary>
 /// <remarks>
-/// Which node must have read a change: the tunnel's node for a deleted record, a withdrawn secret, a removed entry, or an entry that loses <c>public</c>; the
-/// client's node for a revoked account; either node for a suspension, a removed client, or a narrower <c>access</c>. A new client is admitted once both have
-/// read it. A PicoEndpoint that becomes invalid ends nothing. If the client's node does not answer, the tunnel's node acts alone (<see cref="EndRelayed"/>).
+/// A deleted record, withdrawn secret, removed entry or loss of <c>public</c> takes effect once the tunnel's node has read it.
+/// An account's revocation must reach the client's node. Either node suffices for a suspension, a removed client or a narrower <c>access</c>.
+/// An added client is admitted once both have read the change. A PicoEndpoint that becomes invalid ends nothing.
+/// If the client's node does not answer, the tunnel's node acts alone (<see cref="EndRelayed"/>).
 /// </remarks>
 internal sealed partial class OpenStreams
 {
@@ -41,10 +42,10 @@ internal sealed partial class OpenStreams
         _clients.Revoked.Changed += ReviewAll;
     }
 
-    /// <summary>Raised after the streams of these endpoints were judged by new terms. The set has those that now admit fewer clients.</summary>
+    /// <summary>Raised after the streams of changed endpoints were rechecked. The second argument holds the endpoints that now admit fewer clients.</summary>
     public event Action<IReadOnlyCollection<string>, IReadOnlySet<string>>? Reviewed;
 
-    /// <summary>False on a node without records, PicoEndpoints or revoked clients. There only a token can ask for a watch.</summary>
+    /// <summary>False on a node without records, PicoEndpoints or revoked clients. There only a token with a cut-off needs a watch.</summary>
     public bool IsEnabled => _routes.Policies.HasDeclarations || _clients.CanWithdraw;
 
     /// <summary>True if a ServiceAccount can be a client of this node.</summary>
@@ -59,7 +60,7 @@ internal sealed partial class OpenStreams
     /// <summary>Makes a watch that calls <paramref name="end"/> at most once, from any thread. Only needed if <see cref="NeedsWatch"/>.</summary>
     public StreamWatch Watch(Action<EndCause> end) => new(this, end);
 
-    /// <summary>The records or PicoEndpoints of <paramref name="endpointIds"/> have changed.</summary>
+    /// <summary>Rechecks the streams of <paramref name="endpointIds"/> after their records or PicoEndpoints change.</summary>
     public void Review(IReadOnlyCollection<string> endpointIds)
     {
         var judged = 0;
@@ -78,14 +79,14 @@ internal sealed partial class OpenStreams
         Reviewed?.Invoke(endpointIds, narrowed);
     }
 
-    /// <summary>Another node's record of <paramref name="endpointId"/> has other clients. Never throws.</summary>
+    /// <summary>Rechecks ServiceAccounts' streams after another node's <c>clients</c> for <paramref name="endpointId"/> change. Never throws.</summary>
     public void ReviewClients(string endpointId)
     {
         if (_endpoints.TryGetValue(endpointId, out var endpoint))
             Review(endpoint, static watch => watch.Client is { IsAccount: true } ? watch.Review() : null);
     }
 
-    /// <summary>Judges this node's clients whose streams pass the node <paramref name="nodeId"/> by that node's <paramref name="rule"/>.</summary>
+    /// <summary>Applies the <paramref name="rule"/> of node <paramref name="nodeId"/> to this node's clients whose streams pass through that node.</summary>
     public void Review(string nodeId, RelayedRule rule)
     {
         if (_endpoints.TryGetValue(rule.EndpointId, out var endpoint))
@@ -100,7 +101,8 @@ internal sealed partial class OpenStreams
     }
 
     /// <summary>
-    /// The nodes that relay streams to <paramref name="endpointId"/> here, each with the rule for its clients. None if it could refuse nobody.
+    /// Returns the nodes that relay streams to <paramref name="endpointId"/> here, each with the rule for its clients.
+    /// Rules that can refuse nobody are omitted.
     /// </summary>
     public IEnumerable<(string NodeId, RelayedRule Rule)> RulesForRelays(string endpointId)
     {
@@ -125,8 +127,8 @@ internal sealed partial class OpenStreams
     }
 
     /// <summary>
-    /// Why a stream that another node has just accepted must not begin; null if it may. A narrower rule replaces that node's route.
-    /// If that happened while the stream was opened, the node's notice has not found the stream.
+    /// Why a stream that another node has just accepted must not begin; null if it may. That node replaces its route when its access rule narrows.
+    /// If this happened while the stream was opening, its rule notice missed the stream.
     /// </summary>
     public Withdrawal? FindLateWithdrawal(AdmittedClient client, Upstream upstream) =>
         upstream is { IsWithdrawn: true, Proximity: not Proximity.Here } && _routes.TryGet(upstream.EndpointId, out var endpoint) && endpoint.Policy is var now
@@ -147,7 +149,9 @@ internal sealed partial class OpenStreams
             LogCutOff(_logger, endpointId, withdrawal.Reason);
     }
 
-    /// <summary>Adds <paramref name="watch"/> to an endpoint's. Either it finds the terms of a change, or the review of that change finds it.</summary>
+    /// <summary>
+    /// Adds <paramref name="watch"/> to an endpoint. During a concurrent change, either the watch sees the new terms, or the review sees the watch.
+    /// </summary>
     public WatchedEndpoint Join(string endpointId, StreamWatch watch)
     {
         while (true)
@@ -190,7 +194,7 @@ internal sealed partial class OpenStreams
         return (terms, new(terms.Rule, terms.Entry is { IsPublic: true }, ClientsOf(endpointId)));
     }
 
-    /// <summary>True if the endpoint admits fewer clients than before.</summary>
+    /// <summary>Reloads the terms, and returns true if they admit fewer clients than before.</summary>
     private bool RenewAfterChange(WatchedEndpoint endpoint)
     {
         try
@@ -211,7 +215,7 @@ internal sealed partial class OpenStreams
 
     private void ReviewAll()
     {
-        Interlocked.MemoryBarrier(); // a watch that joins unseen must see the new list
+        Interlocked.MemoryBarrier(); // a new watch that this loop misses must see the new revoked list
         foreach (var (_, endpoint) in _endpoints)
             Review(endpoint, static watch => watch.Review());
     }
@@ -232,7 +236,7 @@ internal sealed partial class OpenStreams
         }
         catch (Exception exception)
         {
-            AuthLog.NotEnded(_logger, exception); // one fault must not keep all others in
+            AuthLog.NotEnded(_logger, exception); // one exception must not leave the other streams open
             return null;
         }
     }

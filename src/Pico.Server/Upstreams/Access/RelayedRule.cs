@@ -4,7 +4,7 @@ using Pico.Options.Endpoints;
 
 namespace Pico.Server.Upstreams.Access;
 
-/// <summary>What a tunnel's node asks of the clients whose streams another node relays to it. Only that node has their addresses and tokens.</summary>
+/// <summary>The access rule that a tunnel's node sends to a relaying node to enforce. Only the relaying node has the clients' addresses and tokens.</summary>
 /// <param name="EndpointId">The endpoint, in lower case.</param>
 /// <param name="Access">The access rule of its record or PicoEndpoint.</param>
 /// <param name="IsPrivate">True if it is private.</param>
@@ -16,7 +16,7 @@ internal sealed record RelayedRule(string EndpointId, AccessRule Access, bool Is
     /// <summary>The <c>clients</c> of its record, with commas between them; null if the rule says nothing of ServiceAccounts.</summary>
     public string? Clients { get; init; }
 
-    /// <summary>The same, for a list that is too long for a notice; else null.</summary>
+    /// <summary>The hashed <c>clients</c>, if the list is too long for a notice; otherwise null.</summary>
     public ClientHashes? Hashes { get; init; }
 
     /// <summary>Reads what <see cref="ToString"/> wrote. Further words are for later versions.</summary>
@@ -34,7 +34,7 @@ internal sealed record RelayedRule(string EndpointId, AccessRule Access, bool Is
         string? ValueOf(string name) => words.Skip(3).FirstOrDefault(word => word.StartsWith(name, StringComparison.Ordinal))?[name.Length..];
     }
 
-    /// <summary>What it has against <paramref name="client"/>.</summary>
+    /// <summary>Returns why this rule refuses <paramref name="client"/>, if at all.</summary>
     public AccessRefusal FindRefusal(AdmittedClient client) =>
         client.Account is { } account && !Lists(account) ? AccessRefusal.Unlisted : client.FindRefusal(EndpointId, Access, IsPrivate);
 

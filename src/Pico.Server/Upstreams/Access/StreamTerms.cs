@@ -5,15 +5,15 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Upstreams.Access;
 
 /// <summary>
-/// What this node's own records and PicoEndpoints say of one endpoint's open streams. Agents' settings and the gossip are no part of it:
-/// one replica with a wrong setting must not cut everybody. It is pure.
+/// The conditions that this node's records and PicoEndpoints set for one endpoint's open streams.
+/// Agents' settings and gossip are excluded, so that one misconfigured replica cannot disconnect every client. Has no side effects.
 /// </summary>
 /// <param name="Rule">Who may be a client.</param>
 /// <param name="Entry">The endpoint's entry in a customer's record; null if there is none.</param>
 /// <param name="IsClosed">Its customer is suspended, or its entry has a mistake.</param>
 internal sealed record StreamTerms(AccessRule Rule, CustomerEndpoint? Entry, bool IsClosed)
 {
-    /// <summary>Why the endpoint leads nowhere; null unless it <see cref="IsClosed"/>. Only a suspension closes an entry that was read whole.</summary>
+    /// <summary>Why the endpoint is closed; null unless it <see cref="IsClosed"/>. A valid entry is closed only by a suspension.</summary>
     public Withdrawal? Closure => !IsClosed ? null : Entry is null ? Withdrawal.WrongEntry : Withdrawal.Suspended;
 
     /// <summary>Why no stream may pass <paramref name="upstream"/>, whoever its client is; null if one may.</summary>
@@ -21,7 +21,7 @@ internal sealed record StreamTerms(AccessRule Rule, CustomerEndpoint? Entry, boo
     {
         if (IsClosed)
             return Closure;
-        // Only the tunnel's node knows that a customer's secret has registered it, and so that the entry was there.
+        // Only the tunnel's node knows that the upstream registered with a customer's secret, and so must once have had an entry.
         var isPermitted = Entry is not null && (Entry.Protocol is null || Entry.IsTcp == (upstream.Protocol == EndpointProtocol.Tcp));
         return upstream.IsOfCustomer && !isPermitted ? Withdrawal.NoEntry : null;
     }

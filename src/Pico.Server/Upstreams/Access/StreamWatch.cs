@@ -9,35 +9,37 @@ namespace Pico.Server.Upstreams.Access;
 /// </summary>
 internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : IDisposable
 {
-    // Also held while the user is ended, so that its next request is not ended instead.
+    // Also held during the end callback, so that the callback cannot end the connection's next request instead.
     private readonly Lock _lock = new();
     private WatchedEndpoint? _endpoint; // under _lock
-    private Upstream? _upstream; // under _lock; null while nothing passes
+    private Upstream? _upstream; // under _lock; null while no upstream is in use
     private bool _isActive; // under _lock; false between two requests
     private bool _isOver; // under _lock
     private EndCause _cause; // under _lock
     private DateTimeOffset? _cutOffAt; // under _lock
-    private CancellationTokenSource? _cutOffWait; // under _lock; there while _cutOffAt is
+    private CancellationTokenSource? _cutOffWait; // under _lock; non-null while _cutOffAt is set
 
     /// <summary>The client; null for a relayed stream, whose client only the other node knows. Set it before the watch follows anything.</summary>
     public AdmittedClient? Client { get; set; }
 
-    /// <summary>For a later leg of a session: the token that it began with. Its revocation and its cut-off hold as well.</summary>
+    /// <summary>The session's first token, if this is a later leg. That token's revocation and cut-off apply too.</summary>
     public VerifiedToken? FirstToken { get; init; }
 
     /// <summary>The node for which the stream is relayed; null if the client is this node's.</summary>
     public string? RelayedFor { get; init; }
 
-    /// <summary>Where the stream leads at this moment; null while nothing passes.</summary>
+    /// <summary>The stream's current upstream; null while none is in use.</summary>
     public Upstream? Upstream => Volatile.Read(ref _upstream);
 
-    /// <summary>The endpoint that it has followed last; empty if there is none.</summary>
+    /// <summary>The most recently watched endpoint; empty if there is none.</summary>
     public string EndpointId => Volatile.Read(ref _endpoint)?.Id ?? "";
 
-    /// <summary>Watches what passes <paramref name="upstream"/> from now on. False if the permission has ended since admission: nothing may be sent.</summary>
+    /// <summary>
+    /// Starts watching a stream to <paramref name="upstream"/>. Returns false if permission was withdrawn since admission, and nothing may be sent.
+    /// </summary>
     public bool Follow(Upstream upstream) => Follow(upstream.EndpointId, upstream);
 
-    /// <summary>The same for a connection whose requests each choose their own upstream, so that <paramref name="upstream"/> is null.</summary>
+    /// <summary>Like the other overload, but <paramref name="upstream"/> is null for a connection whose requests each choose their own.</summary>
     public bool Follow(string endpointId, Upstream? upstream = null)
     {
         lock (_lock)
@@ -53,7 +55,7 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
             (_isActive, _upstream) = (true, upstream);
             if (FindWithdrawal() is not null)
             {
-                streams.Renew(_endpoint); // a wider rule admits clients a moment before its review
+                streams.Renew(_endpoint); // the cached terms may be stale, since a widened rule admits clients just before its review
                 if (EndFor(FindWithdrawal()) is not null)
                     return false;
             }
@@ -66,21 +68,21 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
         }
     }
 
-    /// <summary>The request is over, and the connection waits for the next.</summary>
+    /// <summary>Pauses the watch until the connection's next request.</summary>
     public void Rest()
     {
         lock (_lock)
             (_isActive, _upstream) = (false, null);
     }
 
-    /// <summary>Ends the user, once, if this node's lists, or the clients of its tunnel's node, refuse it now. Gives the reason if it did.</summary>
+    /// <summary>Ends the stream, once, if this node's rules or the <c>clients</c> list of the tunnel's node now refuse it. Returns the reason if so.</summary>
     public Withdrawal? Review()
     {
         lock (_lock)
             return _isActive ? EndFor(FindWithdrawal()) : null;
     }
 
-    /// <summary>The same for the <paramref name="rule"/> of another node, if the stream passes that node.</summary>
+    /// <summary>Ends the stream if it passes through node <paramref name="nodeId"/>, whose <paramref name="rule"/> refuses the client.</summary>
     public Withdrawal? Review(string nodeId, RelayedRule rule)
     {
         lock (_lock)
@@ -90,7 +92,7 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
         }
     }
 
-    /// <summary>Ends the user, once, without a judgement. Gives <paramref name="withdrawal"/> if it did.</summary>
+    /// <summary>Ends an active stream without any check. Returns <paramref name="withdrawal"/> if it did.</summary>
     public Withdrawal? End(Withdrawal withdrawal)
     {
         lock (_lock)
@@ -98,8 +100,8 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
     }
 
     /// <summary>
-    /// Why the permission of a stream that has just broken is gone; <see cref="EndCause.None"/> if it is not.
-    /// It looks once more, because the same change can close the stream's tunnel or port before the review comes.
+    /// Returns why a stream that has just broken lost its permission; <see cref="EndCause.None"/> if it did not.
+    /// The terms are reread, because a change can close the stream's tunnel or port before the review runs.
     /// </summary>
     public EndCause FindCause()
     {

@@ -11,10 +11,9 @@ internal sealed class WatchedEndpoint(string id)
     /// <summary>Held for <see cref="Watches"/> and <see cref="IsDropped"/>, and while <see cref="Terms"/> are made. No other lock is taken under it.</summary>
     public Lock Lock { get; } = new();
 
-    /// <summary>Its watches.</summary>
     public HashSet<StreamWatch> Watches { get; } = [];
 
-    /// <summary>True once its last watch has left. A later one joins a new instance.</summary>
+    /// <summary>True once the last watch has left. A later watch joins a new instance.</summary>
     public bool IsDropped { get; set; }
 
     /// <summary>The terms at the last review. The first watch sets them.</summary>
@@ -24,7 +23,7 @@ internal sealed class WatchedEndpoint(string id)
         set => _terms = value;
     }
 
-    /// <summary>What it asked of clients when the first watch came, or at the last change of its record. Under <see cref="Lock"/>.</summary>
+    /// <summary>The conditions for clients when the first watch joined, or the record last changed. Guarded by <see cref="Lock"/>.</summary>
     public ClientTerms? ForClients { get; set; }
 
     /// <summary>The watches at this moment.</summary>

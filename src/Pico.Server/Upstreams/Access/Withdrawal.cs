@@ -25,7 +25,7 @@ internal sealed record Withdrawal(EndCause Cause, string Reason)
     /// <summary>The client is a ServiceAccount, and the stream's agent has not logged in with the customer's secret.</summary>
     public static readonly Withdrawal OtherAgent = new(EndCause.AccessWithdrawn, "a ServiceAccount reaches only agents with the customer's secret");
 
-    /// <summary>Nobody can judge the client. A session goes on through another node, if that admits it.</summary>
+    /// <summary>The access rule narrowed, and the client's node did not answer the request to enforce it. A session can resume through another node.</summary>
     public static readonly Withdrawal Unjudged = new(EndCause.NodeLost, "it admits fewer clients now, and the client's node does not answer");
 
     private static readonly Withdrawal Unlisted = new(EndCause.AccessWithdrawn, "the customer's record does not list the client's ServiceAccount");
@@ -34,7 +34,7 @@ internal sealed record Withdrawal(EndCause Cause, string Reason)
     private static readonly Withdrawal Address = new(EndCause.AccessWithdrawn, "its access rule does not admit the client's address");
     private static readonly Withdrawal ByRule = new(EndCause.AccessWithdrawn, "its access rule does not admit the client");
 
-    /// <summary>The withdrawal for what the endpoint now has against a client; null if that is nothing.</summary>
+    /// <summary>Returns the withdrawal for <paramref name="refusal"/>; null if the client is not refused.</summary>
     public static Withdrawal? Of(AccessRefusal? refusal) => refusal switch
     {
         null or AccessRefusal.None => null,

@@ -1,26 +1,26 @@
 namespace Pico.Server.Upstreams.Metrics;
 
-/// <summary>What has become of a forwarder's try to go on with a session.</summary>
+/// <summary>The result of a forwarder's attempt to resume a session.</summary>
 internal enum ResumeOutcome
 {
     /// <summary>The session has a new leg.</summary>
     Resumed,
 
-    /// <summary>No way leads to its agent just now, or the client must not learn more.</summary>
+    /// <summary>The agent is currently unreachable, or the client must not learn the real reason.</summary>
     NoAgent,
 
-    /// <summary>Its agent does not know it, or lacks bytes.</summary>
+    /// <summary>The agent does not know the session, or bytes needed for replay were dropped.</summary>
     Unknown,
 
-    /// <summary>It cannot move until its ends have caught up.</summary>
+    /// <summary>The session cannot move until its ends have caught up.</summary>
     Behind,
 
-    /// <summary>Its access was withdrawn.</summary>
+    /// <summary>The client's access was withdrawn.</summary>
     Withdrawn,
 
-    /// <summary>It wanted to move to this node, which drains.</summary>
+    /// <summary>The session tried to move to this node, which is draining.</summary>
     Draining,
 
-    /// <summary>Too many tries of its forwarder have failed just now.</summary>
+    /// <summary>Too many of the forwarder's resumes have failed recently.</summary>
     Limited,
 }

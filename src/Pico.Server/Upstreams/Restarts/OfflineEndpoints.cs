@@ -4,8 +4,8 @@ using Pico.Model;
 namespace Pico.Server.Upstreams.Restarts;
 
 /// <summary>
-/// The endpoints that have no agent and stay in view: those that a record or a port expects, and for a day those that have lost their last agent.
-/// They take no traffic. Any thread; readers take no lock.
+/// Tracks endpoints without an agent, while a record or port expects them, or for a day after they lost their last agent. They take no traffic.
+/// Thread-safe; readers take no lock.
 /// </summary>
 internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
 {
@@ -15,20 +15,20 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
     /// <summary>How long a lost endpoint that nothing expects is remembered.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromDays(1);
 
-    /// <summary>An endpoint that is lost so soon after its record or port was removed has ended on purpose.</summary>
+    /// <summary>An endpoint lost within this time after its record or port was removed counts as deliberately retired.</summary>
     private static readonly TimeSpan Retirement = TimeSpan.FromMinutes(1);
 
-    // An expected endpoint keeps its entry while it is served. Readers ask the routes, so the order of their events does not matter.
+    // An expected endpoint keeps its entry while it is served. Readers check the route table, so the order of route events does not matter.
     private readonly ConcurrentDictionary<string, OfflineEndpoint> _expected = new(StringComparer.OrdinalIgnoreCase);
     private readonly RecentMap<OfflineEndpoint> _lost = new(Capacity, new(time, Memory));
     private readonly RecentMap<OfflineEndpoint> _retired = new(Capacity, new(time, 5 * Retirement));
     private readonly Lock _writing = new();
 
-    /// <summary>Those that are offline at this moment, in no order.</summary>
+    /// <summary>The endpoints that are currently offline, in no order.</summary>
     public IEnumerable<OfflineEndpoint> All =>
         _expected.Select(static entry => entry.Value).Concat(_lost.Values.Where(IsRemembered)).Where(entry => !routes.TryGet(entry.Id, out _));
 
-    /// <summary>Finds an offline endpoint by its ID in either case; null if it is served or unknown. Allocates nothing.</summary>
+    /// <summary>Finds an offline endpoint by its ID, ignoring case; null if it is served or unknown. Allocates nothing.</summary>
     public OfflineEndpoint? Find(ReadOnlySpan<char> endpointId)
     {
         if (routes.TryGet(endpointId, out _))
@@ -38,7 +38,7 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
         return _lost.Find(endpointId) is { } lost && IsRemembered(lost) ? lost : null;
     }
 
-    /// <summary>False for the endpoint of a check, unless a record or a port expects that ID.</summary>
+    /// <summary>False for an endpoint that only <c>pico check</c> served, unless a record or port expects its ID.</summary>
     public bool IsMissed(EndpointUpstreams endpoint) => !endpoint.IsOfCheck || _expected.ContainsKey(endpoint.EndpointId);
 
     /// <summary>An endpoint has lost its last upstream.</summary>
@@ -48,10 +48,12 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
             Record(new OfflineEndpoint(endpoint.EndpointId, time.GetUtcNow(), ProtocolNames.Of(endpoint.Protocol), endpoint));
     }
 
-    /// <summary>True if a loss that another node reports counts here too. Nodes before 0.4.0 also remember the endpoint of <c>helm test</c>.</summary>
+    /// <summary>
+    /// True if a lost endpoint that another node reports is offline here too. Filters out the <c>helm test</c> endpoint, which nodes before 0.4.0 report.
+    /// </summary>
     public bool Counts(string endpointId) => !routes.TryGet(endpointId, out _) && (!CheckEndpoint.IsUsualId(endpointId) || _expected.ContainsKey(endpointId));
 
-    /// <summary>Takes over a loss that another node remembers, unless this one knows better.</summary>
+    /// <summary>Records a loss that another node remembers, unless the endpoint is served or its loss is already known here.</summary>
     public void Adopt(string endpointId, DateTimeOffset since, string protocol)
     {
         lock (_writing)
@@ -61,7 +63,7 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
         }
     }
 
-    /// <summary>An endpoint has an upstream again. A check only interrupts its outage.</summary>
+    /// <summary>Forgets the loss of an endpoint that is served again, unless only <c>pico check</c> serves it.</summary>
     public void RecordFound(EndpointUpstreams endpoint)
     {
         lock (_writing)

@@ -8,7 +8,7 @@ namespace Pico.Server.Upstreams.Restarts;
 /// <param name="IsNeeded">True for a key that stays longer. It runs under the map's lock, so it must take no lock itself.</param>
 internal sealed record MapExpiry(TimeProvider Time, TimeSpan After, Func<string, bool>? IsNeeded = null);
 
-/// <summary>The last <paramref name="capacity"/> values that were set, by names in either case. Any thread; readers take no lock.</summary>
+/// <summary>The last <paramref name="capacity"/> values that were set, by case-insensitive key. Thread-safe; readers take no lock.</summary>
 /// <remarks>An <paramref name="expiry"/> only saves memory. Expired entries are dropped as new ones come, so a reader can still find one.</remarks>
 /// <typeparam name="T">The values.</typeparam>
 internal sealed class RecentMap<T>(int capacity, MapExpiry? expiry = null)
@@ -33,7 +33,7 @@ internal sealed class RecentMap<T>(int capacity, MapExpiry? expiry = null)
             if (_entries.TryGetValue(key, out var former))
                 _order.Remove(former);
             _entries[key] = _order.AddLast((key, value, expiry?.Time.GetTimestamp() ?? 0));
-            // On average, a call then examines at most eight entries.
+            // Sweeps are spaced so that, on average, a call examines at most eight entries.
             if (expiry is not null && ++_setsSinceSweep > _order.Count / 8)
                 Sweep(expiry);
             if (_order.Count > capacity)
