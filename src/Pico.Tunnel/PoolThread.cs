@@ -2,10 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace Pico.Tunnel;
 
-/// <summary>For work that may block or last. It must leave a socket thread, which serves all other connections too.</summary>
+/// <summary>Moves blocking or slow work off a socket thread, which serves other connections too.</summary>
 public static class PoolThread
 {
-    /// <summary>Goes on at once on a thread of the pool, and otherwise changes to one.</summary>
+    /// <summary>Switches to the thread pool, unless the caller already runs there.</summary>
     public static ConfiguredTaskAwaitable Enter() =>
         Task.CompletedTask.ConfigureAwait(Thread.CurrentThread.IsThreadPoolThread ? ConfigureAwaitOptions.None : ConfigureAwaitOptions.ForceYielding);
 }

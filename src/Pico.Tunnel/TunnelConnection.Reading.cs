@@ -6,12 +6,14 @@ namespace Pico.Tunnel;
 /// <summary>The loop that reads a tunnel's connection. It shares its thread with other sockets, and takes turns with them.</summary>
 public sealed partial class TunnelConnection
 {
-    /// <summary>The length of a turn. A step is a read, a message, or <see cref="BytesPerStep"/>.</summary>
+    /// <summary>The loop yields its thread after this many steps. A step is a read, a message, or <see cref="BytesPerStep"/> bytes.</summary>
     private const int MaxStepsInARow = 32;
 
     private const int BytesPerStep = 16 * 1024;
 
-    /// <summary>After a read of this size more is likely to wait. Streams then get their data at the turn's end, in fewer and larger pieces.</summary>
+    /// <summary>
+    /// After a read this large, more data is probably waiting. Delivery to streams is then deferred until the loop yields, for fewer and larger pieces.
+    /// </summary>
     private const int Backlog = 64 * 1024;
 
     private readonly HeldWork _held = new();
@@ -34,7 +36,7 @@ public sealed partial class TunnelConnection
         var lastRead = 0;
         try
         {
-            // This loop awaits the transport itself, since each asynchronous method in between would cost every message.
+            // This loop awaits the transport directly, since each async method in between would add overhead to every message.
             for (var steps = 0; ; steps++)
             {
                 if (steps > MaxStepsInARow)
@@ -48,7 +50,7 @@ public sealed partial class TunnelConnection
                 }
 
                 var hasFrames = _receiver.TryUnwrap();
-                if (_resumable?.TakeSignOfLife() == true) // it came before these frames
+                if (_resumable?.TakeSignOfLife() == true) // an empty record preceded these frames
                     OnSignOfLife();
                 if (hasFrames)
                 {
@@ -71,7 +73,7 @@ public sealed partial class TunnelConnection
                         _held.StartAtRest();
                     }
 
-                    if (!reading.IsCompleted) // also after that, so the thread is free for others
+                    if (!reading.IsCompleted) // still pending after the work above, so the await yields the thread
                         steps = 0;
                     if (_receiver.EndRead(lastRead = await reading))
                         continue;
@@ -124,7 +126,9 @@ public sealed partial class TunnelConnection
         _ => $"receiving failed: {TransportFailure.Words(failure)}",
     });
 
-    /// <summary>The peer's last GO_AWAY, if it is why the connection ended. A peer that served on after it, and left streams open, was cut off.</summary>
+    /// <summary>
+    /// Returns the peer's last GO_AWAY if the peer closed on purpose. A peer that kept serving after GO_AWAY and left streams open was cut off instead.
+    /// </summary>
     private TunnelEnd? FindPeerReason()
     {
         var isOnPurpose = _resumable?.HasPeerEnded ?? (StreamCount == 0 || _peerReasonAt == _keepAlive.LastReceived);

@@ -8,8 +8,8 @@ using Pico.Tunnel.Streams;
 namespace Pico.Tunnel;
 
 /// <summary>
-/// Lets the tunnel outlive its connection (docs/protocol.md, section 7). <see cref="ResumableTransport"/> keeps the bytes; this part keeps the time,
-/// by the rules of <see cref="ResumeWait"/>:
+/// Lets the tunnel outlive its connection (docs/protocol.md, section 7). <see cref="ResumableTransport"/> keeps the bytes to resend.
+/// This part handles the handshake, and the time-outs of <see cref="ResumeWait"/>:
 /// <code>
 ///   the connection fails, or is silent for too long ─1▶ the reader waits ─2▶ both HELLOs name the tunnel ─3▶ the reader goes on
 ///                                                              └─4▶ the time is over: the tunnel ends
@@ -23,7 +23,7 @@ public sealed partial class TunnelConnection
     private readonly Resumption? _resumption;
 
     private volatile TunnelEnd? _timedOut; // why this side has dropped the connection
-    private ResumeWait? _wait; // the reader's: the last one
+    private ResumeWait? _wait; // the latest wait; reader only
     private volatile WrittenAtBreak? _writtenAtBreak;
 
     /// <summary>True while the tunnel has no connection, and waits for another.</summary>
@@ -32,7 +32,7 @@ public sealed partial class TunnelConnection
     /// <summary>True if both sides can resume the tunnel.</summary>
     public bool CanResume => _resumable is not null;
 
-    /// <summary>True if its end would cost somebody something: it has a stream, or the peer may still lack the last bytes of one.</summary>
+    /// <summary>True if the tunnel has an open stream, or the peer has not acknowledged a finished stream's last bytes.</summary>
     public bool HasSomethingToSave => StreamCount > 0 || _resumable?.Acknowledged < Streams.LastFinEnd;
 
     /// <summary>On a node: the identity of the credential that the tunnel was opened with. It tells one customer's fault from an outage.</summary>
@@ -41,7 +41,7 @@ public sealed partial class TunnelConnection
     internal bool DialsToResume => _isClient && _resumable is not null;
 
     /// <summary>
-    /// The client's side of the new tunnel that a node has answered a resume with. Takes ownership of <paramref name="transport"/>.
+    /// Creates the client's tunnel when a node answers a resume with a new tunnel. Takes ownership of <paramref name="transport"/>.
     /// Frames are read from the moment that <see cref="Start"/> is called.
     /// </summary>
     public static TunnelConnection FromAnswer(
@@ -52,9 +52,9 @@ public sealed partial class TunnelConnection
     }
 
     /// <summary>
-    /// The client's side of a resume: the tunnel goes on over <paramref name="transport"/>, and owns it. Gives the node's HELLO.
-    /// If that has <see cref="TunnelHello.NotResumed"/>, the transport belongs to a new tunnel instead: see <see cref="FromAnswer"/>.
-    /// Throws <see cref="TunnelException"/>; only after <see cref="TunnelError.UnknownTunnel"/> is no further try worth it.
+    /// Resumes the client's tunnel over <paramref name="transport"/>, takes ownership of it, and returns the node's HELLO.
+    /// If that HELLO has <see cref="TunnelHello.NotResumed"/>, the transport belongs to a new tunnel instead (see <see cref="FromAnswer"/>).
+    /// Throws <see cref="TunnelException"/>. Every error except <see cref="TunnelError.UnknownTunnel"/> is worth a retry.
     /// </summary>
     /// <param name="transport">A new connection.</param>
     /// <param name="hello">Who the client is. With <see cref="TunnelHello.AcceptsNewTunnel"/>, it is also the HELLO of a new tunnel.</param>
@@ -69,7 +69,7 @@ public sealed partial class TunnelConnection
         var probeInterval = hello.AcceptsNewTunnel ? SilenceWatch.IdleProbeInterval : TimeSpan.Zero;
         hello = hello with { CanResume = hello.AcceptsNewTunnel, ProbeInterval = probeInterval, Resumption = asked };
         var answer = await handshake.ExchangeAsync(hello, cancellationToken);
-        // The number says nothing here: a node that has restarted gives out the same numbers again.
+        // Only NotResumed identifies a new tunnel, because a restarted node reuses tunnel numbers.
         if (answer.NotResumed is not null)
         {
             if (!hello.AcceptsNewTunnel)
@@ -77,7 +77,7 @@ public sealed partial class TunnelConnection
             return answer;
         }
 
-        // An older node has skipped the field, and takes this for a new tunnel.
+        // An older node ignores the Resumption field, and treats the HELLO as a new tunnel.
         if (answer.Resumption?.Tunnel != asked.Tunnel)
             await handshake.RefuseAsync(TunnelError.NodeUnreachable, $"the node {answer.Id} is too old to resume a tunnel", cancellationToken);
         await AttachAsync(transport, answer.Resumption!.Received);
@@ -111,7 +111,7 @@ public sealed partial class TunnelConnection
         throw Misfit(peerReceived);
     }
 
-    /// <summary>Ends the tunnel, if it still runs: the peer claims bytes that were never sent.</summary>
+    /// <summary>Returns the error for a rejected resume. If the tunnel still runs, the peer has claimed unsent bytes, so this ends the tunnel.</summary>
     private TunnelException Misfit(long peerReceived)
     {
         var message = _resumable!.CanAttach(0) ? $"the peer claims {peerReceived} bytes, which is more than were sent" : "the tunnel has ended";
@@ -128,7 +128,7 @@ public sealed partial class TunnelConnection
         return _resumable.TryDropCurrent();
     }
 
-    /// <summary>On the reader, whose connection has ended, maybe by a <paramref name="failure"/>. Null if it can read on; else why the tunnel ends.</summary>
+    /// <summary>Waits for a resume after the read loop's connection has ended. Returns null if reading can continue, or else why the tunnel ends.</summary>
     private async Task<TunnelEnd?> AwaitConnectionAsync(Exception? failure)
     {
         var cause = _transport.CloseReason
@@ -155,7 +155,7 @@ public sealed partial class TunnelConnection
         _options.ResumeTable?.CountResume();
         _silence.SignalLineIsBack();
         if (_isClient && StreamCount > 0)
-            _silence.Watch(); // what is sent again does not pass the sender, and may be lost again
+            _silence.Watch(); // replayed bytes bypass the sender and may be lost again, so watch for silence here
         Call(() => _handler.OnResumed(this)); // 3
         return null;
     }
@@ -187,7 +187,7 @@ public sealed partial class TunnelConnection
     private ResumeWait PlanWait(ResumeTable table, bool isRelayGone, bool wasAbandoned)
     {
         var now = _time.GetElapsedTime(0);
-        // An agent that gave up on its resuming HELLO has closed that connection. That is the earlier loss still, and no crash.
+        // An agent that abandons a resume closes that connection. This continues the earlier loss, and does not suggest a crash.
         var earlier = _wait;
         var loss = earlier?.Loss ?? table.RecordLoss(new ConnectionLoss(Remote.Id, Credential, now));
         lock (Sender.Gate)
@@ -216,7 +216,10 @@ public sealed partial class TunnelConnection
         _silence.SignalLineIsBack();
     }
 
-    /// <summary>Other nodes hear of the break a moment later, and send on. If the tunnel ends, they may repeat those requests, whatever their method.</summary>
+    /// <summary>
+    /// Records each stream's written bytes at the break.
+    /// Other nodes keep sending briefly, and can safely retry those later requests if the tunnel ends, whatever their HTTP method.
+    /// </summary>
     private void RecordWritten(ResumableTransport resumable)
     {
         var resumes = resumable.Resumes;
@@ -224,7 +227,7 @@ public sealed partial class TunnelConnection
             _writtenAtBreak = new WrittenAtBreak(resumes, [.. Streams.All.Select(static stream => (stream, stream.Written))]);
     }
 
-    /// <summary>The tunnel ends. What was written after the last break has reached no service.</summary>
+    /// <summary>When the tunnel ends, marks bytes written after the last break as undelivered.</summary>
     private void TellUndelivered()
     {
         if (_writtenAtBreak is not { } written || written.Resumes != _resumable!.Resumes)

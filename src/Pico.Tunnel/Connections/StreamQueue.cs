@@ -2,16 +2,14 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Pico.Tunnel.Connections;
 
-/// <summary>Streams that wait for room in a batch, first in, first out. The links lie in the streams, so it allocates nothing. Guarded by the gate.</summary>
+/// <summary>A FIFO queue of streams that wait for space in a batch. The list is intrusive, so it allocates nothing. Guarded by the sender's gate.</summary>
 internal struct StreamQueue
 {
     private TunnelStream? _first;
     private TunnelStream? _last;
 
-    /// <summary>True if no stream waits.</summary>
     public readonly bool IsEmpty => _first is null;
 
-    /// <summary>How many streams wait.</summary>
     public int Count { get; private set; }
 
     /// <summary>Adds a stream that is in no queue.</summary>
@@ -26,7 +24,7 @@ internal struct StreamQueue
         _last = stream;
     }
 
-    /// <summary>The same, ahead of all others.</summary>
+    /// <summary>Adds a stream that is in no queue, ahead of all others.</summary>
     public void Prepend(TunnelStream stream)
     {
         stream.IsQueued = true;
@@ -36,7 +34,6 @@ internal struct StreamQueue
         _last ??= stream;
     }
 
-    /// <summary>Takes the stream that is next.</summary>
     public bool TryDequeue([NotNullWhen(true)] out TunnelStream? stream)
     {
         stream = _first;

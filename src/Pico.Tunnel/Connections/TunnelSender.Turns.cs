@@ -6,23 +6,23 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Tunnel.Connections;
 
 /// <summary>
-/// Which data goes into a batch. A batch holds what the line carries in about 20 ms (<see cref="ILine.Allowance"/>):
+/// Schedules stream data into batches. A batch holds about 20 ms of the line's throughput (<see cref="ILine.Allowance"/>):
 /// <code>
 ///   | control frames | 1 the first bytes of streams that were idle | 2 the other streams, in turn |
 /// </code>
-/// (2) A turn is one frame, or what a fast line carries in about a millisecond. The peer passes each turn on with few writes,
-/// so such a long turn goes on in the next batch, and with the stream's next write.
-/// (3) On a thin line the first two go without the third, since TLS gives the peer nothing before it has a whole record. The next batch then has a turn.
+/// (2) A turn is one frame, or about a millisecond of a fast line's throughput.
+/// A long turn spans batches and writes, so that the peer can forward it with few writes.
+/// (3) On a slow line, a batch with the first two parts omits the third, because TLS delivers only whole records. The next batch then includes turns.
 /// </summary>
 internal sealed partial class TunnelSender
 {
-    /// <summary>Less room than this ends a batch, so that data is not cut into crumbs.</summary>
+    /// <summary>A batch with fewer free bytes counts as full, which avoids tiny frames.</summary>
     private const int MinDataRoom = 512;
 
-    /// <summary>With this much room left on a fast line, the writers may add more before the batch goes.</summary>
+    /// <summary>If a batch for a fast line has this many bytes free, writers may add more before it is sent.</summary>
     private const int MinTopUp = FrameHeader.MaxDataSent;
 
-    /// <summary>Also where nobody measures the line, as on a peer link.</summary>
+    /// <summary>The longest turn in bytes. Unmeasured lines, such as peer links, always use it.</summary>
     private const int MaxTurn = 256 * 1024;
 
     /// <summary>How many bytes a stream that was idle may send ahead of the others.</summary>
@@ -37,7 +37,7 @@ internal sealed partial class TunnelSender
     private uint _turnHolder; // the stream whose long turn has begun; 0 for none
     private int _turnLeft;
     private bool _wasTurnSkipped;
-    private bool _isToppingUp; // writers queue up, so that the first does not take all the room
+    private bool _isToppingUp; // writers must queue, so that the first cannot fill the batch alone
     private long _now; // the timestamp of the last write or refill
     private long _dataSent;
     private long _windowWaits;
@@ -55,9 +55,8 @@ internal sealed partial class TunnelSender
     private bool HasDataRoom => _overflow.Count == 0 && _dataEnd - FrameHeader.Size - _length >= MinDataRoom;
 
     /// <summary>
-    /// With the gate held: appends what window and room allow of the stream's pending data; what is left waits for its turn or for window.
-    /// True if the writer has to call <see cref="SendHere"/> when it has left the gate: nobody else is writing, so that
-    /// a batch that waits for a thread to wake would gather nothing.
+    /// Appends as much pending data as fits the send window and the batch. The rest waits for its turn or for credit. The caller holds the gate.
+    /// Returns true if the caller must call <see cref="SendHere"/> after releasing the gate, because there are no other writes to batch with.
     /// </summary>
     public bool WriteHere(TunnelStream stream)
     {
@@ -78,7 +77,7 @@ internal sealed partial class TunnelSender
         return true;
     }
 
-    /// <summary>With the gate held: window came for a stream whose write waits.</summary>
+    /// <summary>Requeues a blocked stream that has received credit. The caller holds the gate.</summary>
     public void Resume(TunnelStream stream)
     {
         Debug.Assert(Gate.IsHeldByCurrentThread);
@@ -88,7 +87,7 @@ internal sealed partial class TunnelSender
         Wake();
     }
 
-    /// <summary>Appends what can be; true if there is something to send.</summary>
+    /// <summary>Appends the data that fits. Returns true if there is something to send.</summary>
     private bool Append(TunnelStream stream)
     {
         if (_state == SenderState.Closing || stream.IsQueued)
@@ -155,7 +154,7 @@ internal sealed partial class TunnelSender
         served.Enqueue(stream);
     }
 
-    /// <summary>Appends one DATA frame of at most <paramref name="most"/> bytes. False when nothing is left to send, or window or room are used up.</summary>
+    /// <summary>Appends one DATA frame of at most <paramref name="most"/> bytes. Returns false without pending data, credit or batch space.</summary>
     private bool TryAppendFrame(TunnelStream stream, int most)
     {
         if (stream.Pending.IsEmpty || stream.SendWindow <= 0 || !HasDataRoom)
@@ -176,7 +175,7 @@ internal sealed partial class TunnelSender
         return true;
     }
 
-    /// <summary>A stream that waits for window is queued again when window comes; one that waits for room is queued now.</summary>
+    /// <summary>Queues a stream that has pending data. A stream without credit is queued later, when credit arrives.</summary>
     private void Requeue(TunnelStream stream)
     {
         if (stream.IsQueued || stream.Pending.IsEmpty)

@@ -1,24 +1,24 @@
 namespace Pico.Tunnel.Lines;
 
 /// <summary>
-/// The fastest that BBR may send. Pure: <see cref="BbrChoice"/> tells it of each step.
-/// BBR does not slow down when a router's queue overflows, and everybody else does. So once segments are lost behind a queue, the brake (1) lowers
-/// the limit in each step until the queue is gone, (2) goes back to a little less than the rate that made the queue, and (3) lets go, faster and faster.
-/// If the queue stays, it is not the tunnel's own. Then the brake (4) keeps its low limit, until another algorithm can take over gently.
-/// Nor is a queue the tunnel's own that comes back at ever lower rates. The brake (5) gives up then, before it has slowed the tunnel to a crawl.
+/// Caps BBR's sending rate, because BBR does not back off when a router's queue overflows. <see cref="BbrChoice"/> calls it once per step (sampling interval).
+/// After loss with queueing delay, the brake (1) lowers the limit each step until the queue drains,
+/// (2) returns to just below the rate that built the queue, and (3) raises the limit ever faster.
+/// (4) A queue that persists comes from other traffic, so the limit stays low until another algorithm can take over without a burst.
+/// (5) If the queue returns at ever lower rates, other traffic is also the cause, and the brake gives up before it starves the tunnel.
 /// </summary>
 internal struct BbrBrake()
 {
     /// <summary>The value of <see cref="Limit"/> that limits nothing.</summary>
     public const uint Off = uint.MaxValue;
 
-    /// <summary>Whatever the kernel has measured, the tunnel's own frames must get through in time.</summary>
+    /// <summary>The lowest limit in bytes per second, so that control frames always get through in time.</summary>
     private const uint MinLimit = 16 * 1024;
 
-    /// <summary>A step is at least as long as the queue, so four steps hold back as much as the queue holds. The others are a margin.</summary>
+    /// <summary>A step lasts at least the queueing delay, so four throttled steps drain the queue. The other four are a margin.</summary>
     private const int StepsToDrain = 8;
 
-    /// <summary>BBR sizes its window by its best rate of so many round trips. The next algorithm inherits that window, and sends it at once.</summary>
+    /// <summary>BBR sizes its window by its best rate over this many round trips. The next algorithm inherits that window, and sends it in a burst.</summary>
     private const int StepsToForget = 10;
 
     private const double Cut = 0.85;
@@ -36,13 +36,13 @@ internal struct BbrBrake()
     /// <summary>In bytes per second.</summary>
     public uint Limit { get; private set; } = Off;
 
-    /// <summary>True if other traffic makes the queue, and BBR has forgotten its former rate.</summary>
+    /// <summary>True if braking is futile because other traffic causes the queue (cases 4 and 5).</summary>
     public readonly bool IsInVain => _stepsWithQueue >= StepsToDrain + StepsToForget || _rateAtQueue < _bestRateAtQueue / GreatestFall; // 4, 5
 
-    /// <summary>A brake that begins to let go at <paramref name="limit"/>.</summary>
+    /// <summary>Creates a brake whose limit rises from <paramref name="limit"/>.</summary>
     public static BbrBrake From(double limit) => new() { Limit = Bounded(limit) };
 
-    /// <summary>The nearest value that a socket may get as its limit.</summary>
+    /// <summary>Clamps a rate to the allowed range.</summary>
     public static uint Bounded(double limit) => (uint)Math.Clamp(limit, MinLimit, Off);
 
     /// <summary>Records a step. <paramref name="rate"/> is the best that the line has delivered lately, in bytes per second.</summary>

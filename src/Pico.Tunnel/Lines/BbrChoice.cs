@@ -1,27 +1,29 @@
 namespace Pico.Tunnel.Lines;
 
 /// <summary>
-/// Whether BBR suits a line, and how fast the socket may send. Pure: told the time, and what the kernel says while the line is full.
-/// BBR is there for loss that nobody causes. Where a line loses segments because it is full, BBR pushes other traffic aside, and CUBIC shares with it.
+/// Chooses between BBR and CUBIC, and limits the sending rate. The caller supplies the time and TCP samples while the line is saturated.
+/// BBR copes with random loss. Under congestion loss, BBR crowds out other traffic, whereas CUBIC shares fairly.
 /// <code>
 ///         (1) a queue outlasts the brake, or (2) more is lost than chance explains
 ///   BBR  ────────────────────────────────────────────────────────────────────────▶  CUBIC
 ///        ◀────────────────────────────────────────────────────────────────────────
-///         (3) loss after loss comes without a queue, or (4) the line has rested
+///         (3) repeated loss without a queue, or (4) no saturation for a minute
 /// </code>
-/// A tunnel that is alone empties the queue by its <see cref="BbrBrake"/>, and so keeps BBR. The same holds for several tunnels on one line.
-/// A thin path is left at its first overflow: BBR has nothing to gain there, and single segments take so long that the brake would never see the queue go.
+/// If only tunnels use the line, <see cref="BbrBrake"/> drains the queue, and they keep BBR.
+/// A thin path switches to CUBIC at its first overflow. BBR gains nothing there, and single segments take so long that the queue never appears to drain.
 /// </summary>
-/// <param name="second">Ticks in a second of the timestamps.</param>
+/// <param name="second">Timestamp ticks per second.</param>
 internal sealed class BbrChoice(long second)
 {
-    /// <summary>A step takes a round trip, so that it shows what the one before has done, but at least so many microseconds.</summary>
+    /// <summary>
+    /// The shortest step (sampling interval) in microseconds. A step otherwise lasts one round trip, so that it shows the previous step's effect.
+    /// </summary>
     private const uint MinStep = 100_000;
 
-    /// <summary>For so many seconds, what was learnt of a line is taken as true without new signs.</summary>
+    /// <summary>How many seconds a conclusion about the line stays valid without new evidence.</summary>
     private const int Memory = 60;
 
-    /// <summary>A path that holds fewer bytes is thin. CUBIC keeps as many in flight even if one segment in a hundred is lost.</summary>
+    /// <summary>A path is thin if its bandwidth-delay product is below this many bytes. CUBIC fills such a path even at 1% loss.</summary>
     private const int Thin = 16 * 1024;
 
     private const double MuchLoss = 0.025;
@@ -30,14 +32,14 @@ internal sealed class BbrChoice(long second)
 
     private BbrBrake _brake = new();
     private CubicHold _hold;
-    private RenoBrake? _instead; // of CUBIC, while the kernel refuses that
+    private RenoBrake? _instead; // replaces CUBIC if the kernel refuses to switch
     private TcpSample _last;
     private long? _lastAt;
     private long _rateBefore;    // of the sample before the last
-    private double _loss;        // the average share under BBR
-    private double _randomLoss;  // the share that CUBIC lost without a queue
+    private double _loss;        // the average loss ratio under BBR
+    private double _randomLoss;  // CUBIC's loss ratio without a queue
     private long _leftAt;
-    private long? _rateAtLoss;   // what BBR delivered when it was left by (2)
+    private long? _rateAtLoss;   // BBR's last rate, if rule (2) caused the switch
     private int _randomLosses;   // steps in a row
     private TcpSample _firstRandomLoss;
 
@@ -64,7 +66,9 @@ internal sealed class BbrChoice(long second)
         (_rateBefore, _last, _lastAt) = (hasRested ? 0 : _last.BytesPerSecond, sample, now);
     }
 
-    /// <summary>Says that <see cref="HasLeft"/> has just turned true, but the kernel keeps BBR. The limit alone must then share the line.</summary>
+    /// <summary>
+    /// Records that the kernel refused to switch from BBR after <see cref="HasLeft"/> became true. The rate limit alone must then ensure fairness.
+    /// </summary>
     public void RecordRefusal() => _instead = new RenoBrake(Math.Min(_brake.Limit, BbrBrake.Bounded(_last.BytesPerSecond)));
 
     private static double LossBetween(TcpSample earlier, TcpSample later) =>
@@ -77,7 +81,7 @@ internal sealed class BbrChoice(long second)
         var loss = LossBetween(_last, sample);
         _brake.Record(rate, sample.HasQueue, loss > 0);
 
-        // One burst, as at the end of BBR's start, must not be enough.
+        // The sample is capped, so that one burst of loss, as after BBR's startup, cannot cause a switch.
         var tolerated = MuchLoss + (1.5 * _randomLoss);
         _loss += (Math.Min(loss, 3 * tolerated) - _loss) / StepsOfLossAverage;
         if (_brake.IsInVain || (loss > 0 && sample.HasQueue && IsThin(sample, rate)))
@@ -103,7 +107,7 @@ internal sealed class BbrChoice(long second)
         if (!hasLoss)
             return;
 
-        // A provider that limits the rate may drop without any queue. Unlike random loss, that leaves CUBIC most of what BBR had.
+        // A provider's rate limiter may drop packets without queueing. Unlike with random loss, CUBIC then keeps most of BBR's rate.
         var keepsUp = 2 * rate > _rateAtLoss;
         var isExplained = hasOverflowed || (keepsUp && now - _leftAt < Memory * second);
         _randomLosses = isExplained ? 0 : _randomLosses + 1;
@@ -112,7 +116,7 @@ internal sealed class BbrChoice(long second)
         if (_randomLosses < RandomLossesInARow)
             return;
 
-        // Others may have come since BBR was left, so it does not begin with a burst.
+        // Other traffic may have started meanwhile, so BBR restarts with a rate limit.
         (HasLeft, _brake) = (false, BbrBrake.From(2.0 * rate)); // 3
         _loss = _randomLoss = keepsUp ? 0 : LossBetween(_firstRandomLoss, sample);
     }

@@ -1,15 +1,15 @@
 namespace Pico.Tunnel.Lines;
 
 /// <summary>
-/// The fastest that CUBIC may send after BBR. Pure: told the time.
-/// Linux goes on pacing a socket that has used BBR. A full queue drops paced segments more seldom than the bursts of ordinary TCP, so this CUBIC
-/// would take about three fifths of a line that it shares with one other. To make up for that, it waits after each overflow before it grows again.
+/// Caps CUBIC's sending rate after a switch from BBR. The caller supplies the time.
+/// Linux keeps pacing a socket that has used BBR, and a full queue drops paced segments less often than bursts.
+/// This socket would therefore take about 60% of a line shared with one ordinary connection. To compensate, the rate is held down briefly after each overflow.
 /// </summary>
-/// <param name="second">Ticks in a second of the timestamps.</param>
+/// <param name="second">Timestamp ticks per second.</param>
 /// <param name="since">When CUBIC took over.</param>
 internal struct CubicHold(long second, long since)
 {
-    /// <summary>What CUBIC itself keeps after a loss.</summary>
+    /// <summary>CUBIC's own multiplicative decrease factor.</summary>
     private const double Cut = 0.7;
 
     private const int MaxSeconds = 3;
@@ -26,7 +26,7 @@ internal struct CubicHold(long second, long since)
         if (Limit != BbrBrake.Off && now < _until)
             return;
         Limit = hasOverflowed ? BbrBrake.Bounded(Cut * rate) : BbrBrake.Off;
-        // Half of the time between two overflows, so that it fits every rate and round trip.
+        // The hold lasts half the time between two overflows, so it scales with rate and round trip.
         if (hasOverflowed)
             (_until, _overflowAt) = (now + Math.Min((now - _overflowAt) / 2, MaxSeconds * second), now);
     }

@@ -9,6 +9,6 @@ public interface ILine
     /// <summary>True while a write waits for the line.</summary>
     bool IsFull { get; }
 
-    /// <summary>Asks the kernel. Null if it does not tell.</summary>
+    /// <summary>Returns the kernel's TCP statistics, or null if unavailable.</summary>
     LineFigures? Measure();
 }

@@ -4,8 +4,9 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Tunnel.Lines;
 
 /// <summary>
-/// Sends and keeps the figures of LINE. Only the sender's kernel knows a direction, so a client tells the node of the uplink, which is the thin one.
-/// The tunnel's reader calls it.
+/// Sends and receives the TCP statistics in LINE frames.
+/// Only the sender's kernel can measure a direction, so the client reports its uplink, usually the slower one.
+/// Called by the tunnel's read loop.
 /// </summary>
 internal struct LineReporter
 {
@@ -16,7 +17,6 @@ internal struct LineReporter
     /// <summary>What the peer last reported. Any thread.</summary>
     public readonly LineFigures? PeerFigures => _peerFigures;
 
-    /// <summary>A LINE frame has come.</summary>
     public void OnLine(ReadOnlySpan<byte> payload) => _peerFigures = MessageCodec.ReadLine(payload);
 
     /// <summary>Measures <paramref name="line"/> at most once in <paramref name="interval"/> ticks, and sends the figures if they have changed.</summary>

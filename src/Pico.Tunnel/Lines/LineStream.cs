@@ -8,13 +8,14 @@ using Pico.Tunnel.Transports;
 namespace Pico.Tunnel.Lines;
 
 /// <summary>
-/// A tunnel's socket. After <see cref="Tune"/> the kernel holds little that is unsent, so the queue stays in the tunnel, where streams take turns.
-/// Before that, and where the kernel lacks the means, it is a plain <see cref="NetworkStream"/>. One writer at a time.
+/// A tunnel's socket. After <see cref="Tune"/> the kernel buffers little unsent data, so data queues in the tunnel, where streams take turns.
+/// Before that, or without kernel support, it is a plain <see cref="NetworkStream"/>. It allows one writer at a time.
 /// </summary>
 /// <remarks>
-/// <c>TCP_NOTSENT_LOWAT</c> alone is not enough on a thin line. The kernel checks the mark only when it begins a buffer, and fills each to 64 KiB.
-/// So (1) a write ends its buffer, by <c>MSG_EOR</c>. (2) A full batch's last byte follows by itself, and waits for the mark.
-/// The next batch is then put together at the last moment, and holds the small messages that came meanwhile.
+/// <c>TCP_NOTSENT_LOWAT</c> alone is not enough on a slow line. The kernel checks that limit only when it starts a buffer, and fills each to 64 KiB.
+/// So (1) each write ends its buffer with <c>MSG_EOR</c>.
+/// (2) A full batch's last byte is written separately, and waits until unsent data falls below the limit.
+/// The next batch is thus built as late as possible, and includes small messages that arrived meanwhile.
 /// </remarks>
 /// <param name="socket">A connected socket.</param>
 /// <param name="ownsSocket">Disposing of the stream closes the socket.</param>
@@ -34,7 +35,7 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
     /// <inheritdoc/>
     public bool IsFull => _isFull;
 
-    /// <summary>The most that the kernel holds unsent, however fast the line is. A peer that freezes leaves that much behind.</summary>
+    /// <summary>The most unsent bytes that the kernel may buffer, however fast the line is. A frozen peer ties up that much memory.</summary>
     public int MaxUnsent { get; init; } = Pacing.Max;
 
     private int UnsentLimit => Math.Min(_pacing.Allowance, MaxUnsent);
@@ -46,7 +47,7 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
     {
         ArgumentNullException.ThrowIfNull(time);
         _pacing = new Pacing(time.TimestampFrequency);
-        // BBR without a short queue makes small messages wait longer than before.
+        // Without the limit on unsent data, BBR would delay small messages, so it stays off.
         if (!OperatingSystem.IsLinux() || !TryLimitUnsent() || !KeepsUnsentLimit())
             return;
         _time = time;
@@ -76,7 +77,7 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
         return writing;
     }
 
-    /// <summary>Gives how many bytes the kernel took. The ordinary write of the rest finds any error again.</summary>
+    /// <summary>Returns how many bytes the kernel accepted. Errors are ignored, because writing the remainder reports them.</summary>
     private int SendAsRecord(ReadOnlySpan<byte> data)
     {
         var length = data.Length >= _pacing.Allowance / 2 ? data.Length - 1 : data.Length; // 2
@@ -121,7 +122,7 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
 
     private bool TryLimitUnsent() => Socket.TrySet(LinuxOptions.UnsentLowWater, UnsentLimit);
 
-    // gVisor accepts the option and ignores it, but does not pretend that it can be read.
+    // gVisor accepts the option and ignores it. Reading it back detects that.
     private bool KeepsUnsentLimit() => Socket.Read(LinuxOptions.UnsentLowWater) == UnsentLimit;
 
     private bool TryUse(ReadOnlySpan<byte> algorithm) => Socket.TrySet(LinuxOptions.Congestion, algorithm);

@@ -3,11 +3,11 @@ using System.Numerics;
 namespace Pico.Tunnel.Lines;
 
 /// <summary>
-/// Estimates how many bytes a line carries in 20 ms, as a power of two, from the writes to it. Pure: told the time.
-/// It starts low, because one large batch would block a thin line for seconds. It doubles when the line takes twice as much.
-/// It falls only when writes had to wait: a line that is hardly used says nothing of its rate.
+/// Estimates from completed writes how many bytes a line carries in 20 ms, as a power of two. The caller supplies the time.
+/// The estimate starts low, because one large batch would block a slow line for seconds. It doubles when the line carries twice as much.
+/// It falls only when writes had to wait, because light traffic reveals nothing about capacity.
 /// </summary>
-/// <param name="frequency">Ticks in a second of the timestamps.</param>
+/// <param name="frequency">Timestamp ticks per second.</param>
 internal struct Pacing(long frequency)
 {
     /// <summary>Smaller batches would cost more in headers and calls than they save in time.</summary>
@@ -19,7 +19,7 @@ internal struct Pacing(long frequency)
     private readonly long _period = frequency / 50;
     private long _runBegan; // a run is the writes that end within two periods
     private long _runBytes;
-    private long _bytes;    // since the last verdict
+    private long _bytes;    // since the last estimate
     private long _waited;
 
     /// <summary>The estimate, from <see cref="Min"/> to <see cref="Max"/>.</summary>

@@ -1,16 +1,16 @@
 namespace Pico.Tunnel.Lines;
 
 /// <summary>
-/// The fastest that BBR may send on a shared line, if the kernel permits no other algorithm. Pure: <see cref="BbrChoice"/> tells it of each step.
-/// It does with the limit what Reno does with its window: a loss halves it, and each round trip adds a segment. So it takes an ordinary connection's share.
+/// Caps BBR's sending rate on a shared line, if the kernel permits no other algorithm. <see cref="BbrChoice"/> calls it once per step.
+/// As in Reno, a loss halves the limit, and each round trip adds a segment. So the tunnel takes an ordinary connection's share.
 /// <see cref="BbrBrake"/> cannot do this job, because it would slow down for as long as others keep the queue full.
 /// </summary>
-/// <param name="limit">Where it begins.</param>
+/// <param name="limit">The initial bytes per second.</param>
 internal struct RenoBrake(uint limit)
 {
     private const double SegmentBytes = 1448;
 
-    private bool _hasCut; // in the step before
+    private bool _hasCut; // the previous step halved the limit
 
     /// <summary>In bytes per second.</summary>
     public uint Limit { get; private set; } = limit;
@@ -22,7 +22,7 @@ internal struct RenoBrake(uint limit)
     /// <param name="roundTrip">In seconds.</param>
     public void Record(long rate, bool hasLoss, double step, double roundTrip)
     {
-        // What is sent again just after a cut was lost before it.
+        // Retransmissions just after a halving stem from earlier losses, so they do not count.
         _hasCut = hasLoss && !_hasCut;
         var grown = Limit + (SegmentBytes / roundTrip * (step / roundTrip));
         Limit = BbrBrake.Bounded(_hasCut ? Math.Min(Limit, rate) / 2.0 : Math.Min(grown, 2.0 * rate));

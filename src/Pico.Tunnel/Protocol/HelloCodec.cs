@@ -2,11 +2,11 @@ using static Pico.Tunnel.Protocol.MessageCodec;
 
 namespace Pico.Tunnel.Protocol;
 
-/// <summary>The payload of HELLO, as <see cref="MessageCodec"/> has those of the other control frames.</summary>
+/// <summary>Encodes and decodes HELLO's payload. <see cref="MessageCodec"/> handles the other control frames.</summary>
 internal static class HelloCodec
 {
     private const int MaxHeldNodes = 32;
-    private const int MaxNested = 1024; // the value of a field that has fields
+    private const int MaxNested = 1024; // the longest value with nested fields
 
     private static ReadOnlySpan<byte> Magic => "PICO"u8;
 

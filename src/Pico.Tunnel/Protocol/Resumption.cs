@@ -6,7 +6,7 @@ public sealed record Resumption
     /// <summary>The tunnel's number at its node.</summary>
     public required ulong Tunnel { get; init; }
 
-    /// <summary>In a node's first HELLO: how long it keeps the tunnel after silence.</summary>
+    /// <summary>In a node's first HELLO: the longest time that it keeps a disconnected tunnel.</summary>
     public TimeSpan Timeout { get; init; }
 
     /// <summary>From an agent: the ID of the tunnel's node.</summary>

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Pico.Tunnel.Protocol;
 
-/// <summary>The wire of sessions, as <see cref="MessageCodec"/> has that of streams.</summary>
+/// <summary>Encodes and decodes session tickets and PROGRESS. <see cref="MessageCodec"/> handles ordinary streams.</summary>
 internal static class SessionCodec
 {
     /// <summary>The greatest length of <see cref="SessionTicket.FirstToken"/>.</summary>

@@ -1,6 +1,6 @@
 namespace Pico.Tunnel.Protocol;
 
-/// <summary>What OPEN and ACCEPT say of the session that a stream is a leg of (docs/protocol.md, section 8).</summary>
+/// <summary>The fields of OPEN and ACCEPT that make a stream a leg of a session (docs/protocol.md, section 8).</summary>
 public sealed record SessionTicket
 {
     /// <summary>
@@ -15,16 +15,19 @@ public sealed record SessionTicket
     /// <summary>The identity in the HELLO of the session's agent. Empty in the OPEN of the first leg.</summary>
     public string Agent { get; init; } = "";
 
-    /// <summary>What the client's node has noted of the first leg's token, in that leg's ACCEPT. The forwarder repeats it in each resume.</summary>
+    /// <summary>
+    /// A note on the first leg's token, which the client's node adds to ACCEPT.
+    /// The forwarder repeats it in each resume, so that revoking that token ends later legs. Between nodes, the field describes the admitted client instead.
+    /// </summary>
     public ReadOnlyMemory<byte> FirstToken { get; init; }
 
-    /// <summary>In a resume: a number that rises with each try, so that the agent can refuse one that comes late.</summary>
+    /// <summary>The sequence number of a resume attempt, which lets the agent refuse stale attempts.</summary>
     public uint Attempt { get; init; }
 
-    /// <summary>In a resume: the forwarder still has a leg. A refusal leaves that as it is, and no draining node takes the new one.</summary>
+    /// <summary>True if the forwarder resumes while it still has a leg. That leg survives a refusal. Draining nodes refuse such moves.</summary>
     public bool IsMove { get; init; }
 
-    /// <summary>In a resume: the forwarder has reset the session, and only makes sure that the agent knows that.</summary>
+    /// <summary>True if this resume only tells the agent that the forwarder has reset the session.</summary>
     public bool IsReset { get; init; }
 
     /// <summary>In a first OPEN: how long its client can wait for an agent that has not come back yet. Only the client's node reads it.</summary>
@@ -33,7 +36,7 @@ public sealed record SessionTicket
     /// <summary>With <see cref="Patience"/>: the forwarder has only just reached a server again, so the agents may have been cut off too.</summary>
     public bool FollowsOutage { get; init; }
 
-    /// <summary>How many of the peer's bytes the sender has taken. The peer's end counts as one more.</summary>
+    /// <summary>How many of the peer's bytes the sender has consumed. The peer's half-close counts as one byte.</summary>
     public long Taken { get; init; }
 
     /// <summary>In OPEN: the position of the oldest byte that the forwarder can send again. In ACCEPT: where the agent's bytes on this leg begin.</summary>
@@ -46,14 +49,14 @@ public sealed record SessionTicket
     public bool IsResume => Number != 0;
 }
 
-/// <summary>What one end of a session tells the other (PROGRESS). Each value only grows, so two merge into one, and their order does not matter.</summary>
-/// <param name="Taken">How many of the peer's bytes the sender has taken. The peer's end counts as one more.</param>
-/// <param name="End">The count that takes the sender's own end: one more than its bytes. 0 while it has not ended.</param>
-/// <param name="AsksToMove">From a node to the forwarder: this leg's node drains, or its agent has left the tunnel.</param>
-/// <param name="Urgent">The sender waits for room, so its bytes up to this position are to be acknowledged without delay. Nodes of 0.5.0 leave it out.</param>
+/// <summary>The payload of PROGRESS, which a session's two ends exchange. Values only grow, so reports can be merged in any order.</summary>
+/// <param name="Taken">How many of the peer's bytes the sender has consumed. The peer's half-close counts as one byte.</param>
+/// <param name="End">The sender's total byte count plus one once it has half-closed; 0 until then.</param>
+/// <param name="AsksToMove">A node asks the forwarder for a new leg, because the node is draining or the agent has left the tunnel.</param>
+/// <param name="Urgent">The sender's log is full, so the peer must promptly acknowledge bytes up to this position. Nodes of 0.5.0 omit it.</param>
 public readonly record struct SessionProgress(long Taken, long End = 0, bool AsksToMove = false, long Urgent = 0)
 {
-    /// <summary>What this and <paramref name="other"/> say together.</summary>
+    /// <summary>Combines this report with <paramref name="other"/>.</summary>
     public SessionProgress Merge(SessionProgress other) =>
         new(Math.Max(Taken, other.Taken), Math.Max(End, other.End), AsksToMove || other.AsksToMove, Math.Max(Urgent, other.Urgent));
 }

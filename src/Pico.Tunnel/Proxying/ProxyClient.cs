@@ -5,7 +5,7 @@ using Pico.Tunnel.Splicing;
 namespace Pico.Tunnel.Proxying;
 
 /// <summary>
-/// The talk with one client that speaks SOCKS5 or HTTP CONNECT, at a node or at an agent. Bytes that follow the request stay in the client's input.
+/// The proxy handshake with one SOCKS5 or HTTP CONNECT client, at a node or an agent. Bytes that follow the request stay in the client's input.
 /// Its methods throw what the connection throws when it breaks, and <see cref="OperationCanceledException"/>.
 /// </summary>
 /// <param name="client">The client's connection.</param>
@@ -21,9 +21,9 @@ public sealed class ProxyClient(ISpliceEnd client)
     /// <summary>True if the client's first byte is that of SOCKS.</summary>
     public bool SpeaksSocks { get; private set; }
 
-    /// <summary>Reads the request; null if the client ends its side first. The caller sends the answer, also that of a refusal.</summary>
+    /// <summary>Reads the request, or returns null if the client closes first. The caller sends the answer, even for a refusal.</summary>
     /// <param name="admit">Judges the client's login. If it is null, a client needs none, and any that it sends is accepted.</param>
-    /// <param name="cancellationToken">Ends the talk.</param>
+    /// <param name="cancellationToken">Cancels the handshake.</param>
     public async Task<ProxyRequest?> ReadRequestAsync(Func<ProxyLogin, ValueTask<bool>>? admit, CancellationToken cancellationToken)
     {
         var message = await ReadAsync(bytes => ParseFirst(bytes, needsLogin: admit is not null), cancellationToken);
@@ -76,7 +76,7 @@ public sealed class ProxyClient(ISpliceEnd client)
         return SpeaksSocks ? Socks5.ParseGreeting(bytes, needsLogin) : HttpConnect.Parse(bytes);
     }
 
-    // The beginning of a message is taken out of the connection, because a session's sender may wait for that.
+    // Partial messages are consumed and copied, because a session's sender may wait for their acknowledgement before sending more.
     private async Task<ProxyRequest?> ReadAsync(Parser parse, CancellationToken cancellationToken)
     {
         var begun = new ArrayBufferWriter<byte>();

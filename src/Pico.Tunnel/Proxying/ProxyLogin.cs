@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Pico.Tunnel.Proxying;
 
-/// <summary>The login of a proxy's client. It is no record, so that no log can print the password.</summary>
+/// <summary>The login of a proxy's client. This is not a C# record, whose <c>ToString</c> would print the password.</summary>
 /// <param name="user">The user.</param>
 /// <param name="password">The password.</param>
 public sealed class ProxyLogin(string user, string password)
@@ -13,7 +13,7 @@ public sealed class ProxyLogin(string user, string password)
     /// <summary>The password, or the bearer token.</summary>
     public string Password { get; } = password;
 
-    /// <summary>True if it holds what looks like a JWT, also as the user: people mix the two up.</summary>
+    /// <summary>True if the password or the user looks like a JWT. People mix the two up.</summary>
     public bool HoldsJwt => IsLikeJwt(Password) || IsLikeJwt(User);
 
     /// <summary>Reads the value of <c>Proxy-Authorization</c>; null if it is neither Basic nor Bearer.</summary>

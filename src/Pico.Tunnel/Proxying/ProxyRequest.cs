@@ -20,7 +20,7 @@ public sealed record ProxyRequest(int Length)
     public ProxyRefusal? Refusal { get; init; }
 }
 
-/// <summary>Ends the talk with a client that asks for something else than a connection, or is not admitted.</summary>
+/// <summary>Ends the handshake with a client whose request is unsupported or who is not admitted.</summary>
 /// <param name="Answer">What the client gets.</param>
-/// <param name="Reason">What a log says. It repeats nothing that the client has sent.</param>
+/// <param name="Reason">The text to log. It contains no client input.</param>
 public sealed record ProxyRefusal(byte[] Answer, string Reason);

@@ -35,7 +35,7 @@ public static class Socks5
     /// <summary>True if a client that begins with <paramref name="first"/> speaks some version of SOCKS.</summary>
     public static bool Begins(byte first) => first is Version or OldVersion;
 
-    /// <summary>Parses the client's first message. It has no target, and no refusal if the client may go on.</summary>
+    /// <summary>Parses the client's greeting. The result never has a target, and has a refusal if the client cannot continue.</summary>
     /// <param name="bytes">What the client has sent.</param>
     /// <param name="needsLogin">The client must log in. Otherwise it does so only if it offers nothing else.</param>
     public static ProxyRequest? ParseGreeting(ReadOnlySpan<byte> bytes, bool needsLogin = false)

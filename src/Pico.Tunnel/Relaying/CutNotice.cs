@@ -9,10 +9,10 @@ public enum CutCause
     /// <summary>Its agent has stopped, or its tunnel was lost.</summary>
     AgentLost = 0,
 
-    /// <summary>A node on its way was lost, or the way to that node.</summary>
+    /// <summary>A node on the connection's path was lost or became unreachable.</summary>
     NodeLost = 1,
 
-    /// <summary>A node on its way has stopped, and could not wait for it.</summary>
+    /// <summary>A node on the path shut down before the connection finished.</summary>
     NodeStopped = 2,
 
     /// <summary>Its access was withdrawn.</summary>
@@ -20,15 +20,15 @@ public enum CutCause
 }
 
 /// <summary>
-/// Tells a node of cuts that it is to count, because their witness has no metrics: a forwarder, or a node that is about to exit.
-/// It is an OPEN that every node refuses (docs/protocol.md, section 8). Pure.
+/// Reports cut connections to a node, for its metrics. The sender has no lasting metrics, being a forwarder or an exiting node.
+/// The notice travels as an OPEN that every node refuses (docs/protocol.md, section 8).
 /// </summary>
 /// <param name="EndpointId">Where the connections led.</param>
 /// <param name="Cause">Why they were cut.</param>
 /// <param name="Count">How many they were.</param>
 public readonly record struct CutNotice(string EndpointId, CutCause Cause, int Count)
 {
-    /// <summary>What the OPEN names. No endpoint can have this ID.</summary>
+    /// <summary>The reserved endpoint ID that marks an OPEN as a notice.</summary>
     public const string Address = ".cuts";
 
     /// <summary>The most that one notice counts.</summary>
@@ -44,7 +44,7 @@ public readonly record struct CutNotice(string EndpointId, CutCause Cause, int C
         return notice is { Cause: >= CutCause.AgentLost and <= CutCause.Withdrawn, Count: > 0 and <= MaxCount } ? notice : null;
     }
 
-    /// <summary>The OPEN. It asks for HTTP, which an older node refuses a forwarder without counting or logging a connection.</summary>
+    /// <summary>Encodes the notice as an OPEN. It specifies HTTP, so that an older node refuses it without counting or logging a connection.</summary>
     public StreamOpen ToOpen() => new()
     {
         EndpointId = Address,

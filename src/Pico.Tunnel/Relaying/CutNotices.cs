@@ -5,24 +5,24 @@ namespace Pico.Tunnel.Relaying;
 
 /// <summary>Opens a stream at a node, as <see cref="TunnelConnection.OpenAsync"/> does.</summary>
 /// <param name="open">What the stream is for.</param>
-/// <param name="cancellationToken">Gives it up.</param>
+/// <param name="cancellationToken">Cancels the open.</param>
 public delegate ValueTask<TunnelStream> StreamOpener(StreamOpen open, CancellationToken cancellationToken);
 
 /// <summary>
-/// Gathers cuts, and sends one <see cref="CutNotice"/> at a time. They wait for a while if no node can be told. A notice is never repeated,
-/// since it may have arrived. Any thread.
+/// Aggregates cut connections, and sends one <see cref="CutNotice"/> at a time. Counts are kept for a while if no node is reachable.
+/// A notice is never retried, since it may have arrived. Thread-safe.
 /// </summary>
-/// <param name="findNode">Gives the way to a node; null if there is none now. It must return at once.</param>
+/// <param name="findNode">Returns an opener for a reachable node, or null. It must not block.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Where a fault is logged.</param>
 public sealed class CutNotices(Func<StreamOpener?> findNode, TimeProvider time, ILogger logger)
 {
-    /// <summary>Cuts of further endpoints and causes are not told.</summary>
+    /// <summary>The most pending pairs of endpoint and cause. Further pairs are dropped.</summary>
     private const int MaxWaiting = 10_000;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>Older cuts are not told, since the node would take them for news.</summary>
+    /// <summary>Older cuts are dropped, since the node would count them as recent.</summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(10);
 
     private readonly Lock _lock = new();
@@ -43,7 +43,7 @@ public sealed class CutNotices(Func<StreamOpener?> findNode, TimeProvider time, 
         _ = SendAsync();
     }
 
-    /// <summary>Sends what waits. Completes when that is done, or no node can be told. It never fails.</summary>
+    /// <summary>Sends the pending notices. Completes when all are sent or no node is reachable, and never fails.</summary>
     public Task SendAsync()
     {
         if (!_hasWaiting)

@@ -22,8 +22,8 @@ internal static class KernelBuffer
     private const int SmallSegment = 4096;
 
     /// <summary>
-    /// Before the handshake, or on a listener: lets a connection begin with a buffer of <paramref name="size"/>.
-    /// A size that is locked then would bound the window's scale for good, so an old kernel that cannot unlock it keeps its default.
+    /// Sets the initial receive buffer to <paramref name="size"/>. Call it before connecting, or on a listener.
+    /// Does nothing on old kernels that cannot unlock the size, because a locked size would permanently limit the window scale.
     /// </summary>
     public static void BeginSmall(Socket socket, int size)
     {
@@ -35,8 +35,8 @@ internal static class KernelBuffer
     }
 
     /// <summary>
-    /// Gives a connection's buffer about <paramref name="size"/>, and keeps the kernel from tuning it. Returns the size that it has.
-    /// Null if its window could never grow afterwards: the kernel then goes on tuning it.
+    /// Sets the receive buffer to about <paramref name="size"/>, turns off autotuning, and returns the actual size.
+    /// Returns null and leaves autotuning on if the window could never grow afterwards.
     /// </summary>
     public static int? TakeOver(Socket socket, int size)
     {
@@ -57,8 +57,8 @@ internal static class KernelBuffer
     public static int Resize(Socket socket, int size) => Lock(socket, size, TryUnlock(socket));
 
     /// <summary>
-    /// Gives a buffer that has overflowed some room, up to three times its intended <paramref name="size"/>. Small packets can take more memory than
-    /// the window allowed for. The kernel then drops one, and the sender's pauses between its tries grow as long as the stall, and outlast it.
+    /// Enlarges an overflowed buffer, up to three times its intended <paramref name="size"/>. Small packets can use more memory than the window allowed for.
+    /// The kernel then drops packets, and the sender's retransmission back-off can far outlast the reader's stall.
     /// </summary>
     public static void Relieve(Socket socket, int size)
     {
@@ -85,7 +85,7 @@ internal static class KernelBuffer
         return socket.TryRead(LinuxOptions.MemoryInfo, memory) ? memory[ReceivedAt] : null;
     }
 
-    // gVisor accepts the option and ignores it, but does not pretend that it can be read.
+    // gVisor accepts the option and ignores it. Reading it back detects that.
     private static bool TryUnlock(Socket socket) => socket.TrySet(LinuxOptions.BufferLock, Unlocked) && socket.Read(LinuxOptions.BufferLock) == Unlocked;
 
     private static int Lock(Socket socket, int size, bool isUnlocked)
@@ -97,7 +97,7 @@ internal static class KernelBuffer
         }
         else
         {
-            // With room to spare, so that the buffer bounds the window, and not the clamp.
+            // Raise the window clamp generously, so that only the buffer limits the window.
             if (isUnlocked)
                 MakeRoom(socket, size);
             socket.TrySet(LinuxOptions.ReceiveBuffer, size / 2);
@@ -106,7 +106,9 @@ internal static class KernelBuffer
         return SizeOf(socket) ?? size;
     }
 
-    /// <summary>The kernel raises an unlocked buffer and its clamp until a low-water mark fits: up to <c>tcp_rmem</c>, whatever <c>rmem_max</c> is.</summary>
+    /// <summary>
+    /// Briefly raises the low-water mark, so that the kernel grows an unlocked buffer and its window clamp. The cap is <c>tcp_rmem</c>, not <c>rmem_max</c>.
+    /// </summary>
     private static void MakeRoom(Socket socket, int window)
     {
         socket.TrySet(LinuxOptions.ReceiveLowWater, window);

@@ -9,14 +9,16 @@ namespace Pico.Tunnel.Relaying;
 ///   connected ─1▶ Begin ─── bytes ───2▶ Finish ──▶ an ordinary socket
 ///                   └─3▶ Close, Reset, or the process dies ──▶ the peer gets a reset
 /// </code>
-/// (1) The kernel's buffers are bounded, so that a sender sees a slow reader move.
+/// (1) The kernel's buffers are bounded, so that a sender notices a slow reader's progress.
 /// (2) Once the last byte is written, the kernel delivers the rest and a FIN, even if the process ends.
-/// (3) Until then the socket lingers for no time, so a cut never looks like an end.
+/// (3) Until then <c>SO_LINGER</c> is zero, so a cut never looks like an orderly close.
 /// </summary>
 /// <param name="socket">A connected socket. Its owner reads and writes it.</param>
 public sealed class RelayedSocket(Socket socket)
 {
-    /// <summary>Two of a tunnel's largest pieces. With less, a fast transfer would wake its writer much more often.</summary>
+    /// <summary>
+    /// The kernel's limit of unsent bytes, which fits two of a stream's largest writes. With less, a fast transfer would wake its writer much more often.
+    /// </summary>
     public const int MaxUnsent = 256 * 1024;
 
     /// <summary>The receive buffer for a peer that is near. It fits the usual <c>rmem_max</c>, and carries 500 Mbit/s or more.</summary>
@@ -32,7 +34,7 @@ public sealed class RelayedSocket(Socket socket)
     private volatile bool _isFinished;
     private volatile bool _isHalfClosed;
 
-    /// <summary>Notices a break that no read or write reports. Null until the owner has one.</summary>
+    /// <summary>Detects failures that no read or write reports. Null until the owner sets it.</summary>
     public SocketWatch? Watch
     {
         get;
@@ -43,13 +45,13 @@ public sealed class RelayedSocket(Socket socket)
         }
     }
 
-    /// <summary>Its part of a <see cref="SocketBudget"/>, to which the owner reports what it moves. Null without a memory limit.</summary>
+    /// <summary>This socket's share of a <see cref="SocketBudget"/>, to which the owner reports its I/O. Null without a memory limit.</summary>
     public SocketShare? Share { get; private set; }
 
     /// <summary>Bounds what the kernel holds unsent for each connection that <paramref name="listener"/> accepts, relayed or not.</summary>
     public static void LimitUnsent(Socket listener) => listener.TrySet(LinuxOptions.UnsentLowWater, MaxUnsent);
 
-    /// <summary>To be called before the first byte that has no length or framing to show a cut. Further calls do nothing.</summary>
+    /// <summary>Sets the socket up for relaying. Call it before writing unframed data, whose truncation the peer could not detect. Idempotent.</summary>
     /// <param name="budget">What the buffers come from, under a memory limit.</param>
     /// <param name="ownBytes">What the owner holds for this connection beyond the usual, such as the state of TLS.</param>
     public void Begin(SocketBudget? budget = null, int ownBytes = 0) // 1
@@ -59,7 +61,7 @@ public sealed class RelayedSocket(Socket socket)
         _hasBegun = true;
         SetLinger(Resets); // 3
         LimitUnsent(socket);
-        // Windows bounds its buffers itself, and a sandbox that tells no round trip ignores most options too.
+        // Windows bounds its buffers itself, and a sandbox that reports no round-trip time ignores most options too.
         if (TcpState.Sample(socket) is not { } sample)
             return;
 
@@ -79,14 +81,12 @@ public sealed class RelayedSocket(Socket socket)
         _isFinished = true;
     }
 
-    /// <summary>
-    /// As <see cref="Finish"/>, where a transport may still be sending what was written to it. Ends when the socket is closed, at the latest.
-    /// </summary>
+    /// <summary>Calls <see cref="Finish"/> once a transport's pending sends have completed, or the socket is closed.</summary>
     public async Task FinishAfterSendsAsync()
     {
         try
         {
-            // Sends complete in order, so an empty one waits for those before it. The transport may then have another.
+            // Sends complete in order, so an empty send waits for earlier ones. Repeat, because the transport may then start another.
             for (var hasWaited = true; hasWaited && _hasBegun && !_isFinished && !socket.SafeHandle.IsClosed;)
             {
                 var sending = socket.SendAsync(ReadOnlyMemory<byte>.Empty);
@@ -104,7 +104,7 @@ public sealed class RelayedSocket(Socket socket)
         Finish();
     }
 
-    /// <summary>Half-closes: the peer comes to its end after all that was written.</summary>
+    /// <summary>Half-closes, so that the peer reads EOF after all written data.</summary>
     public void CompleteOutput()
     {
         Watch?.RecordHalfClose();
@@ -114,7 +114,7 @@ public sealed class RelayedSocket(Socket socket)
         _isHalfClosed = true;
     }
 
-    /// <summary>Closes in order if the last byte is written, and else with a reset. Pending calls fail. From any thread, repeatedly.</summary>
+    /// <summary>Closes gracefully if the last byte was written, and otherwise resets. Pending calls fail. Thread-safe and idempotent.</summary>
     public void Close()
     {
         if (!_isFinished)
@@ -126,7 +126,7 @@ public sealed class RelayedSocket(Socket socket)
         Share?.Dispose();
         try
         {
-            // Without it, .NET resets a socket that has a pending receive.
+            // Without a shutdown, .NET resets a socket that has a pending receive.
             if (!_isHalfClosed && !socket.SafeHandle.IsClosed)
                 socket.Shutdown(SocketShutdown.Send);
         }
@@ -138,7 +138,7 @@ public sealed class RelayedSocket(Socket socket)
         socket.Dispose();
     }
 
-    /// <summary>Closes with a reset, which discards what the peer has not received. Pending calls fail. From any thread, repeatedly.</summary>
+    /// <summary>Closes with a reset, which discards undelivered data. Pending calls fail. Thread-safe and idempotent.</summary>
     public void Reset()
     {
         Share?.Dispose();

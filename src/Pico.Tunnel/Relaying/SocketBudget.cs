@@ -3,7 +3,7 @@ using System.Net.Sockets;
 namespace Pico.Tunnel.Relaying;
 
 /// <summary>
-/// Keeps what relayed sockets hold within a memory limit, to which the kernel's buffers count too. Any thread.
+/// Keeps the memory of relayed sockets, including kernel buffers, within a limit. Thread-safe. The budget has three parts:
 /// <code>
 ///   | growth: receive buffers of fast readers | each open connection | the rest: backlogs, as they are measured |
 /// </code>
@@ -13,7 +13,7 @@ namespace Pico.Tunnel.Relaying;
 /// (4) If they still do not fit, the largest stalled connections are reset.
 /// </summary>
 /// <param name="total">The bytes for all three parts.</param>
-/// <param name="growth">The bytes of the first.</param>
+/// <param name="growth">The bytes for growing receive buffers.</param>
 /// <param name="onReset">Is told how many connections were reset.</param>
 /// <param name="time">The clock.</param>
 public sealed class SocketBudget(long total, long growth, Action<int> onReset, TimeProvider time)
@@ -21,17 +21,17 @@ public sealed class SocketBudget(long total, long growth, Action<int> onReset, T
     /// <summary>The receive buffer of a connection that has not grown. Two thousand of them can be full in a container of 128 MiB.</summary>
     internal const int LeastBuffer = 20 * 1024;
 
-    /// <summary>What an open connection holds in any case: its objects here and in the kernel, one small read, and sends that are not counted yet.</summary>
+    /// <summary>A connection's fixed cost, which covers managed and kernel objects, one small read, and unreported sends.</summary>
     private const int OpenBytes = 14 * 1024;
 
-    /// <summary>Backlogs are measured after they can have grown by this part of their room.</summary>
+    /// <summary>Backlogs are measured whenever they may have grown by 1/Steps of their budget.</summary>
     private const int Steps = 16;
 
     private static readonly TimeSpan IdleAfter = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ReclaimInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
-    private readonly HashSet<SocketShare> _active = []; // those that may have a backlog; under _lock, as the next three
+    private readonly HashSet<SocketShare> _active = []; // sockets that may have a backlog; _lock guards this and the next three
     private readonly HashSet<SocketShare> _grown = [];
     private readonly long _growth = growth;
     private long _granted;
@@ -41,18 +41,18 @@ public sealed class SocketBudget(long total, long growth, Action<int> onReset, T
     private int _isMeasuring;
     private volatile bool _isShort;
 
-    /// <summary>True while sockets are to keep little unsent.</summary>
+    /// <summary>True while memory is short, so sockets must minimize unsent data.</summary>
     internal bool IsShort => _isShort;
 
     internal TimeProvider Time => time;
 
-    // More connections than the plan admits do not come, but a tiny limit must leave some room too.
+    // The memory left for backlogs. Admission already bounds the open connections, so the floor matters only under tiny limits.
     private long Room => Math.Max(total - _growth - Volatile.Read(ref _open), total / 8);
 
-    /// <summary>To be called for a socket before it connects, or for a listener. A window that was offered cannot be taken back.</summary>
+    /// <summary>Gives a listener or socket a small receive buffer. Call it before connecting, because an advertised window cannot shrink.</summary>
     public static void Prepare(Socket socket) => KernelBuffer.BeginSmall(socket, LeastBuffer);
 
-    /// <summary>Counts what listeners hold as open connections count. Negative <paramref name="bytes"/> give it back.</summary>
+    /// <summary>Charges a fixed cost, such as a listener's, to the budget. Negative <paramref name="bytes"/> release it.</summary>
     public void Reserve(int bytes) => Interlocked.Add(ref _open, bytes);
 
     internal SocketShare Add(RelayedSocket owner, Socket socket, TimeSpan roundTrip, int ownBytes)
@@ -86,9 +86,7 @@ public sealed class SocketBudget(long total, long growth, Action<int> onReset, T
         Record(bytes);
     }
 
-    /// <summary>
-    /// Lets a receive buffer grow towards <paramref name="wanted"/>, but to no more than one of so many <paramref name="parts"/> of what is free.
-    /// </summary>
+    /// <summary>Grows a receive buffer towards <paramref name="wanted"/>, up to 1/<paramref name="parts"/> of the available growth budget.</summary>
     internal void Grow(SocketShare share, int wanted, int parts) // 1
     {
         lock (_lock)
@@ -105,7 +103,7 @@ public sealed class SocketBudget(long total, long growth, Action<int> onReset, T
         long Allowed() => (_growth - _granted + share.Growth) / parts;
     }
 
-    // The sender may still have the larger window. If it fills that before anybody reads, the kernel drops the excess, and the sender repeats it.
+    // Shrinks idle buffers. If a sender fills its old, larger window before anybody reads, the kernel drops the excess and TCP retransmits it.
     private void Reclaim()
     {
         var now = time.GetTimestamp();

@@ -6,22 +6,22 @@ namespace Pico.Tunnel.Relaying;
 /// <summary>One socket's part of a <see cref="SocketBudget"/>. Its one writer and its one reader report what they do.</summary>
 public sealed class SocketShare : IDisposable
 {
-    /// <summary>The kernel fills the packet that it has begun in any case, so a stalled socket still holds up to 64 KiB more.</summary>
+    /// <summary>The limit on unsent bytes while memory is short. The kernel still fills its current packet, which adds up to 64 KiB.</summary>
     private const int LeastUnsent = 4 * 1024;
 
-    /// <summary>While a send waits, the stream behind it fills its least window, which lies in small blocks.</summary>
+    /// <summary>The memory of a stream's minimum window, which fills while a send is blocked.</summary>
     private const int WindowBytes = 20 * 1024;
 
-    /// <summary>Fewer bytes are not reported to the budget yet, so that small messages do not pay for it.</summary>
+    /// <summary>Sends are reported to the budget only once they total this much, which keeps small messages cheap.</summary>
     private const int LeastReported = 2 * 1024;
 
     /// <summary>Linux's default, with which a connection begins where <see cref="SocketBudget.Prepare"/> has no effect.</summary>
     private const int DefaultBuffer = 128 * 1024;
 
-    /// <summary>More than a tunnel's window lets one stream use under a memory limit.</summary>
+    /// <summary>The largest buffer for a distant peer. It exceeds any stream's window under a memory limit.</summary>
     private const int FarBuffer = 8 * 1024 * 1024;
 
-    // A buffer gets at most this part of the free growth. A near peer is fast with little, and there are many of them.
+    // A buffer gets at most 1/N of the available growth budget. Nearby peers are numerous, and need little buffer.
     private const int NearParts = 32;
     private const int FarParts = 4;
 
@@ -41,11 +41,11 @@ public sealed class SocketShare : IDisposable
     private volatile bool _isActive;
     private long _busyAt;
 
-    // The writer's.
+    // Only the writer uses these.
     private int _unreported;
     private bool _keepsLittle;
 
-    // The reader's.
+    // Only the reader uses these.
     private long _periodBegan;
     private int _receivedInPeriod;
 
@@ -64,7 +64,7 @@ public sealed class SocketShare : IDisposable
     /// <summary>True if the budget has reset the connection, because it stalled while memory was short.</summary>
     public bool WasResetForMemory { get; private set; }
 
-    /// <summary>True if the kernel holds more for the peer than a few small messages. After a close, no budget would count that.</summary>
+    /// <summary>True if the send queue holds more than a few small messages. After a close, that memory would escape the budget.</summary>
     public bool HasBacklog => KernelBuffer.MeasureQueued(_socket) > WindowBytes;
 
     internal int OpenBytes { get; init; }
@@ -108,11 +108,11 @@ public sealed class SocketShare : IDisposable
         _socket.TrySet(LinuxOptions.UnsentLowWater, _keepsLittle ? LeastUnsent : RelayedSocket.MaxUnsent);
     }
 
-    /// <summary>The kernel has taken them.</summary>
+    /// <summary>Records that the send has completed.</summary>
     public void EndSend() => _isSending = false;
 
     /// <summary>
-    /// The reader has received <paramref name="bytes"/>. If it takes half of the buffer within two round trips, the buffer holds the sender back.
+    /// Records a read of <paramref name="bytes"/>. If half the buffer is read within two round trips, the buffer limits throughput and may grow.
     /// </summary>
     public void RecordReceived(int bytes)
     {
@@ -122,7 +122,7 @@ public sealed class SocketShare : IDisposable
             (_periodBegan, _receivedInPeriod) = (now, 0);
         var size = _size;
         _receivedInPeriod += bytes;
-        // The small queries of a pool need no large buffer, and must not keep one.
+        // Small queries on a pooled connection count as idle, so that its buffer can shrink.
         if (_receivedInPeriod >= size / 8)
             Volatile.Write(ref _busyAt, now);
         if (_receivedInPeriod < size / 2)
@@ -132,7 +132,7 @@ public sealed class SocketShare : IDisposable
             _budget.Grow(this, Math.Min(size * (size < DefaultBuffer ? 4 : 2), _maxSize), _isNear ? NearParts : FarParts);
     }
 
-    /// <summary>The reader waits for the other side to take what it has, so the receive buffer may fill.</summary>
+    /// <summary>Records that back-pressure has paused the reader, so the receive buffer may fill.</summary>
     public void Pause()
     {
         _isPaused = true;
@@ -143,7 +143,7 @@ public sealed class SocketShare : IDisposable
     /// <summary>The reader goes on.</summary>
     public void Resume() => _isPaused = false;
 
-    /// <summary>Gives its part back. From any thread, repeatedly.</summary>
+    /// <summary>Returns this share to the budget. Thread-safe and idempotent.</summary>
     public void Dispose() => _budget.Remove(this);
 
     internal bool IsIdleFor(TimeSpan time, long now) => !_isPaused && _budget.Time.GetElapsedTime(Volatile.Read(ref _busyAt), now) >= time;

@@ -5,8 +5,8 @@ using Pico.Tunnel.Transports;
 namespace Pico.Tunnel.Relaying;
 
 /// <summary>
-/// Watches a client that waits for a tunnel, an agent or a service, so that Pico connects for nobody who has left.
-/// A client has left if it resets, or if its FIN comes late and without a byte. One that half-closes at once still wants an answer.
+/// Detects that a client has left while waiting for a tunnel, an agent or a service, so that Pico does not connect in vain.
+/// A client has left if it resets, or sends a late FIN without any data. A client that half-closes at once still wants an answer.
 /// The watch consumes no byte. Nobody else may read the connection until it is disposed of.
 /// </summary>
 public sealed class WaitingClient : IAsyncDisposable
@@ -14,22 +14,22 @@ public sealed class WaitingClient : IAsyncDisposable
     /// <summary>A FIN within this time is a half-close. TCP shows the same FIN for a client that gives up, but that comes later.</summary>
     public static readonly TimeSpan HalfCloseTime = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Most waits are shorter, and so cost only a timer.</summary>
+    /// <summary>The delay before watching starts. Most waits are shorter, and cost only a timer.</summary>
     private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>No event tells of a reset behind unread bytes or a FIN.</summary>
+    /// <summary>Polling is needed, because no event signals a reset that follows unread bytes or a FIN.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly CancellationTokenSource _left;
     private readonly Lock _lock = new();
     private readonly ITimer _firstLook;
-    private CancellationTokenSource? _over; // null until the first look; under _lock, as the next two
+    private CancellationTokenSource? _over; // null until watching starts; _lock guards this and the next two
     private Task? _watching;
     private bool _isDisposed;
 
     /// <summary>Begins to watch.</summary>
     /// <param name="socket">The client's connection.</param>
-    /// <param name="peek">Looks at what comes next, where that is not read straight from the socket.</param>
+    /// <param name="peek">Peeks at the client's input; null to peek at the socket directly.</param>
     /// <param name="time">The clock.</param>
     /// <param name="cancellationToken">Fires <see cref="Token"/> too.</param>
     public WaitingClient(Socket socket, ClientPeek? peek, TimeProvider time, CancellationToken cancellationToken)
@@ -44,7 +44,7 @@ public sealed class WaitingClient : IAsyncDisposable
     public CancellationToken Token { get; }
 
     /// <summary>
-    /// True if it has left. Ask also after a wait that succeeded: the watch has taken the reset, and the next read would show an orderly end.
+    /// True if the client has left. Check it even after a successful wait, because the watch consumes the reset, and the next read would show EOF.
     /// </summary>
     public bool HasLeft { get; private set; }
 
@@ -97,7 +97,7 @@ public sealed class WaitingClient : IAsyncDisposable
         try
         {
             var peeking = peek?.Invoke(over) ?? PeekAsync(socket, over);
-            var mayBeEarly = peeking.IsCompleted; // a busy process takes its first look late
+            var mayBeEarly = peeking.IsCompleted; // a busy process starts watching late, so a FIN that is already there may have come early
             var hasGivenUp = await peeking && !mayBeEarly && time.GetElapsedTime(began) > HalfCloseTime;
             while (!hasGivenUp && !TcpState.IsKnownToBeOver(socket))
                 await Task.Delay(PollInterval, time, over);
@@ -116,5 +116,5 @@ public sealed class WaitingClient : IAsyncDisposable
     }
 }
 
-/// <summary>Waits until a client sends something, and consumes none of it. True if that is its end, without a byte. Throws if the connection breaks.</summary>
+/// <summary>Waits for a client's input without consuming it. Returns true for EOF without data. Throws if the connection breaks.</summary>
 public delegate ValueTask<bool> ClientPeek(CancellationToken cancellationToken);

@@ -3,30 +3,32 @@ using System.Runtime.InteropServices;
 namespace Pico.Tunnel.Resuming;
 
 /// <summary>
-/// The recent losses and resumes of a node's tunnels. They tell a crashed agent from a balancer that has cut many.
-/// Pure: told the time. The caller locks.
+/// Tracks the recent connection losses and resumes of a node's tunnels, to distinguish a crashed agent from a load balancer outage.
+/// The caller supplies the time and the locking.
 /// </summary>
 internal sealed class LossHistory
 {
     /// <summary>Losses within this time may have one cause.</summary>
     public static readonly TimeSpan Together = TimeSpan.FromSeconds(2);
 
-    /// <summary>After a resume, the tunnels that were cut together with it wait at least this much longer: they may stand in the same queue.</summary>
+    /// <summary>
+    /// After a resume, tunnels that were cut at the same time wait at least this much longer, because their agents may still be reconnecting.
+    /// </summary>
     public static readonly TimeSpan Extension = TimeSpan.FromSeconds(5);
 
-    /// <summary>Fewer credentials may be one customer's, whose machines fail together.</summary>
+    /// <summary>An outage must affect this many credentials. Fewer may belong to one customer, whose machines fail together.</summary>
     private const int MinCredentials = 3;
 
     /// <summary>An outage hits at least one in so many agents.</summary>
     private const int OneAgentIn = 10;
 
-    /// <summary>Fewer resumes are chance, and no sign of a queue. A crashed agent's clients shall not wait for them.</summary>
+    /// <summary>This many resumes are needed to extend a wait. Fewer may be coincidence, and must not delay a crashed agent's clients.</summary>
     private const int MinResumes = 3;
 
     private static readonly TimeSpan ResumesKeptFor = TimeSpan.FromMinutes(1);
 
     private readonly Queue<ConnectionLoss> _losses = new();
-    private readonly Dictionary<string, int> _agents = new(StringComparer.Ordinal); // the number of each one's losses
+    private readonly Dictionary<string, int> _agents = new(StringComparer.Ordinal); // losses per agent
     private readonly Dictionary<string, int> _credentials = new(StringComparer.Ordinal);
     private readonly List<(TimeSpan LostAt, TimeSpan ResumedAt)> _resumes = [];
     private bool _isOutage; // all of _losses are marked
@@ -54,13 +56,13 @@ internal sealed class LossHistory
         _resumes.RemoveRange(0, _resumes.FindIndex(resume => now - resume.ResumedAt <= ResumesKeptFor));
     }
 
-    /// <summary>Until when other tunnels' resumes extend the wait after <paramref name="loss"/>; null if none does.</summary>
+    /// <summary>Returns the time until which other tunnels' resumes extend the wait after <paramref name="loss"/>, or null.</summary>
     public TimeSpan? FindExtension(ConnectionLoss loss) => FindEndOfQueue(loss, MinResumes);
 
     /// <summary>True if <paramref name="loss"/> was part of an outage from which tunnels still come back.</summary>
     public bool IsOutageLasting(ConnectionLoss loss, TimeSpan now) => loss.IsPartOfOutage && now <= FindEndOfQueue(loss, minResumes: 1);
 
-    /// <summary>Changes the number that <paramref name="counts"/> has for <paramref name="key"/>. It holds no zeros.</summary>
+    /// <summary>Adjusts the count of <paramref name="key"/>, and removes the entry at zero.</summary>
     public static void Count(Dictionary<string, int> counts, string key, int change)
     {
         if ((CollectionsMarshal.GetValueRefOrAddDefault(counts, key, out _) += change) == 0)
@@ -73,7 +75,7 @@ internal sealed class LossHistory
         var latest = resumes.Where(resume => (resume.LostAt - loss.At).Duration() <= Together).Take(minResumes).ToList();
         if (latest.Count < minResumes)
             return null;
-        // The longer the queue has lasted, the more rarely its last agents try.
+        // Agents back off, so the extension grows with the time that the latest resume took.
         var waited = latest[0].ResumedAt - latest[0].LostAt;
         return latest[0].ResumedAt + (waited > Extension ? waited : Extension);
     }

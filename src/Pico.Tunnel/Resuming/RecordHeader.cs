@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Pico.Tunnel.Resuming;
 
 /// <summary>
-/// What stands before each batch of a tunnel that can be resumed, in network byte order. A record without bytes only acknowledges.
+/// The header before each batch of a resumable tunnel, in network byte order. A record without payload only acknowledges.
 /// <code>
 /// +---------------+-----------------------------------------------+
 /// |   flags (8)   |         number of bytes that follow (24)      |
@@ -16,7 +16,7 @@ namespace Pico.Tunnel.Resuming;
 /// </summary>
 internal readonly record struct RecordHeader(byte Flags, int Length, uint Position, uint Received)
 {
-    /// <summary>The size of a header in bytes. It is a multiple of a WebSocket's mask.</summary>
+    /// <summary>The header's size in bytes, a multiple of the 4-byte WebSocket mask.</summary>
     public const int Size = 12;
 
     /// <summary>Acknowledge this record at once: the sender's log fills up, or it wants a sign of life.</summary>
@@ -25,7 +25,6 @@ internal readonly record struct RecordHeader(byte Flags, int Length, uint Positi
     /// <summary>The sender ends the tunnel: nobody shall resume it.</summary>
     public const byte End = 0x02;
 
-    /// <summary>Reads the header at the beginning of <paramref name="source"/>.</summary>
     public static RecordHeader Read(ReadOnlySpan<byte> source) => new(
         source[0],
         BinaryPrimitives.ReadInt32BigEndian(source) & 0xFF_FFFF,
@@ -35,7 +34,6 @@ internal readonly record struct RecordHeader(byte Flags, int Length, uint Positi
     /// <summary>The position with these low 32 bits that is nearest to <paramref name="near"/>. Logs are far shorter than 2 GiB.</summary>
     public static long Widen(uint low, long near) => near + unchecked((int)(low - (uint)near));
 
-    /// <summary>Writes the header to the beginning of <paramref name="target"/>.</summary>
     public void Write(Span<byte> target)
     {
         BinaryPrimitives.WriteInt32BigEndian(target, (Flags << 24) | Length);

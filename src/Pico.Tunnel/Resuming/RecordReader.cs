@@ -4,15 +4,15 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Tunnel.Resuming;
 
 /// <summary>
-/// Finds a tunnel's bytes in the records of its connections. Pure. It skips the bytes that an earlier connection has brought, and throws at a gap.
+/// Extracts a tunnel's byte stream from the records of its connections. It skips bytes that an earlier connection delivered, and throws at a gap.
 /// So no byte is repeated or lost silently.
 /// </summary>
 internal struct RecordReader
 {
     private HeaderBytes _header;
     private int _headerLength;
-    private int _remaining; // of the present record
-    private int _repeated;  // so many of those have come before
+    private int _remaining; // unread bytes of the current record
+    private int _repeated;  // how many of the remaining bytes are duplicates
     private bool _asks;
 
     /// <summary>How many of the tunnel's bytes have come.</summary>
@@ -28,8 +28,8 @@ internal struct RecordReader
     public bool HasEnded { get; private set; }
 
     /// <summary>
-    /// Reads on in <paramref name="bytes"/>, to the end of one record at most: <paramref name="skip"/> bytes to pass over, then <paramref name="payload"/>
-    /// new ones. Throws <see cref="TunnelException"/>.
+    /// Parses <paramref name="bytes"/> up to the end of one record. The first <paramref name="skip"/> bytes are header or duplicates,
+    /// and the next <paramref name="payload"/> bytes are new data. Throws <see cref="TunnelException"/> at a gap.
     /// </summary>
     public void Read(ReadOnlySpan<byte> bytes, out int skip, out int payload)
     {
@@ -54,7 +54,7 @@ internal struct RecordReader
         Received += payload;
     }
 
-    /// <summary>Another connection begins, with a header.</summary>
+    /// <summary>Discards any partial record, because a new connection starts with a header.</summary>
     public void Restart() => (_headerLength, _remaining, _repeated, _asks) = (0, 0, 0, false);
 
     private void Begin(RecordHeader header)

@@ -1,10 +1,11 @@
 namespace Pico.Tunnel.Resuming;
 
 /// <summary>
-/// The memory that the tunnels and sessions of a process may keep for a resume. A tunnel may hold as much as the tunnels leave free, so at most half.
-/// The last quarter goes in shares of 1 MiB only, so that a few peers that acknowledge slowly leave the others enough for a usual line.
-/// It takes nothing from sessions. Of what is free, it gets as much as a session does (<see cref="Sessions.SessionBudget"/>) for each of its busy streams.
-/// Beyond the budget each tunnel may hold 64 KiB and one batch. Any thread.
+/// The memory for the replay logs of a process's tunnels and sessions. Thread-safe.
+/// A tunnel may hold as much as all tunnels together leave unused, so at most half.
+/// The last quarter is granted only in shares of 1 MiB, so that a few slowly acknowledging peers cannot starve the others.
+/// Tunnels never evict session logs. For each busy stream, a tunnel gets as much free memory as a session does (<see cref="Sessions.SessionBudget"/>).
+/// Each tunnel may exceed the budget by 64 KiB and one batch.
 /// </summary>
 /// <param name="total">In bytes.</param>
 public sealed class ReplayBudget(long total)
@@ -31,7 +32,9 @@ public sealed class ReplayBudget(long total)
     internal long Free => total - Held - HeldBySessions;
 
     /// <summary>What one tunnel may hold at this moment.</summary>
-    /// <param name="waitingStreams">How many streams wait for it. Their sessions would else fill the budget with bytes that it has no room to send.</param>
+    /// <param name="waitingStreams">
+    /// How many streams wait to send. The share grows with this count, because their sessions would otherwise fill the budget with unsent bytes.
+    /// </param>
     internal long ShareOf(int waitingStreams)
     {
         var left = total - Held;

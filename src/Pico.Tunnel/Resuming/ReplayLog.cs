@@ -9,16 +9,18 @@ namespace Pico.Tunnel.Resuming;
 /// </summary>
 internal sealed class ReplayLog(ReplayBudget budget)
 {
-    /// <summary>While the log holds less than this, wasted room is cheaper than a copy.</summary>
+    /// <summary>Below this log size, keeping a mostly empty block is cheaper than copying.</summary>
     private const int Little = 1024 * 1024;
 
-    /// <summary>What a short path needs. More would only wait in the sockets.</summary>
+    /// <summary>The log size that a low-latency path needs. More data would only queue in the sockets.</summary>
     private const long LeastNeed = 2 * 1024 * 1024;
 
-    /// <summary>For each second of a round trip: a gigabit, twice, since an acknowledgement may be asked for only once in a round trip.</summary>
+    /// <summary>
+    /// Log bytes per second of round-trip time. This is 1 Gbit/s, doubled because an acknowledgement may be requested only once per round trip.
+    /// </summary>
     private const double NeedPerSecond = 2 * 125_000_000;
 
-    /// <summary>For a ping or its answer. Thousands of idle tunnels hold one at a time, which in blocks of 4 KiB would overflow that pool.</summary>
+    /// <summary>Blocks for a single PING or PONG. Thousands of idle tunnels each hold one, which would overflow the pool of 4 KiB blocks.</summary>
     private static readonly BlockPool Tiny = new(blockSize: 128, maxKept: 8192);
 
     private long _need; // 0 until a round trip is known
@@ -38,25 +40,25 @@ internal sealed class ReplayLog(ReplayBudget budget)
     /// <summary>False while the sender has to wait for an acknowledgement.</summary>
     public bool HasRoom => Held < Bound;
 
-    /// <summary>True from a quarter of its bound on.</summary>
+    /// <summary>True if the log is at least a quarter full.</summary>
     public bool IsFilling => Held >= Bound / 4;
 
     private long Bound => Math.Min(budget.ShareOf(WaitingStreams), Math.Max(_need, LeastNeed));
 
-    /// <summary>An acknowledgement has taken so long. The quickest one sets the bound, because the others have waited in queues.</summary>
+    /// <summary>Records an acknowledgement's round trip. The minimum sets the log's size limit, because longer samples include queueing delay.</summary>
     public void RecordRoundTrip(TimeSpan roundTrip)
     {
         var need = Math.Max((long)(roundTrip.TotalSeconds * NeedPerSecond), LeastNeed);
         _need = _need == 0 ? need : Math.Min(_need, need);
     }
 
-    /// <summary>The next connection may take another path.</summary>
+    /// <summary>Discards the measurement, because the next connection may take another path.</summary>
     public void ForgetRoundTrip() => _need = 0;
 
     /// <summary>Adds a batch's bytes. True if the log has taken the block itself, which stays readable until <see cref="Trim"/>.</summary>
     public bool Add(Block batch, int start, int end)
     {
-        // Near the end of its share, wasted room would slow the tunnel down.
+        // The fuller the log, the fuller a block must be to avoid the copy, because wasted space would throttle the tunnel.
         var share = budget.ShareOf(WaitingStreams);
         var usedEighths = Held < Math.Min(Little, share / 8) ? 1 : Held < share / 2 ? 4 : 7;
         if (end - start < batch.Bytes.Length / 8 * usedEighths)
@@ -85,7 +87,7 @@ internal sealed class ReplayLog(ReplayBudget budget)
         }
     }
 
-    /// <summary>Copies the bytes from <paramref name="position"/> on, which was not trimmed, as far as they fit. Gives their number.</summary>
+    /// <summary>Copies as many bytes as fit, and returns their count. <paramref name="position"/> must not have been trimmed.</summary>
     public int Read(long position, Span<byte> target)
     {
         var (offset, count) = (position - _start, 0);

@@ -7,15 +7,17 @@ using Pico.Tunnel.Connections;
 namespace Pico.Tunnel.Resuming;
 
 /// <summary>
-/// Two writers share the connection, one at a time. (1) The tunnel's sender puts a batch into the log and writes it; its header acknowledges for free.
-/// (2) The pump writes what the sender does not: the log after a resume, an answer that found no batch, a probe, and the end.
-/// No timer acknowledges. Every record does, and a peer that sends none is soon probed or pinged.
+/// Two writers share the connection, one at a time. (1) The tunnel's sender adds a batch to the log and writes it.
+/// (2) The pump writes the replay after a resume, standalone acknowledgements, probes, and the final record.
+/// No acknowledgement timer is needed, because every record carries an acknowledgement, and a quiet peer is soon probed or pinged.
 /// </summary>
 internal sealed partial class ResumableTransport
 {
     private const int HeaderStart = BatchStart - RecordHeader.Size;
 
-    /// <summary>Without a connection the log takes small batches up to this, which frees their blocks. More would be in the way after the resume.</summary>
+    /// <summary>
+    /// While disconnected, the log accepts this many unsent bytes, which frees the blocks of small batches. More would delay traffic after the resume.
+    /// </summary>
     private const int MaxUnwritten = 16 * 1024;
 
     // Guarded by _lock.
@@ -23,13 +25,13 @@ internal sealed partial class ResumableTransport
     [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "Its writer disposes of it.")]
     private TunnelTransport? _writing;
     private AsyncSignal? _waitingSender;
-    private long _written;      // where the current connection goes on
-    private long _acknowledged; // what the peer has
-    private long _askedAt;      // the end of the last record that asked for an answer
-    private long? _askTime;     // when that was, if its bytes were new
-    private long _awaited;      // somebody waits until the peer has this much
+    private long _written;      // the next position to write on the current connection
+    private long _acknowledged; // the bytes that the peer has confirmed
+    private long _askedAt;      // the end of the last record that requested an acknowledgement
+    private long? _askTime;     // when that record was sent; null unless it had new bytes
+    private long _awaited;      // the highest position whose acknowledgement a caller awaits
     private (long Acknowledged, int Resumes, long Since)? _stall;
-    private volatile bool _isAsked; // the answer is due at the next read, unless a batch has given it by then
+    private volatile bool _isAsked; // an acknowledgement is due before the next read, unless a batch carries it first
     private bool _isAnswerDue;
     private bool _isProbeDue;
     private bool _isPumping;
@@ -43,8 +45,8 @@ internal sealed partial class ResumableTransport
     private bool IsAskDue => _awaited > Math.Max(_acknowledged, _askedAt) && _written >= _awaited;
 
     /// <summary>
-    /// To be asked now and then. How long the peer has acknowledged nothing of what this connection has written, as far as the calls show.
-    /// A few bytes do not count: their acknowledgement may wait behind the peer's data in a proxy.
+    /// Returns how long acknowledgements on this connection have stalled. Call it periodically, because only these calls sample the progress.
+    /// A small backlog is ignored, because its acknowledgement may be queued behind the peer's data in a proxy.
     /// </summary>
     public TimeSpan PollStall()
     {
@@ -58,10 +60,10 @@ internal sealed partial class ResumableTransport
         }
     }
 
-    /// <summary>Makes the peer answer at once. Unlike a PING and its PONG, neither of these two records has to be kept and acknowledged.</summary>
+    /// <summary>Requests an immediate acknowledgement. Unlike PING and PONG, the probe and its answer need not be kept for replay.</summary>
     public void Probe() => SendHeader(isProbe: true);
 
-    /// <summary>On the reader: sends a sign of life before the next read. Unlike a PONG, it does not wait for room in the log.</summary>
+    /// <summary>Schedules an empty record as a keep-alive before the next read. Unlike a PONG, it needs no log space. Read loop only.</summary>
     public void AnswerUnasked() => _isAsked = true;
 
     /// <summary>Completes when the peer has the bytes up to <paramref name="position"/>, or the tunnel ends.</summary>
@@ -115,7 +117,10 @@ internal sealed partial class ResumableTransport
         }
     }
 
-    /// <summary>Null if the log has the batch; it is to be written now if there is a <paramref name="connection"/>. Else what to wait for.</summary>
+    /// <summary>
+    /// Adds the batch to the log and returns null, or returns a signal to await before retrying.
+    /// After success, the caller writes the batch to <paramref name="connection"/>, if any.
+    /// </summary>
     private AsyncSignal? TryLog(Block batch, int end, out TunnelTransport? connection, out bool isKept)
     {
         lock (_lock)
@@ -128,7 +133,7 @@ internal sealed partial class ResumableTransport
             _log.WaitingStreams = WaitingStreams;
             var hasRoom = _log.HasRoom;
             if (!hasRoom)
-                AskFor(_log.End); // other tunnels may have taken the room since the last write
+                AskFor(_log.End); // other tunnels may have used up the budget since the last write
             if (!mayGo || !hasRoom)
                 return _waitingSender = new AsyncSignal();
 
@@ -142,14 +147,16 @@ internal sealed partial class ResumableTransport
         }
     }
 
-    /// <summary>With the lock held: has the peer acknowledge <paramref name="position"/> at once, unless it was asked already.</summary>
+    /// <summary>Requests an immediate acknowledgement of <paramref name="position"/>, unless already requested. The caller holds the lock.</summary>
     private void AskFor(long position)
     {
         _awaited = Math.Max(_awaited, position);
         Proceed();
     }
 
-    /// <summary>With the lock held: the next <paramref name="length"/> bytes of the log lie in <paramref name="block"/>. Writes their header.</summary>
+    /// <summary>
+    /// Writes the record header for the log's next <paramref name="length"/> bytes, which are in <paramref name="block"/>. The caller holds the lock.
+    /// </summary>
     private void BeginWrite(TunnelTransport connection, Block block, int length)
     {
         var position = _written;
@@ -181,7 +188,7 @@ internal sealed partial class ResumableTransport
         bool isUnused;
         lock (_lock)
         {
-            // A WebSocket has masked the block in place. The header shows with what.
+            // A WebSocket may have masked the block in place. XOR with the original header recovers the mask.
             if (isKept)
                 block.Entry.Mask = plain ^ MemoryMarshal.Read<uint>(block.Bytes.AsSpan(HeaderStart));
             _writing = null;
@@ -196,7 +203,7 @@ internal sealed partial class ResumableTransport
     /// <summary>With the lock held, after each change: trims the log, starts the pump, and wakes whoever waits.</summary>
     private void Proceed()
     {
-        // Not during a write: a peer that acknowledges too early must not get a block that another tunnel has filled meanwhile.
+        // Never trim during a write. A premature acknowledgement would free the block being sent, and could leak another tunnel's data.
         if (_writing is null)
             _log.Trim(_acknowledged);
         _written = Math.Max(_written, _acknowledged);
@@ -212,7 +219,7 @@ internal sealed partial class ResumableTransport
         (_waitingSender, _changed) = (null, null);
     }
 
-    /// <summary>Writes a record without bytes, on this thread if nothing else waits. So a busy pool does not look like silence.</summary>
+    /// <summary>Writes an empty record, inline if nothing else is pending, so that a busy thread pool does not make this side seem silent.</summary>
     private void SendHeader(bool isProbe)
     {
         bool pumpsHere;

@@ -5,7 +5,7 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Tunnel.Resuming;
 
 /// <summary>
-/// One byte stream over a row of connections (docs/protocol.md, section 7). The tunnel above it notices nothing but a pause.
+/// One byte stream over successive connections (docs/protocol.md, section 7). The tunnel above it notices nothing but a pause.
 /// <code>
 ///   connected ──fails, or Drop──▶ without a connection ──Attach──▶ connected: both sides send again what was not acknowledged
 ///       └──Attach: the newer one wins──▶ connected          └──StopResuming──▶ over
@@ -15,7 +15,7 @@ namespace Pico.Tunnel.Resuming;
 /// </summary>
 internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBudget budget, TimeProvider time) : TunnelTransport
 {
-    /// <summary>After so many connections that delivered nothing, something on the way does not let these bytes pass.</summary>
+    /// <summary>Resuming stops after this many consecutive connections delivered none of the pending bytes, because the path evidently blocks them.</summary>
     public const int MaxFruitless = 20;
 
     // Guarded by _lock, which is never held while a connection is called.
@@ -33,8 +33,8 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
     private int _fruitless;
     private long _acknowledgedAtBreak;
 
-    private int _unwrapped; // the reader's: bytes that the connection has unwrapped, and that were not looked at
-    private bool _hasSignOfLife; // the reader's
+    private int _unwrapped; // reader only: bytes that the connection has unwrapped, not yet parsed as records
+    private bool _hasSignOfLife; // reader only
     private volatile Exception? _sendFailure;
 
     /// <inheritdoc/>
@@ -58,13 +58,12 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
     /// <summary>On the reader: true if <see cref="MaxFruitless"/> connections in a row have delivered nothing.</summary>
     public bool IsFruitless => _fruitless >= MaxFruitless;
 
-    /// <summary>On the reader: true if it has taken a connection after the first, and nothing has come on that. The peer may never have used it.</summary>
+    /// <summary>True if nothing has arrived on the connection of the latest resume, so the peer may never have used it. Read loop only.</summary>
     public bool WasAbandoned { get; private set; }
 
     /// <summary>Why a write failed, if that has ended the last connection. The reader then sees only this side's own abort.</summary>
     public Exception? SendFailure => _sendFailure;
 
-    /// <summary>How many connections there were after the first.</summary>
     public int Resumes => Volatile.Read(ref _resumes);
 
     /// <summary>How many of the tunnel's bytes have come.</summary>
@@ -88,8 +87,8 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
     }
 
     /// <summary>
-    /// Goes on over <paramref name="connection"/>, and owns it then. An older connection may have acknowledged more than <paramref name="peerReceived"/>.
-    /// False unless <see cref="CanAttach"/>.
+    /// Switches to <paramref name="connection"/> and takes ownership of it. Returns false unless <see cref="CanAttach"/> holds.
+    /// <paramref name="peerReceived"/> may be stale, because the peer can have acknowledged more on an older connection.
     /// </summary>
     public bool TryAttach(TunnelTransport connection, long peerReceived)
     {
@@ -112,14 +111,14 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
         return true;
     }
 
-    /// <summary>Gives up the current connection, which is silent. False if no other may follow.</summary>
+    /// <summary>Drops the current, silent connection. Returns false if the tunnel cannot resume.</summary>
     public bool TryDropCurrent()
     {
         Drop(_current);
         return !Volatile.Read(ref _isLast);
     }
 
-    /// <summary>No other connection follows. With <paramref name="onlyIfDetached"/>, one that has just come still counts.</summary>
+    /// <summary>Forbids further resumes. With <paramref name="onlyIfDetached"/>, it does so only if no connection is attached.</summary>
     public void StopResuming(bool onlyIfDetached = false)
     {
         lock (_lock)
@@ -129,7 +128,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
         }
     }
 
-    /// <summary>The reader has seen the end of its connection. False if no other may follow.</summary>
+    /// <summary>Called by the reader when its connection has ended. Returns false if the tunnel cannot resume.</summary>
     public bool LeaveConnection()
     {
         // A peer that has ended the tunnel waits for this side's close.
@@ -156,7 +155,8 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
     }
 
     /// <summary>
-    /// The reader goes on if a connection has come since its last one. That may have failed already: the reader then finds its end, and so reports every break.
+    /// Moves the reader to a newly attached connection, or returns false if there is none.
+    /// If that connection has already failed, the reader sees EOF and reports that break too.
     /// </summary>
     public bool TryTakeConnection()
     {

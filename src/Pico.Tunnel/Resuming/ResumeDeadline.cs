@@ -1,6 +1,6 @@
 namespace Pico.Tunnel.Resuming;
 
-/// <summary>Ends the wait of a tunnel without a connection. When its time is over it asks again, since the wait may have grown meanwhile.</summary>
+/// <summary>Times out a disconnected tunnel's wait for a resume. On expiry it recomputes the time-out, which may have grown meanwhile.</summary>
 internal sealed class ResumeDeadline : IAsyncDisposable
 {
     private readonly ResumableTransport _transport;
@@ -10,8 +10,8 @@ internal sealed class ResumeDeadline : IAsyncDisposable
     private readonly ITimer _timer;
 
     /// <summary>Starts the wait.</summary>
-    /// <param name="transport">What waits for a connection.</param>
-    /// <param name="findLength">Gives the whole length of the wait.</param>
+    /// <param name="transport">The disconnected transport.</param>
+    /// <param name="findLength">Returns the total length of the wait.</param>
     /// <param name="time">The clock.</param>
     public ResumeDeadline(ResumableTransport transport, Func<TimeSpan> findLength, TimeProvider time)
     {

@@ -12,11 +12,13 @@ namespace Pico.Tunnel.Resuming;
 public static class ResumeRelay
 {
     /// <summary>Passes on both HELLOs, and then all bytes both ways until either side ends. Disposes of both; never throws.</summary>
-    /// <returns>Null, unless the other node says that it has no such tunnel. The agent's connection is then still the caller's, and unanswered.</returns>
+    /// <returns>
+    /// The refusal if the other node has no such tunnel, otherwise null. After a refusal, the caller still owns the agent's connection and must answer it.
+    /// </returns>
     /// <param name="agent">The agent's connection, after its HELLO.</param>
     /// <param name="hello">That HELLO.</param>
     /// <param name="stream">The stream to the tunnel's node.</param>
-    /// <param name="cancellationToken">Cuts both, since this node stops. The agent resumes elsewhere, and the tunnel's node waits for that.</param>
+    /// <param name="cancellationToken">Aborts the relay when this node stops. The tunnel's node then waits for the agent to resume elsewhere.</param>
     public static async Task<TunnelEnd?> RunAsync(Handshake agent, TunnelHello hello, TunnelStream stream, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(agent);

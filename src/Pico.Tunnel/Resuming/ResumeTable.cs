@@ -8,19 +8,19 @@ namespace Pico.Tunnel.Resuming;
 
 /// <summary>The tunnels of a node that can be resumed, by their numbers. Any thread.</summary>
 /// <param name="timeout">How long a tunnel is kept without a connection, at most. Zero: no tunnel can be resumed.</param>
-/// <param name="maxWaiting">How many tunnels may be without a connection. Further ones end with theirs.</param>
+/// <param name="maxWaiting">How many tunnels may wait for a resume. Any further tunnel ends when it loses its connection.</param>
 public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
 {
     /// <summary>The default of <see cref="MinTimeout"/>.</summary>
     public static readonly TimeSpan DefaultMinTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>What a client is told whose tunnel the table does not have.</summary>
+    /// <summary>The refusal for resuming an unknown tunnel.</summary>
     public static readonly TunnelEnd Unknown = new(TunnelError.UnknownTunnel, "The node has no such tunnel any more.");
 
     // Guarded by _lock.
     private readonly Lock _lock = new();
     private readonly LossHistory _history = new();
-    private readonly Dictionary<string, int> _agents = new(StringComparer.Ordinal); // the number of each one's tunnels
+    private readonly Dictionary<string, int> _agents = new(StringComparer.Ordinal); // tunnels per agent
 
     private readonly ConcurrentDictionary<ulong, TunnelConnection> _tunnels = new();
     private ulong _lastNumber;
@@ -28,7 +28,7 @@ public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
     private long _breaks;
     private long _resumes;
 
-    /// <summary>Raised when so many agents have lost their connections at once that their tunnels wait for the long time.</summary>
+    /// <summary>Raised when so many agents are disconnected at once that their tunnels get the full resume time-out.</summary>
     public event Action? OutageBegan;
 
     /// <summary>How long a tunnel is kept at least after a close or a reset. A crashed agent looks the same, and its clients wait this long.</summary>
@@ -92,7 +92,7 @@ public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
             LossHistory.Count(_agents, tunnel.Remote.Id, -1);
     }
 
-    /// <summary>Compares <paramref name="loss"/> with the other recent ones, and gives it back.</summary>
+    /// <summary>Records <paramref name="loss"/> for outage detection, and returns it.</summary>
     internal ConnectionLoss RecordLoss(ConnectionLoss loss)
     {
         bool hasOutageBegun;
@@ -110,14 +110,16 @@ public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
             _history.RecordResume(loss, now);
     }
 
-    /// <summary>As <see cref="LossHistory.IsOutageLasting"/>, within the long time: one bad line must not prolong an outage for ever.</summary>
+    /// <summary>
+    /// Like <see cref="LossHistory.IsOutageLasting"/>, but capped at the resume time-out, so that one flapping connection cannot prolong an outage forever.
+    /// </summary>
     internal bool IsOutageLasting(ConnectionLoss loss, TimeSpan now)
     {
         lock (_lock)
             return now - loss.At <= timeout && _history.IsOutageLasting(loss, now);
     }
 
-    /// <summary>The length of <paramref name="wait"/>, by what the other tunnels have done so far.</summary>
+    /// <summary>Returns the length of <paramref name="wait"/>, including any extension from other tunnels' resumes.</summary>
     internal TimeSpan LengthOf(ResumeWait wait)
     {
         lock (_lock)

@@ -3,33 +3,33 @@ using Pico.Tunnel.Connections;
 namespace Pico.Tunnel.Resuming;
 
 /// <summary>
-/// How long a node keeps a tunnel without a connection. Pure: told the time.
+/// Computes how long a node keeps a disconnected tunnel. The caller supplies the time.
 /// <code>
-///   1 the line was silent                                 the long time
-///   2 a relaying node went away, many agents were cut,    the long time, if the agent says that it tries for so long
+///   1 the connection went silent                          Timeout
+///   2 a relaying node went away, many agents were cut,    Timeout, if the agent has promised to retry that long
 ///     or the agent gave up on a resuming HELLO
-///   3 a lone close, which may be a crash                  until the agent's next probe is 3 s overdue (4 s with streams), and at least the least time,
+///   3 an isolated close, which may be a crash             until the agent's next probe is 3 s overdue (4 s with streams), at least MinTimeout,
 ///   4                                                     and longer while tunnels that were cut together with it resume
 /// </code>
 /// </summary>
-/// <param name="Loss">The loss that it follows.</param>
-/// <param name="Timeout">The long time. No wait is longer.</param>
-/// <param name="MinTimeout">The least time.</param>
+/// <param name="Loss">The loss that started the wait.</param>
+/// <param name="Timeout">The longest wait.</param>
+/// <param name="MinTimeout">The shortest wait.</param>
 internal sealed record ResumeWait(ConnectionLoss Loss, TimeSpan Timeout, TimeSpan MinTimeout)
 {
     /// <summary>An agent that learns of the loss only by its next probe has this long to dial.</summary>
     private static readonly TimeSpan TimeToDial = TimeSpan.FromSeconds(3);
 
-    /// <summary>If that probe gets no answer at all, the agent dials 2 s later. On a long line the dial takes more than the second that is then left.</summary>
+    /// <summary>The time to dial if the tunnel has streams. An unanswered probe uses 2 s of it, and a distant agent needs over a second to dial.</summary>
     private static readonly TimeSpan TimeToSaveStreams = TimeSpan.FromSeconds(4);
 
     /// <summary>When the wait began. That is later than the loss if a resume has failed in between.</summary>
     public required TimeSpan Began { get; init; }
 
-    /// <summary>How long the agent had not been heard by then.</summary>
+    /// <summary>How long the agent had been silent when the wait began.</summary>
     public TimeSpan Silence { get; init; }
 
-    /// <summary>After how much silence the agent probes at the latest. Zero for an older agent, which may also stop trying after 5 s.</summary>
+    /// <summary>The longest silence before the agent probes. Zero for an older agent, which may also stop retrying after 5 s.</summary>
     public TimeSpan ProbeInterval { get; init; }
 
     /// <summary>The tunnel has a stream to lose.</summary>
@@ -47,7 +47,7 @@ internal sealed record ResumeWait(ConnectionLoss Loss, TimeSpan Timeout, TimeSpa
     /// <summary>The connection brought a resuming HELLO and nothing else. So the agent lives and dials, but did not get the answer in time.</summary>
     public bool WasAbandoned { get; init; }
 
-    /// <summary>True if the agent is not to blame.</summary>
+    /// <summary>True if the full time-out applies, because the loss does not suggest a crashed agent.</summary>
     public bool IsLong => WasSilent || (KeepsTrying && (HasMissedOwnProbe || IsRelayGone || WasAbandoned || Loss.IsPartOfOutage)); // 1, 2
 
     private bool KeepsTrying => ProbeInterval > TimeSpan.Zero;

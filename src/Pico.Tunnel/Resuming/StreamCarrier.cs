@@ -10,7 +10,7 @@ namespace Pico.Tunnel.Resuming;
 /// <param name="remoteAddress">The agent's address, for people.</param>
 public sealed class StreamCarrier(TunnelStream stream, string remoteAddress) : TunnelTransport
 {
-    /// <summary>Windows settle at about two such round trips of what the line carries, which is one batch.</summary>
+    /// <summary>The minimum round trip assumed for window growth. Windows settle at about twice this time's worth of data, which is one batch.</summary>
     private static readonly TimeSpan MinRoundTrip = TimeSpan.FromMilliseconds(10);
 
     private readonly RelayedLine _line = new(stream);
@@ -51,8 +51,8 @@ public sealed class StreamCarrier(TunnelStream stream, string remoteAddress) : T
     public override ValueTask DisposeAsync() => _bytes.DisposeAsync();
 
     /// <summary>
-    /// The relaying node's windows for such a stream on <paramref name="link"/>. They start at the least size, and grow only while the agent's line
-    /// keeps up. What has passed the window waits in one queue, where no small message can overtake it.
+    /// Returns the relaying node's window options for a stream that carries a tunnel over <paramref name="link"/>.
+    /// Windows start at the minimum and grow only while the agent's line keeps up, because small messages cannot overtake data already sent.
     /// </summary>
     internal static TunnelOptions WindowsOf(TunnelConnection link) => link.Options with
     {
@@ -61,7 +61,7 @@ public sealed class StreamCarrier(TunnelStream stream, string remoteAddress) : T
         MinRoundTrip = link.Time.TicksOf(MinRoundTrip),
     };
 
-    /// <summary>The other node has the socket. A full line shows here as writes that wait for the stream's window.</summary>
+    /// <summary>Estimates the line's rate from writes that wait for credit, because the socket is on the other node.</summary>
     private sealed class RelayedLine(TunnelStream stream) : ILine
     {
         private readonly TimeProvider _time = stream.Tunnel.Time;

@@ -12,12 +12,12 @@ namespace Pico.Tunnel.Sessions;
 /// <code>
 ///   forwarder ══ leg ══ node ══ leg ══ agent       a leg is an ordinary stream; the nodes keep nothing
 ///
-///   1 a write goes into the log and to the leg, and stays in the log until the peer has taken it; it waits while the log is full
+///   1 a write goes to the leg and into a replay log, where it stays until the peer acknowledges it; writes wait while the log is full
 ///   2 the leg is lost: reads and writes wait, for as long as <see cref="SessionWait"/> says
-///   3 the forwarder opens another, and both ends say what they have taken (<see cref="SessionLegs"/>)
-///   4 each end sends the rest from its log, and skips what it has had already
+///   3 the forwarder opens another leg, and both ends report how much they have consumed (<see cref="SessionLegs"/>)
+///   4 each end resends the rest from its log, and skips duplicates
 /// </code>
-/// An orderly end travels in PROGRESS. The leg gets its FIN only when both ends have taken everything, since nodes forget a stream after two.
+/// A half-close travels in PROGRESS. The leg gets FIN only when both ends have consumed everything, since nodes forget a stream after both FINs.
 /// </summary>
 public sealed class Session : IByteStream
 {
@@ -27,7 +27,7 @@ public sealed class Session : IByteStream
     private readonly SessionSender _sender;
     private bool _isTickDue;
 
-    // The reader's.
+    // Only the reader uses these.
     private TunnelStream? _lent; // the leg of the last read
     private TunnelStream? _exhausted; // a leg that has thrown
     private bool _isEndLent;
@@ -37,7 +37,7 @@ public sealed class Session : IByteStream
     /// <param name="keeper">What the sessions of this end share.</param>
     /// <param name="peerRoom">The <see cref="SessionTicket.Room"/> of the other end.</param>
     /// <param name="isAgent">This end has accepted the stream.</param>
-    /// <param name="endpoint">In a forwarder: the endpoint whose part of the budget its log uses.</param>
+    /// <param name="endpoint">In a forwarder, the endpoint whose budget share the session's log uses.</param>
     public Session(TunnelStream leg, SessionKeeper keeper, int peerRoom, bool isAgent, string endpoint = SessionBudget.AnyEndpoint)
     {
         ArgumentNullException.ThrowIfNull(leg);
@@ -55,7 +55,7 @@ public sealed class Session : IByteStream
         Legs.Follow(leg);
     }
 
-    /// <summary>Its leg, and the way to the next.</summary>
+    /// <summary>Manages the current leg and its replacement.</summary>
     public SessionLegs Legs { get; }
 
     /// <inheritdoc/>
@@ -70,7 +70,7 @@ public sealed class Session : IByteStream
     /// <inheritdoc/>
     public StreamTraffic? Traffic { get; set; }
 
-    /// <summary>True if both directions have ended in order, and the peer has taken all bytes. The acknowledgement of the end may still be lost.</summary>
+    /// <summary>True if both sides have half-closed, and the peer has acknowledged all data. This side's half-close may still be unacknowledged.</summary>
     public bool HasEndedInOrder
     {
         get
@@ -83,7 +83,7 @@ public sealed class Session : IByteStream
     /// <summary>In a forwarder: the <see cref="EndFacts.Decision"/> for which it has given the session up, if any.</summary>
     public EndReason? GivenUpFor { get; set; }
 
-    /// <summary>In a forwarder: the timestamp since which its tries have found no way to the agent; null while it knows of no such trouble.</summary>
+    /// <summary>The timestamp since which the forwarder's resume attempts have not reached the agent; null if no such failure is known.</summary>
     public long? NoWaySince
     {
         get
@@ -169,13 +169,13 @@ public sealed class Session : IByteStream
             return;
         }
 
-        // Whoever has replaced the leg may not have reset it yet. A peer of 0.5.0 would take the close's own code for the session's end.
+        // The thread that replaced the leg may not have reset it yet. Send Moved first, because a 0.5.0 peer treats the code of a plain close as final.
         leg!.Abort(StreamError.Moved);
         leg.CloseAfterReading();
     }
 
     /// <inheritdoc/>
-    public ValueTask WriteAsync(ReadOnlySequence<byte> data) => WriteAsync(data.IsSingleSegment ? data.First : data.ToArray()); // a socket's are in one piece
+    public ValueTask WriteAsync(ReadOnlySequence<byte> data) => WriteAsync(data.IsSingleSegment ? data.First : data.ToArray()); // socket reads have one segment
 
     /// <summary>Sends all of <paramref name="data"/>, and keeps it until the peer has taken it.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
@@ -192,7 +192,7 @@ public sealed class Session : IByteStream
             }
             catch (StreamException)
             {
-                // Unless that is final, the next leg gets these bytes from the log.
+                // Unless the error ends the session, the next leg gets these bytes from the log.
                 Legs.OnLegBroken(leg!);
                 lock (_lock)
                     Legs.ThrowIfBroken();
@@ -221,7 +221,7 @@ public sealed class Session : IByteStream
     /// <inheritdoc/>
     public void OnBroken(Action<object?> callback, object? state) => Legs.OnBroken(callback, state);
 
-    /// <summary>After an orderly end, it completes when the peer has taken everything, or cannot any more. Anything else is reset.</summary>
+    /// <summary>If both sides have half-closed, waits until the peer acknowledges everything or the session fails. Otherwise resets the session.</summary>
     public async ValueTask DisposeAsync()
     {
         bool haveBothEnded;
@@ -240,7 +240,7 @@ public sealed class Session : IByteStream
             return _sender.Drop();
     }
 
-    /// <summary>Tells the peer what could wait until now.</summary>
+    /// <summary>Sends the delayed acknowledgement, if any.</summary>
     internal void Tick()
     {
         lock (_lock)
@@ -251,10 +251,10 @@ public sealed class Session : IByteStream
         }
     }
 
-    /// <summary>Puts as many bytes into the log as it takes, and gives their number.</summary>
+    /// <summary>Appends as many bytes as fit to the log, and returns their count.</summary>
     /// <param name="data">What is to be written.</param>
     /// <param name="leg">Where the caller has to write those bytes; null if there are none, or a replay sends them.</param>
-    /// <param name="changed">What the rest has to wait for; null if there is none.</param>
+    /// <param name="changed">The task to await before writing the remainder; null if everything fit.</param>
     private int Log(ReadOnlySpan<byte> data, out TunnelStream? leg, out Task? changed)
     {
         int count;
@@ -298,7 +298,7 @@ public sealed class Session : IByteStream
         if (!isWrong)
             return false;
         _exhausted = leg;
-        Abort(StreamError.ProtocolError); // an end that was not announced, or bytes behind one
+        Abort(StreamError.ProtocolError); // a FIN that PROGRESS did not announce, or data beyond the announced end
         return false;
     }
 

@@ -6,41 +6,42 @@ using Pico.Tunnel.Resuming;
 namespace Pico.Tunnel.Sessions;
 
 /// <summary>
-/// Shares a <see cref="ReplayBudget"/> among the logs of sessions, and chooses those to drop. It has no timer and no I/O. Any thread.
+/// Divides a <see cref="ReplayBudget"/> among session logs, and chooses which logs to drop. It has no timer and no I/O. Thread-safe.
 /// <code>
-///   1 a log may grow to half of what its endpoint's other logs leave    so transfers that move come to share the budget evenly
-///   2 and to three quarters of what it could get at all                 so some is always left, for tunnels and other endpoints too
-///   3 in forward, one endpoint can get five eighths of the budget       so beside a customer who is away, a log has over half of its usual size
-///   4 and seven eighths of what the other endpoints leave               so several customers who are away stop nobody either
-///   5 stalled logs that hold over seven eighths of the budget go        but only for a transfer that waits, and the largest first
-///   6 so do those that leave their endpoint next to nothing
+///   1 a log may use 1/2 of the budget not held by its endpoint's other logs     so active transfers converge on equal shares
+///   2 a log may use 3/4 of the memory available to it                           so some remains for tunnels and other endpoints
+///   3 in forward, an endpoint may use 5/8 of the budget                         so one offline customer leaves other logs over half their usual size
+///   4 in forward, an endpoint may use 7/8 of what other endpoints leave         so several offline customers block nobody either
+///   5 stalled logs are dropped if together they hold over 7/8 of the budget     largest first, and only while another transfer waits
+///   6 stalled logs are also dropped if they nearly fill their endpoint's share
 /// </code>
-/// An agent leaves a sixteenth to its tunnels in any case, since nothing is dropped for their other streams.
+/// An agent reserves 1/16 for its tunnels, because streams that are not sessions never cause a log to be dropped.
 /// </summary>
 /// <param name="budget">What the logs of sessions and tunnels may hold together.</param>
 /// <param name="time">The clock.</param>
 internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
 {
-    /// <summary>The endpoint of all sessions of an agent, which has one customer.</summary>
+    /// <summary>The key that an agent uses for all sessions, since it serves only one customer.</summary>
     public const string AnyEndpoint = "";
 
-    /// <summary>A larger log grows by whole medium blocks. Else each acknowledgement would make room for a smaller piece than the last.</summary>
+    /// <summary>Above this size, a log grows by whole medium blocks. Otherwise each acknowledgement would permit a smaller write than the last.</summary>
     private const int SmallLog = 128 * 1024;
 
     private static readonly TimeSpan SearchInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>After a pause of the path or of a process, all readers seem stalled. Those that are not have acknowledged by then.</summary>
+    /// <summary>
+    /// The delay before searching for logs to drop. After a network or process pause all readers seem stalled, and healthy ones need time to acknowledge.
+    /// </summary>
     private static readonly TimeSpan FirstSearchAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>A transfer that moves is acknowledged more often, and then waits again.</summary>
+    /// <summary>A longer gap between waits restarts the search delay. An active transfer that lacks memory waits more often than this.</summary>
     private static readonly TimeSpan LongestGap = TimeSpan.FromSeconds(2);
 
     private readonly Lock _lock = new(); // a session takes it with its own lock held, and never the reverse
-    private readonly Dictionary<string, long> _byEndpoint = []; // only those that hold something
+    private readonly Dictionary<string, long> _byEndpoint = []; // bytes held; no zero entries
     private long? _waitedAt;
     private long _searchAt;
 
-    /// <summary>The clock.</summary>
     public TimeProvider Time => time;
 
     private long EndpointLimit => budget.Total / 8 * 5;
@@ -49,11 +50,11 @@ internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
 
     private long EndpointCrowded => EndpointLimit / 32 * 31;
 
-    /// <summary>Gives a log up to <paramref name="wanted"/> more bytes of the budget.</summary>
+    /// <summary>Grants a log up to <paramref name="wanted"/> more bytes, and returns the amount.</summary>
     /// <param name="endpoint">The endpoint of its session.</param>
-    /// <param name="held">What it holds now.</param>
-    /// <param name="wanted">What it needs for its next write.</param>
-    /// <param name="earned">What it gets even beyond its share, if that much is free.</param>
+    /// <param name="held">The bytes that the log holds.</param>
+    /// <param name="wanted">The bytes needed for the next write.</param>
+    /// <param name="earned">The bytes allowed even beyond the log's share, if they are free.</param>
     public int Take(string endpoint, int held, int wanted, int earned)
     {
         lock (_lock)
@@ -80,7 +81,9 @@ internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
             Count(endpoint, -bytes);
     }
 
-    /// <summary>A transfer of <paramref name="endpoint"/> waits. True if <see cref="ChooseDropped"/> is worth its cost now.</summary>
+    /// <summary>
+    /// Records that a transfer of <paramref name="endpoint"/> waits for memory. Returns true if the costly <see cref="ChooseDropped"/> should run now.
+    /// </summary>
     public bool TryBeginSearch(string endpoint)
     {
         lock (_lock)
@@ -112,7 +115,7 @@ internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
         return dropped;
     }
 
-    // Down to three quarters, since the agent keeps a transfer's bytes in flight in its tunnel's log too.
+    // Drops logs until stalled ones hold at most 3/4 of the limit. That margin is needed because an agent keeps in-flight bytes in its tunnel's log too.
     private static void Choose(List<SessionSender> stalled, long limit, long crowded, List<SessionSender> dropped)
     {
         var held = stalled.Sum(static sender => (long)sender.Held);
@@ -125,7 +128,7 @@ internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
             if (bytes == 0 || held <= limit / 4 * 3)
                 return;
             if (sender.IsReplaying && held <= crowded)
-                continue; // it would lose its protection, and give back little
+                continue; // dropping would make the session unresumable, and free little
             dropped.Add(sender);
             held -= bytes;
         }

@@ -3,8 +3,8 @@ using Pico.Tunnel.Resuming;
 namespace Pico.Tunnel.Sessions;
 
 /// <summary>
-/// What the sessions of one agent or forwarder share: the memory for their logs, and one tick for acknowledgements that can wait.
-/// A sender whose log is full waits. Only the logs of stalled readers are ever dropped, as <see cref="SessionBudget"/> decides. Any thread.
+/// Holds what the sessions of one agent or forwarder share: the memory for their logs, and one timer for delayed acknowledgements.
+/// A sender whose log is full waits. Only the logs of stalled readers are ever dropped, as <see cref="SessionBudget"/> decides. Thread-safe.
 /// </summary>
 public sealed class SessionKeeper : IDisposable
 {
@@ -28,7 +28,9 @@ public sealed class SessionKeeper : IDisposable
             static keeper => ((SessionKeeper)keeper!).Tick(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Is told how many sessions have just dropped bytes that their peers lack. Until those have caught up, the loss of a leg resets them.</summary>
+    /// <summary>
+    /// Called with the number of sessions that have just dropped unacknowledged bytes. Until its peer catches up, such a session cannot survive losing its leg.
+    /// </summary>
     public Action<int>? Unprotected { get; init; }
 
     /// <inheritdoc cref="Protocol.SessionTicket.Room"/>
@@ -84,7 +86,7 @@ public sealed class SessionKeeper : IDisposable
             _sessions.Remove(session);
     }
 
-    /// <summary>Has <see cref="Session.Tick"/> called once, within <see cref="TickInterval"/>.</summary>
+    /// <summary>Schedules one call of <see cref="Session.Tick"/> within <see cref="TickInterval"/>.</summary>
     internal void TickSoon(Session session)
     {
         lock (_lock)
@@ -95,12 +97,12 @@ public sealed class SessionKeeper : IDisposable
         }
     }
 
-    /// <summary>A transfer of <paramref name="endpoint"/> is held back. Drops the logs that are in its way. The caller holds no session's lock.</summary>
+    /// <summary>Drops stalled logs if they starve a transfer of <paramref name="endpoint"/>. The caller must hold no session's lock.</summary>
     internal void MakeRoom(string endpoint)
     {
         if (!Budget.TryBeginSearch(endpoint))
             return;
-        // Behind a silent node every reader seems stalled, and the log is about to be needed.
+        // Skip sessions on silent tunnels. Their readers only seem stalled, and a resume will soon need their logs.
         var sessions = Array.FindAll(All, static session => !session.Tunnel.IsSilent);
         var chosen = Budget.ChooseDropped(Array.ConvertAll(sessions, static session => session.Sender)).ToHashSet();
         var count = sessions.Count(session => chosen.Contains(session.Sender) && session.DropLog());

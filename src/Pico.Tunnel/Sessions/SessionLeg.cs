@@ -2,30 +2,32 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Tunnel.Sessions;
 
-/// <summary>What a stream has beside its bytes when it is a leg of a session: the ticket of its ACCEPT, and PROGRESS in both directions.</summary>
+/// <summary>The extra state of a stream that is a session's leg: its ACCEPT ticket, and PROGRESS in both directions.</summary>
 /// <param name="stream">The stream.</param>
-/// <param name="ticket">What its ACCEPT has said.</param>
+/// <param name="ticket">The ticket from its ACCEPT.</param>
 public sealed class SessionLeg(TunnelStream stream, SessionTicket ticket)
 {
-    /// <summary>No window is limited to less. A sender with so little room waits, and one of 0.5.0 cannot protect a stalled transfer anyway.</summary>
+    /// <summary>
+    /// The lowest cap on a window. A sender with a smaller log just waits, and a 0.5.0 sender cannot keep a stalled transfer resumable anyway.
+    /// </summary>
     private const int LeastLimit = 256 * 1024;
 
     // Guarded by the tunnel's gate.
     private SessionProgress? _received;
     private Action<SessionProgress>? _onProgress;
 
-    /// <summary>What the stream's ACCEPT has said.</summary>
+    /// <summary>The ticket from the stream's ACCEPT.</summary>
     public SessionTicket Ticket => ticket;
 
     /// <summary>What the stream's receive window may grow to.</summary>
     internal int MaxWindow { get; private set; } = int.MaxValue;
 
-    /// <summary>Guarded by the gate: what waits for room in a batch.</summary>
+    /// <summary>The PROGRESS that waits for space in a batch. Guarded by the gate.</summary>
     internal SessionProgress? Unsent { get; set; }
 
     internal TunnelStream Stream => stream;
 
-    /// <summary>Sends PROGRESS. While the tunnel has no room, later ones merge with it. Does nothing on a stream that is over.</summary>
+    /// <summary>Sends PROGRESS. Reports are merged while the tunnel's batch is full. Does nothing on a closed stream.</summary>
     public void Send(SessionProgress progress)
     {
         lock (stream.Tunnel.Sender.Gate)
@@ -36,8 +38,8 @@ public sealed class SessionLeg(TunnelStream stream, SessionTicket ticket)
     }
 
     /// <summary>
-    /// Has <paramref name="callback"/> called for each PROGRESS, on the tunnel's reader, so it must not block.
-    /// What has come before is passed on at once, merged, and may be overtaken.
+    /// Registers <paramref name="callback"/> for each PROGRESS. It runs on the tunnel's read loop, so it must not block.
+    /// Earlier reports are merged and delivered during this call, possibly after a newer report.
     /// </summary>
     public void OnProgress(Action<SessionProgress> callback)
     {
@@ -50,8 +52,8 @@ public sealed class SessionLeg(TunnelStream stream, SessionTicket ticket)
     }
 
     /// <summary>
-    /// Keeps what can be under way to a stalled reader within what its sender can keep. There are at most three hops.
-    /// The agent's tunnel gets half, since only its line is long.
+    /// Caps the receive window, so that data in flight to a stalled reader, over up to three hops, fits the sender's log.
+    /// The agent's tunnel gets half of that capacity, since only that hop has high latency.
     /// </summary>
     /// <param name="room">The <see cref="SessionTicket.Room"/> of the end whose bytes this stream receives.</param>
     /// <param name="isAgentsTunnel">The stream belongs to the tunnel between the agent and its node.</param>

@@ -4,9 +4,9 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Tunnel.Sessions;
 
 /// <summary>
-/// The legs of one end of a <see cref="Session"/>: the present one, its loss, the next, and the session's final break.
-/// The forwarder calls <see cref="Ask"/>, and then <see cref="Resume"/> if it is accepted, and <see cref="EndAsking"/>. The agent calls <see cref="Answer"/>.
-/// The agent's ACCEPT decides: before it, both ends keep the old leg, and after it, both logs have all that the new one needs. Any thread.
+/// Manages the legs of one end of a <see cref="Session"/>: the current leg, its loss and replacement, and the session's final failure. Thread-safe.
+/// The forwarder calls <see cref="Ask"/>, then <see cref="Resume"/> if accepted, and then <see cref="EndAsking"/>. The agent calls <see cref="Answer"/>.
+/// The agent's ACCEPT commits the switch. Until then both ends keep the old leg. Afterwards both logs hold all bytes that the new leg needs.
 /// </summary>
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "The timer ends with the wait that it is for.")]
 public sealed class SessionLegs
@@ -16,11 +16,11 @@ public sealed class SessionLegs
     private readonly SessionSender _sender;
     private readonly TimeProvider _time;
     private TunnelStream _leg;
-    private TunnelStream? _inUse; // the leg whose bytes the reader has in its hands
+    private TunnelStream? _inUse; // the leg whose buffer the reader is using
     private long _position; // of the next byte on the leg
     private TaskCompletionSource? _changed;
-    private TaskCompletionSource? _acknowledged; // FinishAsync goes on where the last PROGRESS is read, which saves each connection a change of thread
-    private ITimer? _deadline; // there while the session waits for a leg
+    private TaskCompletionSource? _acknowledged; // continues FinishAsync inline on the last PROGRESS, which saves a thread switch per connection
+    private ITimer? _deadline; // set while the session waits for a leg
     private Task _replay = Task.CompletedTask;
     private (Action<object?> Callback, object? State)? _onBroken;
     private bool _isFirst = true;
@@ -42,7 +42,7 @@ public sealed class SessionLegs
     /// <summary>The last leg. It may be lost.</summary>
     public TunnelStream Current => Volatile.Read(ref _leg);
 
-    /// <summary>True while it has no leg, and waits for one. A forwarder's that was reset still waits, until its agent is known to have heard.</summary>
+    /// <summary>True while the session waits for a leg. After resetting a session, a forwarder also waits until the agent confirms the reset.</summary>
     public bool IsWaiting => Volatile.Read(ref _deadline) is not null;
 
     /// <summary>True if no leg will follow any more.</summary>
@@ -51,7 +51,7 @@ public sealed class SessionLegs
     /// <summary>True if the forwarder should open a leg: it has none, a move is offered, or its leg passes a node which drains or is silent.</summary>
     public bool NeedsLeg => IsWaiting || (!IsOver && (_isOfferedMove || Volatile.Read(ref _isAskedToMove) || Current.Tunnel.IsSilent));
 
-    /// <summary>Completes when the session next loses or gets a leg, is asked to move, has room again, or ends. Take it before reading the state.</summary>
+    /// <summary>Completes when the session loses or gets a leg, is asked to move, can write again, or ends. Get the task before reading the state.</summary>
     public Task Changed
     {
         get
@@ -69,7 +69,7 @@ public sealed class SessionLegs
     internal bool IsAgent { get; init; }
 
     /// <summary>Has the forwarder try once to move the session to its newest tunnel. If that fails, the session keeps its leg.</summary>
-    /// <param name="isUrgent">Otherwise a session stays that has been idle since the last offer, because each move restarts its idle time-out.</param>
+    /// <param name="isUrgent">If false, a session idle since the last offer is not moved, because each move restarts its idle time-out.</param>
     public void OfferMove(bool isUrgent)
     {
         lock (_lock)
@@ -77,7 +77,7 @@ public sealed class SessionLegs
         Troubled?.Invoke();
     }
 
-    /// <summary>The forwarder begins a try. Gives the ticket for its OPEN.</summary>
+    /// <summary>Begins a forwarder's resume attempt, and returns the ticket for its OPEN.</summary>
     /// <param name="session">Names the session.</param>
     public SessionTicket Ask(SessionTicket session)
     {
@@ -88,7 +88,7 @@ public sealed class SessionLegs
         }
     }
 
-    /// <summary>The forwarder's try is over. If it has failed, the session stays as it is.</summary>
+    /// <summary>Ends the forwarder's resume attempt. A failed attempt leaves the session unchanged.</summary>
     public void EndAsking()
     {
         lock (_lock)
@@ -99,7 +99,7 @@ public sealed class SessionLegs
         }
     }
 
-    /// <summary>The forwarder's try was accepted by the session's agent. The session owns <paramref name="leg"/> from now on.</summary>
+    /// <summary>Switches the forwarder to <paramref name="leg"/>, which the agent has accepted, and takes ownership of it.</summary>
     public void Resume(TunnelStream leg)
     {
         ArgumentNullException.ThrowIfNull(leg);
@@ -119,11 +119,11 @@ public sealed class SessionLegs
 
         leg.Abort(StreamError.ServiceReset);
         leg.Close();
-        if (_error == StreamError.None) // else the next try shows whether this reset has arrived
+        if (_error == StreamError.None) // otherwise the next attempt checks that the agent got this reset
             GiveUp("its bytes do not fit those of the agent");
     }
 
-    /// <summary>The agent answers a try of the session's own client. True if the session goes on over <paramref name="leg"/>, and owns it.</summary>
+    /// <summary>Answers a verified resume attempt at the agent. Returns true if the session now uses and owns <paramref name="leg"/>.</summary>
     /// <param name="leg">The stream, not answered yet.</param>
     /// <param name="asked">The ticket of its OPEN.</param>
     /// <param name="session">Names the session, with the agent's proof.</param>
@@ -158,12 +158,12 @@ public sealed class SessionLegs
         return false;
     }
 
-    /// <summary>No leg will follow. Ends the session, and says <paramref name="why"/> behind the reason for its loss.</summary>
+    /// <summary>Ends the session permanently, and appends <paramref name="why"/> to the reason for the leg's loss.</summary>
     public void GiveUp(string why) =>
         Break(StreamError.TunnelLost, $"{(PeerReason is { } lost ? $"{lost}, and it" : "it")} cannot go on: {why}", endsWait: true);
 
     /// <inheritdoc cref="TunnelStream.Abort"/>
-    internal void Abort(StreamError error) => Break(error, reason: null, endsWait: IsAgent); // only the forwarder can find a way to its peer
+    internal void Abort(StreamError error) => Break(error, reason: null, endsWait: IsAgent); // only the forwarder can open a leg to report the reset
 
     /// <inheritdoc cref="TunnelStream.OnBroken"/>
     internal void OnBroken(Action<object?> callback, object? state)
@@ -175,7 +175,7 @@ public sealed class SessionLegs
         }
     }
 
-    /// <summary>Listens to <paramref name="leg"/>. The caller does not hold the lock.</summary>
+    /// <summary>Subscribes to the progress and failure of <paramref name="leg"/>. The caller does not hold the lock.</summary>
     internal void Follow(TunnelStream leg)
     {
         leg.Leg!.LimitWindow(PeerRoom, isAgentsTunnel: IsAgent);
@@ -183,7 +183,7 @@ public sealed class SessionLegs
         leg.OnBroken(state => OnLegBroken((TunnelStream)state!), leg);
     }
 
-    /// <summary>Decides what the break of <paramref name="leg"/> means, once. The caller does not hold the lock.</summary>
+    /// <summary>Decides once whether losing <paramref name="leg"/> ends the session or starts a wait. The caller does not hold the lock.</summary>
     internal void OnLegBroken(TunnelStream leg)
     {
         var (error, tunnel) = (leg.Error, leg.Tunnel);
@@ -219,11 +219,11 @@ public sealed class SessionLegs
             throw new StreamException(_error, PeerReason ?? "the session was aborted on this side");
     }
 
-    /// <summary>With the lock held: sends PROGRESS. Without a leg there is no need, since each leg begins with one.</summary>
+    /// <summary>Sends PROGRESS. Losing a report with its leg is harmless, since each new leg starts with one. The caller holds the lock.</summary>
     internal void Tell() => _leg.Leg!.Send(_state.Tell());
 
     /// <summary>
-    /// With the lock held: how many of the next <paramref name="count"/> bytes of the leg were taken from the leg before. They count as read.
+    /// Skips bytes already consumed from an earlier leg, at most <paramref name="count"/>, and returns how many. The caller holds the lock.
     /// </summary>
     internal long SkipRepeated(long count)
     {
@@ -232,7 +232,7 @@ public sealed class SessionLegs
         return repeated;
     }
 
-    /// <summary>With the lock held: the reader uses bytes of <paramref name="leg"/>, which must stay until <see cref="EndRead"/>.</summary>
+    /// <summary>Keeps the buffers of <paramref name="leg"/> alive for the reader until <see cref="EndRead"/>. The caller holds the lock.</summary>
     internal void BeginRead(TunnelStream leg) => _inUse = leg;
 
     /// <summary>
@@ -252,7 +252,7 @@ public sealed class SessionLegs
         _changed = null;
     }
 
-    /// <summary>Both directions have ended here. Waits until the peer has taken everything, and ends the leg in order.</summary>
+    /// <summary>Waits until the peer has acknowledged everything, and closes the leg gracefully. Both sides must have half-closed.</summary>
     internal async Task FinishAsync()
     {
         while (FindWait() is { } wait)
@@ -268,7 +268,7 @@ public sealed class SessionLegs
             EndWait();
         }
 
-        // The peer may still repeat bytes, and waits for their window.
+        // The peer may still be replaying duplicates, and needs credit to finish.
         var draining = leg.DiscardAsync();
         await _replay;
         leg.CompleteOutput();
@@ -281,7 +281,7 @@ public sealed class SessionLegs
         }
     }
 
-    /// <summary>Frees the log and the leg. What has not ended in order is reset.</summary>
+    /// <summary>Frees the log and the leg. An unfinished session is reset.</summary>
     internal void Close()
     {
         Abort(StreamError.Cancelled);
@@ -295,7 +295,7 @@ public sealed class SessionLegs
         Current.Close();
     }
 
-    /// <summary>With the lock held. Gives the former leg.</summary>
+    /// <summary>Returns the former leg. The caller holds the lock.</summary>
     private TunnelStream Switch(TunnelStream leg, long position)
     {
         var former = _leg;
@@ -347,7 +347,7 @@ public sealed class SessionLegs
 
     private void Expire(TunnelStream lost, TimeSpan wait)
     {
-        // The lock is held throughout, so that no leg comes in between. The lost one has nothing to reset.
+        // Holding the lock keeps a new leg from arriving in between. That is safe, because resetting the lost leg does nothing.
         lock (_lock)
         {
             if (lost == _leg && IsWaiting)
@@ -365,7 +365,7 @@ public sealed class SessionLegs
             if (_error != StreamError.None || _isClosed)
                 return;
             (_error, PeerReason, leg) = (error, reason, _leg);
-            // A reset can be lost with a node on its way, and nothing acknowledges it. So the forwarder asks the agent afterwards.
+            // A RESET is never acknowledged, and can be lost if a node fails. So the forwarder confirms it with the agent afterwards.
             if (!endsWait && !IsWaiting && error != StreamError.TunnelLost && !_state.IsComplete)
                 BeginWait(SessionWait.ForPath);
             TellBroken();

@@ -2,10 +2,10 @@ using Pico.Tunnel.Buffers;
 
 namespace Pico.Tunnel.Sessions;
 
-/// <summary>The bytes that one end of a session has written, and the other has not taken yet. Empty, it holds no block. Its owner guards it.</summary>
+/// <summary>Buffers a session's written bytes until the peer acknowledges them. An empty log holds no block. The caller holds the session's lock.</summary>
 internal sealed class SessionLog
 {
-    /// <summary>What every session may keep, outside the budget. So idle connections and small queries are always protected.</summary>
+    /// <summary>The bytes that every session may keep outside the budget, so that idle connections and small queries can always resume.</summary>
     public const int FreeBytes = 4 * 1024;
 
     private readonly Queue<Block> _blocks = new(capacity: 0); // all are full but the last
@@ -17,10 +17,9 @@ internal sealed class SessionLog
     /// <summary>The position of its oldest byte.</summary>
     public long Start { get; private set; }
 
-    /// <summary>How many bytes it has.</summary>
     public int Length { get; private set; }
 
-    /// <summary>What its blocks take of the budget.</summary>
+    /// <summary>The bytes charged to the budget.</summary>
     public int Held => Math.Max(0, _capacity - FreeBytes);
 
     private bool MayCompact => _head > 0 && Length < FreeBytes && _blocks.Count == 1;
@@ -34,8 +33,8 @@ internal sealed class SessionLog
     }
 
     /// <summary>
-    /// Adds as many of the next bytes as fit into <paramref name="spare"/> more of the budget, and gives their number.
-    /// It leaves some out only if it has <see cref="FreeBytes"/> or more then.
+    /// Appends as much data as fits with <paramref name="spare"/> more bytes of budget, and returns the count.
+    /// After a partial append, the log always holds at least <see cref="FreeBytes"/>.
     /// </summary>
     public int Append(ReadOnlySpan<byte> data, int spare)
     {
@@ -81,10 +80,10 @@ internal sealed class SessionLog
             return;
         (_last, _head) = (null, 0);
         if (_blocks.Capacity > 16)
-            _blocks.TrimExcess(); // a pool's connection may be idle for hours after one large answer
+            _blocks.TrimExcess(); // a pooled connection may be idle for hours after one large response
     }
 
-    /// <summary>Copies the bytes from <paramref name="position"/> on, which it must have. Gives how many fit.</summary>
+    /// <summary>Copies as many bytes as fit, and returns their count. <paramref name="position"/> must be within the log.</summary>
     public int Read(long position, Span<byte> target)
     {
         var (skip, total) = ((int)(position - Start) + _head, (int)Math.Min(target.Length, Start + Length - position));

@@ -4,15 +4,15 @@ namespace Pico.Tunnel.Sessions;
 
 /// <summary>Sends the session's log over a new leg: the bytes that the peer has not acknowledged, and those that are written meanwhile.</summary>
 /// <param name="leg">The new leg.</param>
-/// <param name="legs">Knows whether it is still the present one.</param>
+/// <param name="legs">Tells whether the leg is still current.</param>
 /// <param name="sender">Has the log.</param>
 /// <param name="sessionLock">Guards <paramref name="legs"/> and <paramref name="sender"/>.</param>
 internal sealed class SessionReplay(TunnelStream leg, SessionLegs legs, SessionSender sender, Lock sessionLock)
 {
-    /// <summary>Ends when the leg has all, breaks or is replaced. The caller does not hold the lock.</summary>
+    /// <summary>Runs until the replay is complete, or the leg breaks or is replaced. The caller does not hold the lock.</summary>
     public async Task RunAsync()
     {
-        // Thousands of sessions may do this at once, and most have only a few bytes.
+        // Prefer a small block, because thousands of sessions may replay at once, most with only a few bytes.
         long left;
         lock (sessionLock)
             left = sender.LeftToReplay;

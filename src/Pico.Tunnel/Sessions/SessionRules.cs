@@ -2,7 +2,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Tunnel.Sessions;
 
-/// <summary>The causes that end a session. Its time without a way is the only other one (<see cref="SessionWait"/>).</summary>
+/// <summary>The causes that end a session, apart from a time-out while it waits for a leg (<see cref="SessionWait"/>).</summary>
 public enum SessionEnd
 {
     /// <summary>The session waits for another leg.</summary>
@@ -24,21 +24,21 @@ public enum SessionEnd
     Limit,
 }
 
-/// <summary>What a code means for a session.</summary>
+/// <summary>The effect of a stream error code on a session.</summary>
 /// <param name="End">Why the session ends if its leg is reset with the code.</param>
-/// <param name="Reason">The words for that, if the sender has given none.</param>
-/// <param name="IsNodesWord">Only a node may say it. From an agent or a forwarder, it breaks the protocol.</param>
+/// <param name="Reason">The message to use if the sender gave none.</param>
+/// <param name="IsNodesWord">Only a node may send the code. From an agent or a forwarder, it is a protocol error.</param>
 public readonly record struct SessionRule(SessionEnd End, string Reason, bool IsNodesWord = false)
 {
-    /// <summary>True if no leg follows one that was reset with the code.</summary>
+    /// <summary>True if a RESET with this code ends the session.</summary>
     public bool IsFinal => End != SessionEnd.None;
 
-    /// <summary>True if no further try can help after a resume was refused with the code. Other refusals concern only that try.</summary>
+    /// <summary>True if refusing a resume with this code ends the session. Other refusals can be retried.</summary>
     public bool IsVerdict => End is SessionEnd.Unknown or SessionEnd.Withdrawn;
 }
 
 /// <summary>
-/// The one table of what ends a session, for node, agent and <c>forward</c>. Whatever it does not list as final is a loss, and the session waits. Pure.
+/// Defines which errors end a session, for node, agent and <c>forward</c>. After any other error, the session waits for a new leg.
 /// </summary>
 public static class SessionRules
 {
@@ -47,7 +47,7 @@ public static class SessionRules
     /// <summary>What <paramref name="code"/> means.</summary>
     public static SessionRule Of(StreamError code) => Find(code) ?? Loss;
 
-    /// <summary>The code for the legs in a tunnel of an agent or a forwarder that has ended. The node passes it to their other ends.</summary>
+    /// <summary>Maps a tunnel's end to the error code for its legs. The node forwards that code to each session's other end.</summary>
     /// <param name="end">Why the tunnel has ended, as the caller has seen it.</param>
     /// <param name="isAgents">It is an agent's tunnel, and not a forwarder's.</param>
     /// <param name="isAtNode">The caller is the tunnel's node, and not the one who has dialled it.</param>
@@ -58,7 +58,7 @@ public static class SessionRules
     /// </summary>
     public static bool IsVerdict(TunnelError failure) => failure.IsRejection() || failure == TunnelError.VersionMismatch;
 
-    /// <summary>Null for a code without a row, which a test rules out.</summary>
+    /// <summary>Returns null for an unlisted code. A test ensures that all are listed.</summary>
     internal static SessionRule? Find(StreamError code) => code switch
     {
         StreamError.ServiceReset => new(SessionEnd.Reset, "its service has reset it, or its agent has. The agent's connection log says which"),
@@ -80,17 +80,17 @@ public static class SessionRules
         _ => null,
     };
 
-    /// <summary>Null for an end without a row, which a test rules out.</summary>
+    /// <summary>Returns null for an unlisted error. A test ensures that all are listed.</summary>
     internal static StreamError? Find(TunnelError end, bool isAgents, bool isAtNode) => end switch
     {
-        // The peer has closed it on purpose, or this side has. A node that stops is no worse than one that is killed.
+        // The peer (None) or this side (Disposed) closed on purpose. Sessions survive a node's shutdown, as they survive its crash.
         TunnelError.None => isAtNode ? StreamError.ServiceReset : StreamError.PathLost,
         TunnelError.Disposed => isAtNode ? StreamError.PathLost : StreamError.ServiceReset,
         TunnelError.Draining => StreamError.PathLost,
         TunnelError.Unauthorized => StreamError.AccessWithdrawn,
         // A node asks a forwarder to leave when its token expires, but does not close its tunnel for that.
         TunnelError.TokenExpired => isAgents ? StreamError.ServiceReset : StreamError.EndLost,
-        // An agent's tunnel has waited for a resume since then.
+        // An agent's tunnel ends only after it has also waited for a resume, so the agent counts as lost.
         TunnelError.PingTimeout => isAgents ? StreamError.EndLost : StreamError.PathSilent,
         // These concern one tunnel, and another may work.
         TunnelError.TransportLost or TunnelError.ProtocolError or TunnelError.Flood or TunnelError.Internal => StreamError.EndLost,

@@ -2,10 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace Pico.Tunnel.Sessions;
 
-/// <summary>The random numbers by which the two ends of a session, or of a tunnel, know each other again.</summary>
+/// <summary>The random secrets that authenticate the resume of a session or a tunnel.</summary>
 public static class SessionSecret
 {
-    /// <summary>A GUID has 122 bits from the system's secure generator. The framework's other source of those would load OpenSSL into every sidecar.</summary>
+    /// <summary>Creates a secret from a GUID, which has 122 secure random bits. <c>RandomNumberGenerator</c> would load OpenSSL into every sidecar.</summary>
     public static UInt128 Create() => Unsafe.BitCast<Guid, UInt128>(Guid.NewGuid());
 
     /// <summary>Compares in constant time.</summary>

@@ -1,27 +1,27 @@
 namespace Pico.Tunnel.Sessions;
 
 /// <summary>
-/// Decides how much one end of a session may write: no more than its log can keep. It has no timer and no I/O, and its owner guards it.
+/// Limits a session's writes to what its replay log can keep. It has no timer and no I/O. The caller holds the session's lock.
 /// <code>
-///   1 a leg is there, and has had all bytes    a write goes into the log and to the leg, as far as the log's share reaches
-///   2 the log is full                          the write waits until the peer has taken something
-///   3 a new leg still gets the log             a write goes into the log only, at half of the reader's pace
+///   1 the leg is up to date                    a write goes into the log and to the leg, up to the log's budget share
+///   2 the log is full                          the write waits for an acknowledgement
+///   3 the log is replaying to a new leg        a write goes into the log only, at half of the reader's pace
 ///   4 there is no leg                          a write waits
 /// </code>
-/// A log that is larger than its share also takes half of what its reader does. A database would take a writer that stands still for stalled.
+/// A log that exceeds its share also accepts writes at half of the reader's pace, because a database would treat a full stop as a stall.
 /// </summary>
 /// <param name="state">The session's counts.</param>
 /// <param name="budget">Gives the log its memory.</param>
 /// <param name="endpoint">The endpoint whose part of the budget the log uses.</param>
 internal sealed class SessionSender(SessionState state, SessionBudget budget, string endpoint)
 {
-    /// <summary>A reader that has taken nothing for so long is stalled.</summary>
+    /// <summary>A reader that has acknowledged nothing for this long is stalled.</summary>
     public static readonly TimeSpan StalledAfter = TimeSpan.FromSeconds(5);
 
     private readonly SessionLog _log = new();
-    private long? _replayed; // 3: where the new leg goes on
+    private long? _replayed; // state 3: the next position to replay
     private long _acknowledged; // at the last Trim
-    private int _earned; // what the log may take beyond its share
+    private int _earned; // bytes that the log may add beyond its share
     private bool _isAsking;
 
     // The search for logs to drop reads these without the lock.
@@ -38,31 +38,31 @@ internal sealed class SessionSender(SessionState state, SessionBudget budget, st
     /// <summary>The position of the log's oldest byte.</summary>
     public long KeptFrom => _log.Start;
 
-    /// <summary>True while the bytes of a write reach the leg from the log (3).</summary>
+    /// <summary>True while the log is replaying to a new leg (state 3).</summary>
     public bool IsReplaying => _replayed is not null;
 
     /// <summary>How many bytes the new leg still needs from the log.</summary>
     public long LeftToReplay => state.Written - _replayed ?? 0;
 
-    /// <summary>What the log holds of the budget. Any thread.</summary>
+    /// <summary>The log's bytes charged to the budget. Thread-safe.</summary>
     public int Held => _held;
 
-    /// <summary>About how much of that <see cref="Drop"/> would give back. Any thread.</summary>
+    /// <summary>About how many bytes <see cref="Drop"/> would free. Thread-safe.</summary>
     public int DroppableBytes => _droppable;
 
-    /// <summary>True if the log holds some of the budget for a reader that could take it, and does not. Any thread.</summary>
+    /// <summary>True if the log uses budget, and the peer has stopped acknowledging although the session has a leg. Thread-safe.</summary>
     public bool IsStalled => _held > 0 && _hasLeg && budget.Time.GetElapsedTime(Volatile.Read(ref _movedAt)) >= StalledAfter;
 
-    /// <summary>True if the writer waits for room once more, although its reader has taken bytes meanwhile. Any thread.</summary>
+    /// <summary>True if the writer is repeatedly blocked by a full log, although the reader makes progress. Thread-safe.</summary>
     public bool IsHeldBack => _isWaiting && _hasWaited && _hasLeg && budget.Time.GetElapsedTime(Volatile.Read(ref _movedAt)) < StalledAfter;
 
     private bool LacksBytes => _log.Start > state.Acknowledged;
 
-    /// <summary>Counts and keeps the first bytes of <paramref name="data"/>, and gives their number. For the rest, the writer has to wait.</summary>
+    /// <summary>Appends as much of <paramref name="data"/> as fits to the log, and returns the count. The rest must wait.</summary>
     public int Write(ReadOnlySpan<byte> data)
     {
         if (state.Acknowledged != _acknowledged)
-            Trim(); // a resume that was refused has acknowledged too
+            Trim(); // even a refused resume can acknowledge bytes
         if (!_hasLeg || _isWaiting) // 4, 2
             return 0;
         var wanted = Math.Min(_log.FindGrowth(data.Length), IsReplaying ? _earned : int.MaxValue); // 3
@@ -73,15 +73,15 @@ internal sealed class SessionSender(SessionState state, SessionBudget budget, st
         _earned = Math.Max(0, _earned - (_log.Held - _held));
         _held += taken;
         state.Write(count);
-        // A replay can keep bytes that are acknowledged already. No acknowledgement need follow then, but its end does.
+        // During a replay, the log can be full of acknowledged bytes. No acknowledgement may follow then, so the replay's end wakes the writer.
         _isWaiting = count < data.Length && state.Written - state.Acknowledged >= SessionLog.FreeBytes;
         Account();
         return count;
     }
 
     /// <summary>
-    /// Forgets what the peer has taken. A leg has no gaps, so what it still needs stays, even if the peer has that from the leg before.
-    /// True if that ends the writer's wait for room.
+    /// Frees acknowledged bytes. Bytes not yet replayed stay even if acknowledged, because a leg cannot have gaps.
+    /// Returns true if this unblocks the writer.
     /// </summary>
     public bool Trim()
     {
@@ -97,7 +97,7 @@ internal sealed class SessionSender(SessionState state, SessionBudget budget, st
         return _hasWaited;
     }
 
-    /// <summary>If the reader is stalled, forgets the bytes that the leg has had. True if the session was protected until now, and is not any more.</summary>
+    /// <summary>If the reader is stalled, frees the bytes already sent on the leg. Returns true if that has just made the session unresumable.</summary>
     public bool Drop()
     {
         if (_droppable == 0 || !IsStalled)
@@ -108,7 +108,9 @@ internal sealed class SessionSender(SessionState state, SessionBudget budget, st
         return wasProtected && LacksBytes;
     }
 
-    /// <summary>A resume begins, or has ended. Meanwhile nothing is dropped, since the peer was told what the log has.</summary>
+    /// <summary>
+    /// Records the start or end of a resume attempt. Nothing is dropped during an attempt, since its ticket tells the peer what the log holds.
+    /// </summary>
     public void RecordAsking(bool isAsking)
     {
         _isAsking = isAsking;
@@ -122,17 +124,17 @@ internal sealed class SessionSender(SessionState state, SessionBudget budget, st
         Account();
     }
 
-    /// <summary>A new leg begins behind what the peer has acknowledged. True if it needs bytes from the log.</summary>
+    /// <summary>Starts a new leg at the acknowledged position. Returns true if a replay is needed.</summary>
     public bool RecordLeg()
     {
-        RecordMove(); // a reader without a leg could take nothing
+        RecordMove(); // time without a leg does not count as a stall
         (_hasLeg, _isAsking) = (true, false);
         _replayed = state.Acknowledged < state.Written ? state.Acknowledged : null;
         Trim();
         return IsReplaying;
     }
 
-    /// <summary>Copies the next bytes for the new leg. 0 when that has all, and writes go to it again.</summary>
+    /// <summary>Copies the next bytes to replay. Returns 0 when the replay is complete, and direct writes resume.</summary>
     public int Replay(Span<byte> target)
     {
         var count = _replayed is { } position ? _log.Read(position, target) : 0;
@@ -142,7 +144,7 @@ internal sealed class SessionSender(SessionState state, SessionBudget budget, st
         return count;
     }
 
-    /// <summary>The session is over.</summary>
+    /// <summary>Frees the log when the session ends.</summary>
     public void Release()
     {
         (_hasLeg, _replayed) = (false, null);

@@ -3,22 +3,23 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Tunnel.Sessions;
 
 /// <summary>
-/// The counts and ends of one end of a session, and what follows from them. Both ends use it. It has no clock, lock or I/O.
+/// Tracks the byte positions and half-closes at either end of a session, and decides when to acknowledge. It has no clock, lock or I/O.
 /// <code>
 ///   sending     0 ─── Acknowledged ─── Written ─ (end)       the log has the bytes from KeptFrom on
 ///   receiving   0 ─── told ─── Taken ─── (the peer's end)
 /// </code>
-/// An end counts as one more byte, so it is delivered and acknowledged like one.
+/// A half-close ("end") counts as one more byte, and is delivered and acknowledged like data.
 /// </summary>
 /// <param name="peerRoom">The <see cref="SessionTicket.Room"/> of the other end.</param>
 internal sealed class SessionState(int peerRoom = 0)
 {
-    /// <summary>Half of what every session may keep, so that a row of small queries stays protected.</summary>
+    /// <summary>The lowest acknowledgement threshold in bytes. It is half of a log's guaranteed size, so that successive small queries always fit.</summary>
     private const int TellAfter = SessionLog.FreeBytes / 2;
 
     /// <summary>
-    /// A long transfer is acknowledged less often, since each PROGRESS is a message on every hop. The sender then keeps at most this part of what
-    /// it has just sent, or of its room, and no more than <see cref="MaxUntold"/>. One that waits for room is told sooner.
+    /// Long transfers are acknowledged less often, since each PROGRESS costs a message on every hop.
+    /// The threshold is 1/RunParts of the recently consumed bytes or of the sender's log capacity, whichever is less, up to <see cref="MaxUntold"/>.
+    /// A blocked sender is acknowledged sooner.
     /// </summary>
     private const int RunParts = 32;
 
@@ -28,52 +29,52 @@ internal sealed class SessionState(int peerRoom = 0)
     private long _run; // the bytes taken since this end's last write or tick
     private long _peerEnd;
     private long _told;
-    private long _urgent; // this end has asked to be told without delay up to here
+    private long _urgent; // this end has requested prompt acknowledgements up to this position
     private long _peerUrgent;
     private uint _attempt;
 
     /// <summary>How many bytes this end has written.</summary>
     public long Written { get; private set; }
 
-    /// <summary>True once this end has ended its direction.</summary>
+    /// <summary>True once this end has half-closed.</summary>
     public bool HasEnded { get; private set; }
 
-    /// <summary>How much of this end's bytes and end the peer has taken.</summary>
+    /// <summary>How many bytes the peer has acknowledged, counting the half-close as one.</summary>
     public long Acknowledged { get; private set; }
 
-    /// <summary>How many of the peer's bytes this end has taken.</summary>
+    /// <summary>How many of the peer's bytes this end has consumed.</summary>
     public long Taken { get; private set; }
 
-    /// <summary>True once this end has taken the peer's end.</summary>
+    /// <summary>True once this end has consumed the peer's half-close.</summary>
     public bool HasTakenEnd { get; private set; }
 
-    /// <summary>True while the forwarder has sent nothing on its first leg. Until it does, the agent would not wait for it.</summary>
+    /// <summary>True until the forwarder sends something on its first leg. Before that, the agent would not wait for a resume.</summary>
     public bool OwesConfirmation { get; set; }
 
-    /// <summary>True if this end has ended, and has taken the peer's end.</summary>
+    /// <summary>True if this end has half-closed, and has consumed the peer's half-close.</summary>
     public bool HaveBothEnded => HasTakenEnd && HasEnded;
 
-    /// <summary>True if both ends have taken everything.</summary>
+    /// <summary>True if both ends have consumed all data and half-closes.</summary>
     public bool IsComplete => HaveBothEnded && Acknowledged > Written;
 
-    /// <summary>True if the peer lacks something that can wait for the next tick.</summary>
+    /// <summary>True if a delayed acknowledgement or confirmation is pending.</summary>
     public bool HasUntold => OwesConfirmation || _told != Position;
 
-    /// <summary>True if the peer waits for room, and this end has taken enough to give it some.</summary>
+    /// <summary>True if the peer has requested prompt acknowledgements, and enough was consumed to send one.</summary>
     public bool IsAwaited => _told < _peerUrgent && Position - _told >= TellAfter;
 
-    /// <summary>How many bytes the peer has sent before its end, beyond <see cref="Taken"/>; null while it has not ended.</summary>
+    /// <summary>The bytes left between <see cref="Taken"/> and the peer's half-close; null until the peer has half-closed.</summary>
     public long? LeftToTake => _peerEnd == 0 ? null : _peerEnd - 1 - Taken;
 
     private long Position => Taken + (HasTakenEnd ? 1 : 0);
 
     private long Length => Written + (HasEnded ? 1 : 0);
 
-    /// <summary>This end writes <paramref name="count"/> bytes.</summary>
     public void Write(int count) => (Written, OwesConfirmation, _run) = (Written + count, false, 0);
 
     /// <summary>
-    /// This end waits for room in its log. True if the peer is to be told at once. That holds for as many bytes again as are under way, which saves frames.
+    /// Requests prompt acknowledgements because the log is full. Returns true if PROGRESS must be sent now.
+    /// To save frames, the request covers twice the bytes in flight.
     /// </summary>
     public bool Urge()
     {
@@ -83,35 +84,35 @@ internal sealed class SessionState(int peerRoom = 0)
         return true;
     }
 
-    /// <summary>This end ends its direction. The peer is to be told at once.</summary>
+    /// <summary>Records this end's half-close. The caller must send PROGRESS at once.</summary>
     public void End() => HasEnded = true;
 
     /// <summary>
-    /// This end has taken <paramref name="count"/> bytes, and then the end if <paramref name="isEnd"/>. True if the peer is to be told at once.
+    /// Records <paramref name="count"/> consumed bytes, and the peer's half-close if <paramref name="isEnd"/>. Returns true if PROGRESS must be sent now.
     /// </summary>
     public bool Take(long count, bool isEnd)
     {
         (Taken, HasTakenEnd, _run) = (Taken + count, HasTakenEnd || isEnd, _run + count);
         var untold = Math.Clamp(Math.Min(_run, peerRoom == 0 ? long.MaxValue : peerRoom) / RunParts, TellAfter, MaxUntold);
-        // The peer cannot finish before this end has ended too, which usually follows at once. One PROGRESS then tells both.
+        // The peer cannot finish until this end half-closes too, which usually follows at once. So one PROGRESS covers both half-closes.
         return (isEnd && HasEnded) || OwesConfirmation || IsAwaited || Position - _told >= untold;
     }
 
-    /// <summary>The time for what could wait has come. True if the peer is to be told.</summary>
+    /// <summary>Handles the timer for delayed acknowledgements. Returns true if PROGRESS must be sent.</summary>
     public bool Tick()
     {
         _run = 0;
         return HasUntold;
     }
 
-    /// <summary>What to tell the peer now.</summary>
+    /// <summary>Builds the next PROGRESS, and marks it as sent.</summary>
     public SessionProgress Tell()
     {
         (_told, OwesConfirmation) = (Position, false);
         return new(Position, HasEnded ? Length : 0, Urgent: _urgent > Acknowledged ? _urgent : 0);
     }
 
-    /// <summary>Takes what the peer has told. False if that cannot be true.</summary>
+    /// <summary>Applies the peer's PROGRESS. Returns false if its positions are impossible.</summary>
     public bool TryApply(SessionProgress progress)
     {
         var isEndWrong = progress.End != 0 && (progress.End <= Taken || (_peerEnd != 0 && progress.End != _peerEnd));
@@ -122,20 +123,20 @@ internal sealed class SessionState(int peerRoom = 0)
         return true;
     }
 
-    /// <summary>The forwarder's next try to resume.</summary>
+    /// <summary>Builds the ticket for the forwarder's next resume attempt.</summary>
     /// <param name="session">Names the session.</param>
     /// <param name="keptFrom">The oldest byte of this end's log.</param>
     /// <param name="isMove">This end still has a leg.</param>
     public SessionTicket Ask(SessionTicket session, long keptFrom, bool isMove) =>
         session with { Attempt = ++_attempt, IsMove = isMove, Taken = Position, From = keptFrom };
 
-    /// <summary>The agent's verdict on a try: <see cref="StreamError.None"/>, or the code to refuse it with.</summary>
-    /// <param name="asked">The try.</param>
+    /// <summary>Validates a resume attempt at the agent. Returns <see cref="StreamError.None"/>, or the code to refuse it with.</summary>
+    /// <param name="asked">The attempt's ticket.</param>
     /// <param name="keptFrom">The oldest byte of this end's log.</param>
     public StreamError Judge(SessionTicket asked, long keptFrom)
     {
         if (asked.Attempt <= _attempt)
-            return StreamError.Cancelled; // it comes late, or by a second way
+            return StreamError.Cancelled; // the attempt is stale, or a duplicate from another route
         _attempt = asked.Attempt;
         if (!TryApply(new(asked.Taken)))
             return StreamError.UnknownSession;
@@ -143,10 +144,10 @@ internal sealed class SessionState(int peerRoom = 0)
         return !lacksBytes ? StreamError.None : asked.IsMove ? StreamError.SessionBehind : StreamError.UnknownSession;
     }
 
-    /// <summary>The agent's answer to a try that it has taken. Its bytes begin behind all that the forwarder is known to have.</summary>
+    /// <summary>Builds the agent's ACCEPT ticket for a resume. The agent resends from the first unacknowledged byte.</summary>
     public SessionTicket Answer(SessionTicket session) => session with { Taken = Position, From = Math.Min(Acknowledged, Written) };
 
-    /// <summary>The forwarder takes the agent's answer. False if bytes would be lost in either direction.</summary>
+    /// <summary>Applies the agent's ACCEPT ticket at the forwarder. Returns false if bytes would be lost in either direction.</summary>
     public bool TryTakeAnswer(SessionTicket answer, long keptFrom) =>
         answer.From <= Taken && answer.Taken >= Acknowledged && TryApply(new(answer.Taken)) && keptFrom <= Acknowledged;
 

@@ -4,7 +4,7 @@ namespace Pico.Tunnel.Sessions;
 
 /// <summary>
 /// How long an end of a session waits for the next leg, unless <see cref="SessionRules"/> ends it: 60 s from the last sign of life. Pure.
-/// Two guesses shorten that, since a closed connection may be that of a killed process:
+/// The wait is shorter in two cases, where a closed connection suggests a killed process:
 /// <code>
 ///   the forwarder's connection was closed     the agent waits 5 s, because a database holds locks
 ///   the agent's connection was closed         the forwarder waits 10 s from when another agent serves the endpoint
@@ -12,19 +12,19 @@ namespace Pico.Tunnel.Sessions;
 /// </summary>
 public static class SessionWait
 {
-    /// <summary>Outlasts the 40 s for which Kubernetes goes on routing to the pods of a dead machine.</summary>
+    /// <summary>The default wait. It outlasts the 40 s for which Kubernetes keeps routing to a dead machine's pods.</summary>
     public static readonly TimeSpan ForPath = TimeSpan.FromSeconds(60);
 
-    /// <summary>Enough for a forwarder whose connection a gateway has cut.</summary>
+    /// <summary>The agent's wait after the forwarder's connection closes. It suffices to reconnect after a gateway's cut.</summary>
     public static readonly TimeSpan ForEnd = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// A node names another agent once that has served for so long, and the forwarder then waits for as long again.
-    /// Together that is enough for an agent that returns from the same outage as the other one.
+    /// A node refuses resumes with <c>OtherAgent</c> once another agent has served the endpoint this long. The forwarder then waits this long again.
+    /// The sum lets the session's own agent return from an outage that hit both agents.
     /// </summary>
     public static readonly TimeSpan BesideOtherAgent = TimeSpan.FromSeconds(5);
 
-    /// <summary>The wait after a leg has broken; null if that is final.</summary>
+    /// <summary>Returns how long to wait for a new leg, or null if the session ends.</summary>
     /// <param name="error">How the leg has broken.</param>
     /// <param name="tunnelEnd">Why this end's own tunnel has ended, if it has.</param>
     /// <param name="silence">For how long that tunnel's node has not been heard.</param>
@@ -41,7 +41,7 @@ public static class SessionWait
             _ when SessionRules.Of(code).IsFinal => null,
             _ when isFirst && !isConfirmed => null, // the forwarder may not know of the session, and opens another
             _ when isOwnTunnel => silence < ForPath ? ForPath - silence : null,
-            StreamError.EndLost => isAgent ? ForEnd : ForPath - ForEnd, // the agent's node has waited for about so long already
+            StreamError.EndLost => isAgent ? ForEnd : ForPath - ForEnd, // the agent's node has already waited for about ForEnd
             StreamError.PathSilent => ForPath - keepAlive,
             _ => ForPath,
         };

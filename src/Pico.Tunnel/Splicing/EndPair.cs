@@ -10,11 +10,11 @@ namespace Pico.Tunnel.Splicing;
 /// The two ends of a relayed connection, and the one rule for how they close, in server, agent and <c>forward</c>. Any thread.
 /// <code>
 ///   1 one end sends its last byte       the other gets a half-close, and the other direction lives on
-///   2 one end breaks, or both are idle  both are reset, so that a cut never looks like an end
-///   3 the service breaks                what it sent before is passed on first, as long as the client takes something now and then
-///   4 an end stops taking bytes         its own direction decides, since it may have answered early and closed in order
-///   5 a reset follows a farewell        that is no failure
-///   6 a client that has ended is gone   both are reset, once a slow service has had time to read the client's bytes
+///   2 one end breaks, or both are idle  both are reset, so that a cut never looks like an orderly close
+///   3 the service breaks                its earlier data is delivered first, as long as the client keeps reading
+///   4 a write to one end fails          reading that end decides the outcome, since it may have answered early and closed gracefully
+///   5 a reset follows an orderly close  this is not a failure
+///   6 a half-closed client is gone      both are reset, once a slow service has had time to read the client's bytes
 /// </code>
 /// </summary>
 /// <param name="client">The end on the client's side.</param>
@@ -22,19 +22,19 @@ namespace Pico.Tunnel.Splicing;
 /// <param name="time">The clock.</param>
 public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
 {
-    /// <summary>In bytes per second. Nothing shows how far a service has read after its client's end, so it gets the time for this rate.</summary>
+    /// <summary>The slowest assumed read rate of a service, in bytes per second. Its real progress is invisible after the client's half-close.</summary>
     private const int SlowestService = 2048;
 
-    /// <summary>The last bytes of a client that is gone get at least this time. It covers the longest pause of a session.</summary>
+    /// <summary>The minimum time allowed for delivering a departed client's last bytes. It covers the longest pause of a session.</summary>
     private static readonly TimeSpan LeastDelivery = TimeSpan.FromSeconds(155);
 
-    /// <summary>How long a service may take no byte of a client that is gone. The credit of a slow service comes minutes apart.</summary>
+    /// <summary>How long delivery of a departed client's bytes may stall. A slow service's window updates can be minutes apart.</summary>
     private static readonly TimeSpan LongestStandstill = TimeSpan.FromMinutes(30);
 
     private Task _back = Task.CompletedTask; // the pump from the service to the client
     private volatile bool _readsService = true;
     private long _lastBytes; // a timestamp, only under an idle time-out
-    private long _answered; // the client's bytes before the service's last ones
+    private long _answered; // the client's byte count when the service last sent data
     private long _longestRequest; // the most bytes that the client has sent without an answer in between
     private int _error;
 
@@ -47,10 +47,10 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     /// <summary>How long both may be silent; zero: for ever.</summary>
     public TimeSpan IdleTimeout { get; init; }
 
-    /// <summary>The code for a break of an end that is no stream, and so has no code of its own.</summary>
+    /// <summary>The error code for a failed end that has no code of its own, such as a socket.</summary>
     public StreamError SocketBreak { get; init; } = StreamError.ServiceReset;
 
-    /// <summary>What has passed.</summary>
+    /// <summary>The relayed byte counts.</summary>
     public SpliceBytes Bytes { get; } = new();
 
     /// <summary>The first reason for which both ends were reset; <see cref="StreamError.None"/> if they were not.</summary>
@@ -59,16 +59,16 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     /// <summary>True if <see cref="Error"/> is a break of the client's end.</summary>
     public bool HasClientBroken { get; private set; }
 
-    /// <summary>True once all bytes of the client, and its end, are passed on.</summary>
+    /// <summary>True once the client's data and half-close have been forwarded.</summary>
     public bool HasClientEnded { get; private set; }
 
-    /// <summary>True once all bytes of the service, and its end, are passed on.</summary>
+    /// <summary>True once the service's data and half-close have been forwarded.</summary>
     public bool HasServiceEnded { get; private set; }
 
-    /// <summary>Whether client and service have said their last words (5).</summary>
+    /// <summary>Detects whether a reset merely follows an orderly close (rule 5).</summary>
     public Farewell Farewell { get; } = new();
 
-    // What a lost client sent is not passed on: its service may take nothing, for ever.
+    // True while a failed service's data is still being delivered. A failed client's data is dropped, because its service might never read.
     private bool HasLastWords => _readsService && ErrorOf(service) is StreamError.ServiceReset or StreamError.TunnelLost;
 
     internal ITimer? WatchIdleness()
@@ -76,11 +76,11 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
         if (IdleTimeout <= TimeSpan.Zero)
             return null;
         RecordActivity();
-        // Looked at four times in the allowed time, so that bytes cost a timestamp and no timer.
+        // Polls four times per time-out, so that traffic only updates a timestamp and never resets a timer.
         return time.CreateTimer(static pair => ((EndPair)pair!).FailIfIdle(), this, IdleTimeout / 4, IdleTimeout / 4);
     }
 
-    /// <summary>Each pump may stand still in a wait for one end, which a reset of the other would not end.</summary>
+    /// <summary>Subscribes to both ends' failures, because a pump that is blocked on one end would miss a reset of the other.</summary>
     internal void WatchBreaks(Task back)
     {
         _back = back;
@@ -92,7 +92,7 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     /// <summary>Watches a client that has sent its last byte. Only keep-alive shows whether it has closed, or waits for its answer.</summary>
     internal SocketWatch.ReaderWait WatchWaitingClient() // 6
     {
-        // An answer does not prove that the service has read everything. So any upload counts, and only a client with small requests is soon given up.
+        // A response does not prove that the service has read everything, so the time allowed grows with the largest request so far.
         var underWay = Math.Min(_longestRequest, TunnelOptions.Default.MaxWindow);
         return client.Watch?.BeginWaitForAnswer(LeastDelivery + TimeSpan.FromSeconds(underWay / SlowestService)) ?? default;
     }
@@ -128,13 +128,13 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
             return;
         }
 
-        // A service may have broken while its rest was passed on. In this order, so that a later break finds that nothing is passed on any more.
+        // The service may have failed while its last data was forwarded. Clear _readsService before checking, so that a concurrent failure is not missed.
         (HasServiceEnded, _readsService) = (true, false);
         if (ErrorOf(service) is not StreamError.None and var error)
             Fail(OfBreak(error));
     }
 
-    /// <summary>The pump that leads <paramref name="to"/> an end has stopped, because <paramref name="broken"/> has thrown.</summary>
+    /// <summary>Records that the pump writing to <paramref name="to"/> has stopped, because <paramref name="broken"/> threw.</summary>
     internal void RecordFailure(ISpliceEnd to, ISpliceEnd broken, Exception exception)
     {
         if (to == client)
@@ -152,14 +152,14 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
         AbortBoth(error);
     }
 
-    /// <summary>What the break of <paramref name="side"/> means, if it has broken.</summary>
+    /// <summary>Returns the error code of <paramref name="side"/>, or <c>None</c> if it has not failed.</summary>
     protected virtual StreamError ErrorOf(ISpliceEnd side)
     {
         ArgumentNullException.ThrowIfNull(side);
         return side.Error;
     }
 
-    /// <summary>Resets both ends. From any thread, repeatedly.</summary>
+    /// <summary>Resets both ends. Thread-safe and idempotent.</summary>
     protected virtual void AbortBoth(StreamError reason)
     {
         client.Abort(reason);
@@ -178,7 +178,7 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
             Fail(OfBreak(ErrorOf(service)), service);
     }
 
-    /// <summary>Without an idle time-out, a client that takes nothing would else keep its connection for ever, though nobody serves it any more.</summary>
+    /// <summary>Resets a client that stops reading after its service has failed. Without an idle time-out, it would otherwise stay connected forever.</summary>
     private async Task EndStandstillAsync()
     {
         await (client is IByteStream ? WhenWritesStopAsync() : client.WhenTakenAsync(_back));
@@ -186,7 +186,10 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
             Fail(StreamError.IdleTimeout);
     }
 
-    /// <summary>For a client behind <c>forward</c> or another node. Only credit shows here that it reads, and that of a slow one comes minutes apart.</summary>
+    /// <summary>
+    /// Waits until writes to a client behind <c>forward</c> or another node finish or stall.
+    /// Only window updates show its progress, and they can be minutes apart.
+    /// </summary>
     private async Task WhenWritesStopAsync()
     {
         for (var seen = -1L; !_back.IsCompleted && seen != Bytes.Back;)

@@ -10,13 +10,13 @@ namespace Pico.Tunnel.Splicing;
 /// </summary>
 public interface ISpliceEnd
 {
-    /// <summary>The most that one write may have.</summary>
+    /// <summary>The maximum bytes per write.</summary>
     int MaxWrite => TunnelStream.FullPiece;
 
-    /// <summary>Why it broke, if it can tell without being read or written; else <see cref="StreamError.None"/>.</summary>
+    /// <summary>Why this end failed, if known without a read or write; otherwise <see cref="StreamError.None"/>.</summary>
     StreamError Error => StreamError.None;
 
-    /// <summary>True if a write has failed, and only its reader can tell whether the peer has ended in order or has broken.</summary>
+    /// <summary>True if a write has failed, and only a read can show whether the peer closed gracefully or failed.</summary>
     bool HasStoppedTaking => false;
 
     /// <summary>The watch of this end's socket; null if it has none.</summary>
@@ -25,27 +25,27 @@ public interface ISpliceEnd
     /// <summary>Gives the peer's next bytes, or its half-close. <see cref="Advance"/> has to follow. Throws when the connection broke.</summary>
     ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>The reader has taken <paramref name="taken"/>, which is the beginning of its last read.</summary>
+    /// <summary>Consumes <paramref name="taken"/>, which must be a prefix of the last read.</summary>
     void Advance(in ReadOnlySequence<byte> taken);
 
     /// <summary>Sends all of <paramref name="data"/>, at the pace at which the peer takes it. Throws when the connection broke.</summary>
     ValueTask WriteAsync(ReadOnlySequence<byte> data);
 
-    /// <summary>Half-closes: the peer comes to its end after all that was written.</summary>
+    /// <summary>Half-closes, so that the peer reads EOF after all written data.</summary>
     void CompleteOutput();
 
-    /// <summary>Ends both directions, so that the peer cannot take it for an orderly end. From any thread, repeatedly.</summary>
+    /// <summary>Aborts both directions, so that the peer sees no orderly close. Thread-safe and idempotent.</summary>
     void Abort(StreamError error);
 
-    /// <summary>Says that nobody reads it until the result is disposed of, because the other end does not take its bytes.</summary>
+    /// <summary>Marks this end's reader as paused by back-pressure, until the result is disposed of.</summary>
     SocketWatch.ReaderWait BeginWait() => Watch?.BeginWait() ?? default;
 
-    /// <summary>Completes when <paramref name="writing"/> has ended, or earlier when the peer has taken nothing for too long, if this end can tell.</summary>
+    /// <summary>Completes when <paramref name="writing"/> does, or earlier if this end detects that its peer has stopped reading for too long.</summary>
     Task WhenTakenAsync(Task writing) => writing;
 
-    /// <summary>Has <paramref name="callback"/> called when this end breaks, if it can tell; see <see cref="TunnelStream.OnBroken"/>.</summary>
+    /// <summary>Registers <paramref name="callback"/> for this end's failure, if it can detect one; see <see cref="TunnelStream.OnBroken"/>.</summary>
     void OnBroken(Action<object?> callback, object? state)
     {
-        // An end that cannot tell is found broken when it is next read or written.
+        // By default, a failure shows only at the next read or write.
     }
 }

@@ -8,7 +8,7 @@ namespace Pico.Tunnel.Streams;
 /// </summary>
 public interface IByteStream : ISpliceEnd, IAsyncDisposable
 {
-    /// <summary>The tunnel that it passes, or has passed last.</summary>
+    /// <summary>The tunnel that carries this connection, or carried it last.</summary>
     TunnelConnection Tunnel { get; }
 
     /// <inheritdoc cref="TunnelStream.PeerReason"/>

@@ -1,9 +1,9 @@
 namespace Pico.Tunnel.Streams;
 
 /// <summary>
-/// When the sender of a stream gives credit back, and how much. Pure: it is asked at regular times.
-/// A stream is idle if its first window would have been enough since the last look. So a trickle of keep-alives holds no credit either.
-/// An idle stream keeps its first window. If the peer has asked for credit, it keeps only what it has sent since the last look, or the least window.
+/// Decides when a stream's sender returns flow-control credit, and how much. The caller polls it periodically.
+/// A stream is idle if it sent less than its initial window since the last poll, so keep-alives alone hold no extra credit.
+/// An idle stream keeps its initial window. After RECLAIM, it keeps only as much as it sent since the last poll, but at least the minimum window.
 /// </summary>
 /// <param name="first">The window that the stream began with.</param>
 internal struct IdleCredit(int first)
@@ -20,10 +20,10 @@ internal struct IdleCredit(int first)
     /// <summary>The window that the stream began with. The opener learns it from ACCEPT.</summary>
     public int First { get; set; } = first;
 
-    /// <summary>Credit has come. True if the stream has to be looked at from now on, until <see cref="Poll"/> gives a number.</summary>
+    /// <summary>Called when credit arrives. Returns true if the caller must start calling <see cref="Poll"/>, until that returns a number.</summary>
     public bool BeginWatch(long sendWindow) => sendWindow > First && First != 0 && TryBeginWatch();
 
-    /// <summary>The peer asks for credit. The result is that of <see cref="BeginWatch"/>.</summary>
+    /// <summary>Called after RECLAIM. Returns true if polling must start, as <see cref="BeginWatch"/> does.</summary>
     public bool BeginReclaim()
     {
         _isReclaimed = true;

@@ -19,13 +19,13 @@ namespace Pico.Tunnel.Streams;
 /// <param name="stream">The stream.</param>
 /// <param name="pool">Where the pipes get their buffers. An empty pipe holds none.</param>
 /// <param name="closed">Cancelled when the peer has ended its side, or the stream has broken.</param>
-/// <param name="asReset">Makes of a failure what the server takes for a reset.</param>
+/// <param name="asReset">Converts a failure to the exception that the server treats as a reset.</param>
 public sealed class PipedStream(TunnelStream stream, MemoryPool<byte> pool, CancellationTokenSource closed, Func<Exception, Exception> asReset) : IDuplexPipe
 {
     /// <summary>A pipe takes no more while it holds so many bytes. The stream's window then slows the sender.</summary>
     public const int Capacity = 64 * 1024;
 
-    // The server's end of each continues on the thread pool, since it may block and the tunnel's reader serves all streams. The tunnel's end only copies.
+    // The server's continuations run on the thread pool, since they may block the tunnel's shared read loop. The tunnel's side only copies, so it runs inline.
     private readonly Pipe _input = Create(pool, reader: PipeScheduler.ThreadPool, writer: PipeScheduler.Inline);
     private readonly Pipe _output = Create(pool, reader: PipeScheduler.Inline, writer: PipeScheduler.ThreadPool);
 
@@ -35,12 +35,12 @@ public sealed class PipedStream(TunnelStream stream, MemoryPool<byte> pool, Canc
     /// <inheritdoc/>
     public PipeWriter Output => _output.Writer;
 
-    /// <summary>After <see cref="RunAsync"/>, it ends when the stream has taken the server's last byte, or has broken.</summary>
+    /// <summary>Set by <see cref="RunAsync"/>. Completes when the stream has accepted the server's last byte, or has broken.</summary>
     public Task Sending { get; private set; } = Task.CompletedTask;
 
     /// <summary>
-    /// Moves bytes until the stream breaks, or until the server has written its last one and the peer has ended too.
-    /// It also returns if the peer sends more after the server's end. A silent peer is waited for: a reset could take the last bytes from a slow client.
+    /// Copies bytes until the stream breaks, both sides have finished, or the peer sends more after the server has finished.
+    /// It keeps waiting for a silent peer, because a reset could discard bytes that a slow client has not read.
     /// </summary>
     /// <param name="countReceived">Gets the size of each piece that the peer has sent.</param>
     /// <param name="countSent">Gets the size of each piece that was sent to the peer.</param>

@@ -7,7 +7,7 @@ using Pico.Tunnel.Sessions;
 namespace Pico.Tunnel.Streams;
 
 /// <summary>A tunnel's streams by their IDs. It opens, answers and closes them. Stream state changes only under the gate.</summary>
-/// <param name="tunnel">Whose streams they are.</param>
+/// <param name="tunnel">The tunnel that owns the streams.</param>
 /// <param name="isClient">The client of a connection uses odd IDs.</param>
 internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
 {
@@ -36,7 +36,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     /// <summary>The open streams. They may change meanwhile, unless the caller holds the gate.</summary>
     public IEnumerable<TunnelStream> All => _streams.Select(static pair => pair.Value);
 
-    /// <summary>The position in the sent bytes behind the last FIN.</summary>
+    /// <summary>The position just after the last FIN in the tunnel's sent bytes.</summary>
     public long LastFinEnd => Volatile.Read(ref _lastFinEnd);
 
     private TunnelSender Sender => tunnel.Sender;
@@ -203,7 +203,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
         FailStream(stream, StreamError.TunnelLost, message, isPeers: true);
     }
 
-    /// <summary>An OPEN frame has come. Gives the stream that the tunnel's owner has to answer; null if it was refused.</summary>
+    /// <summary>Handles OPEN. Returns the stream that the tunnel's owner must answer, or null if it was refused.</summary>
     public TunnelStream? OnOpen(uint id, ReadOnlySpan<byte> payload, out StreamOpen open)
     {
         if (!IsFromPeer(id) || id <= _lastPeerId || id > int.MaxValue)
@@ -236,7 +236,6 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
         }
     }
 
-    /// <summary>An ACCEPT frame has come.</summary>
     public void OnAccept(uint id, ReadOnlySpan<byte> payload)
     {
         var window = MessageCodec.ReadUInt32(payload, FrameType.Accept);
@@ -275,7 +274,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
             stream.PeerWords = message;
         else
             message = header.Type == FrameType.Refuse ? $"the peer refused the stream ({error})" : $"the peer reset the stream ({error})";
-        stream.Received.Flush(); // what came before was sent before: an answer may be whole
+        stream.Received.Flush(); // deliver the data that preceded the reset, which may be a complete response
         lock (Sender.Gate)
             BreakStream(stream, error, stream.PeerReason = message);
         FailStream(stream, error, message, isPeers: true);
@@ -355,7 +354,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     {
         if (!_streams.TryRemove(stream.Id, out _))
             return;
-        // After an end in order, a whole window may still be unread.
+        // After a graceful close, a whole window may still be unread, so it stays charged under a memory limit.
         stream.KeepsShare = tunnel.Options.HasMemoryLimit && stream.Error == StreamError.None;
         if (!stream.KeepsShare)
             ReturnShare(stream);

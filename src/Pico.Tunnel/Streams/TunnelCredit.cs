@@ -4,12 +4,12 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Tunnel.Streams;
 
 /// <summary>
-/// Grants and takes a tunnel's credit. All windows share a budget, so the sender of an idle stream gives back what its window has grown by (RETURN).
-/// A receiver whose budget runs short asks for more (RECLAIM), and idle streams then keep only their least window, which lies outside the budget.
-/// The receiver cannot take credit back itself: data may be on its way.
+/// Manages a tunnel's flow-control credit. All windows share a budget, so an idle stream's sender returns credit beyond its initial window (RETURN).
+/// A receiver that is short of budget sends RECLAIM. Idle streams then keep only their minimum window, which lies outside the budget.
+/// The receiver cannot revoke credit itself, because data may be in flight.
 /// </summary>
-/// <param name="tunnel">Whose streams it serves.</param>
-/// <param name="budget">What this side's windows share.</param>
+/// <param name="tunnel">The tunnel that owns the streams.</param>
+/// <param name="budget">The budget for this side's receive windows.</param>
 internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
@@ -17,14 +17,13 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
     // Guarded by the gate. Both exist only while a stream has credit that it may have to return.
     private List<TunnelStream>? _holders;
     private ITimer? _timer;
-    private int _reclaimingPolls; // guarded by the gate: so many of the next polls look at all streams
+    private int _reclaimingPolls; // guarded by the gate: how many upcoming polls check all streams
 
-    /// <summary>What this side's windows share.</summary>
     public ReceiveBudget Budget => budget;
 
     private TunnelSender Sender => tunnel.Sender;
 
-    /// <summary>The reader of <paramref name="stream"/> has taken enough for a WINDOW, and left <paramref name="unread"/>.</summary>
+    /// <summary>Sends WINDOW after the reader of <paramref name="stream"/> has consumed enough. <paramref name="unread"/> bytes are still buffered.</summary>
     public void Grant(TunnelStream stream, long unread)
     {
         lock (Sender.Gate)
@@ -47,7 +46,7 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
         }
     }
 
-    /// <summary>Credit was granted, or is about to be. Asks the peers for that of their idle streams, if the budget is short.</summary>
+    /// <summary>Asks peers to return their idle streams' credit if the budget is short. Called whenever credit is granted.</summary>
     public void ReclaimIfShort()
     {
         if (budget.IsShort)
@@ -57,7 +56,7 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
     /// <summary>Sends RECLAIM, if the tunnel has a stream. The caller holds no gate.</summary>
     public void SendReclaim()
     {
-        // A peer that is not heard would find them piled up afterwards.
+        // RECLAIM frames would only pile up for a silent peer.
         if (tunnel.StreamCount == 0 || tunnel.IsSilent)
             return;
         lock (Sender.Gate)
@@ -65,8 +64,8 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
     }
 
     /// <summary>
-    /// A RECLAIM frame has come. The polls do the work, so that many such frames cost no more than one.
-    /// Two polls also find the streams that are opened before the peer may ask again.
+    /// Handles RECLAIM by deferring the work to the polls, so that many frames cost no more than one.
+    /// The second poll catches streams that open before the peer may ask again.
     /// </summary>
     public void OnReclaim()
     {
@@ -79,7 +78,6 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
         }
     }
 
-    /// <summary>A WINDOW frame has come.</summary>
     public void OnWindow(uint id, uint credit)
     {
         if (tunnel.Streams.Find(id) is not { } stream)
@@ -99,7 +97,6 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
             tunnel.Streams.Abort(stream, StreamError.FlowControl);
     }
 
-    /// <summary>A RETURN frame has come.</summary>
     public void OnReturn(uint id, uint credit)
     {
         if (tunnel.Streams.Find(id) is not { } stream)
@@ -133,7 +130,7 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
         _reclaimingPolls--;
         foreach (var stream in tunnel.Streams.All)
         {
-            // The peer has taken a stream's window from its budget already while it connects to the service.
+            // An opening stream counts too, because the peer has already charged its window to the budget.
             var holdsCredit = stream.SendWindow > IdleCredit.Least || stream.Phase == StreamPhase.Opening;
             if (holdsCredit && !stream.OutputClosed && stream.IdleCredit.BeginReclaim())
                 Watch(stream);
@@ -154,7 +151,7 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
         }
     }
 
-    /// <summary>False while the stream is busy. The caller holds the gate.</summary>
+    /// <summary>Returns an idle stream's spare credit to the peer. False while the stream is busy. The caller holds the gate.</summary>
     private bool TryReturn(TunnelStream stream)
     {
         if (stream.OutputClosed)

@@ -7,15 +7,15 @@ namespace Pico.Tunnel.Tls;
 
 /// <summary>
 /// TLS that keeps a tunnel's batches whole. (1) A large write ends with the flush that <see cref="RecordWriter"/> waits for.
-/// (2) A read goes on while full records follow without a wait. Each record alone would become a write to a client or service.
+/// (2) A read continues while full TLS records are available at once. Otherwise each record would cause its own write to a client or service.
 /// </summary>
-/// <param name="tls">It takes ownership of this.</param>
+/// <param name="tls">The inner stream, which this instance owns.</param>
 public sealed class BatchedTls(SslStream tls) : AsyncStream
 {
-    /// <summary>Less than this cannot become a write of <see cref="RecordWriter.FullRecord"/>, with any cipher's overhead.</summary>
+    /// <summary>Smaller writes need no flush, because they stay below <see cref="RecordWriter.FullRecord"/> with any cipher's overhead.</summary>
     private const int Little = RecordWriter.FullRecord / 2;
 
-    private ValueTask<int>? _waiting; // a read into nothing, which the last call has left
+    private ValueTask<int>? _waiting; // a zero-byte read left over from the previous call
 
     /// <inheritdoc/>
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
@@ -35,7 +35,7 @@ public sealed class BatchedTls(SslStream tls) : AsyncStream
         var count = last;
         while (last >= RecordWriter.FullRecord && count < buffer.Length) // 2
         {
-            // A failure waits for the next call too, so that the bytes before it arrive.
+            // A pending or failed read is deferred to the next call, so that the bytes already read are returned.
             var next = tls.ReadAsync(Memory<byte>.Empty, cancellationToken);
             if (!next.IsCompletedSuccessfully)
             {

@@ -3,10 +3,11 @@ using Pico.Tunnel.Streams;
 namespace Pico.Tunnel.Tls;
 
 /// <summary>
-/// The connection under TLS, which keeps the handshake on the thread pool. TLS checks the peer's certificate on the thread that ends its last read.
-/// That check reads files and may wait for a download, and a socket thread serves all other connections too. Afterwards it only passes calls on.
+/// Wraps the connection under TLS to keep the handshake on the thread pool. Afterwards it only forwards calls.
+/// TLS validates the certificate on the thread that completes its last read.
+/// Validation can block on files or downloads, which would stall a shared socket thread.
 /// </summary>
-/// <param name="connection">It takes ownership of this.</param>
+/// <param name="connection">The inner stream, which this instance owns.</param>
 public sealed class HandshakeStream(Stream connection) : AsyncStream
 {
     private bool _isShaking;
@@ -41,7 +42,7 @@ public sealed class HandshakeStream(Stream connection) : AsyncStream
     public override Task FlushAsync(CancellationToken cancellationToken) =>
         _isShaking ? EndOnPoolAsync(connection.FlushAsync(cancellationToken)) : connection.FlushAsync(cancellationToken);
 
-    /// <summary>TLS writes the alert of a failed handshake like this.</summary>
+    /// <summary>TLS writes the alert of a failed handshake synchronously.</summary>
     public override void Write(byte[] buffer, int offset, int count) => connection.Write(buffer, offset, count);
 
     /// <inheritdoc/>

@@ -7,16 +7,16 @@ using Pico.Tunnel.Streams;
 namespace Pico.Tunnel.Tls;
 
 /// <summary>
-/// The connection under a tunnel's TLS, for a side with few tunnels. One system call moves a whole batch.
+/// Buffers the connection under a tunnel's TLS, so that one system call moves a whole batch. It suits processes with few tunnels.
 /// <see cref="System.Net.Security.SslStream"/> alone would peek, and then read 32 KiB. <see cref="BatchedTls"/> belongs above it.
 /// </summary>
-/// <param name="connection">It takes ownership of this.</param>
+/// <param name="connection">The inner stream, which this instance owns.</param>
 public sealed class RecordStream(Stream connection) : AsyncStream
 {
     private readonly RecordWriter _output = new(RecordWriter.WriterOf(connection));
 
     [SuppressMessage("Reliability", "CA2213:Disposable fields should be disposed", Justification = "A read may still use it; the collector takes it then.")]
-    private Block? _block; // it has unread bytes
+    private Block? _block; // null unless bytes are unread
     private int _start;
     private int _end;
 
@@ -31,7 +31,7 @@ public sealed class RecordStream(Stream connection) : AsyncStream
     /// <inheritdoc/>
     public override Task FlushAsync(CancellationToken cancellationToken) => FinishWriteAsync(_output.FlushAsync(cancellationToken)).AsTask();
 
-    /// <summary>TLS writes the alert of a failed handshake like this.</summary>
+    /// <summary>TLS writes the alert of a failed handshake synchronously.</summary>
     public override void Write(byte[] buffer, int offset, int count) => connection.Write(buffer, offset, count);
 
     /// <inheritdoc/>
@@ -59,7 +59,7 @@ public sealed class RecordStream(Stream connection) : AsyncStream
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
-        // A connection that says little waits with a small block.
+        // After a small read, wait with a small block to save memory.
         var block = (_end < BlockPool.Small.MaxBufferSize ? BlockPool.Small : BlockPool.Large).Rent();
         try
         {

@@ -27,7 +27,7 @@ public static class TlsShutdown
         }
         catch (MissingMemberException)
         {
-            return tls; // a later runtime, under an application that hosts the agent
+            return tls; // an application may host the agent on a newer runtime that lacks this member
         }
     }
 

@@ -5,10 +5,10 @@ namespace Pico.Tunnel.Transports;
 
 /// <summary>
 /// Sets and reads socket options that only Linux has. Another system, an old kernel or a sandbox may refuse them, which is no error.
-/// The socket's own methods would take it for disconnected after a refusal.
+/// It calls libc directly, because .NET's methods would mark the socket as disconnected after a refusal.
 /// </summary>
 /// <remarks>
-/// All that Pico asks of a kernel beyond POSIX. It never asks for the version, since distributions add and mend things in old kernels.
+/// The table lists all kernel features that Pico uses beyond POSIX. Pico never checks the kernel's version, since distributions backport changes.
 /// gVisor accepts options that it lacks, and refuses to read only some of them. So Pico reads back what it depends on, or checks the effect.
 /// <code>
 /// option or call        since  4.18  5.4  5.10  5.15  gVisor    without it
@@ -44,13 +44,13 @@ internal static class LinuxOptions
     private const int SocketLevel = 1;
     private const int TcpLevel = 6;
 
-    /// <summary><c>SO_RCVBUF</c>. The kernel doubles what it is given, up to twice <c>rmem_max</c>, and stops to tune the size itself.</summary>
+    /// <summary><c>SO_RCVBUF</c>. The kernel doubles the value, up to twice <c>rmem_max</c>, and stops autotuning the size.</summary>
     public static Option ReceiveBuffer => new(SocketLevel, 8);
 
     /// <summary><c>SO_RCVLOWAT</c>.</summary>
     public static Option ReceiveLowWater => new(SocketLevel, 18);
 
-    /// <summary><c>SO_MAX_PACING_RATE</c>, in bytes per second, without a sign.</summary>
+    /// <summary><c>SO_MAX_PACING_RATE</c>, in bytes per second, unsigned.</summary>
     public static Option MaxPacingRate => new(SocketLevel, 47);
 
     /// <summary><c>SO_MEMINFO</c>.</summary>
@@ -116,6 +116,5 @@ internal static class LinuxOptions
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int GetOption(SafeHandle socket, int level, int option, ref int value, ref uint length);
 
-    /// <summary>An option's two numbers.</summary>
     public readonly record struct Option(int Level, int Name);
 }

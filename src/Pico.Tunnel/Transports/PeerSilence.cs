@@ -1,23 +1,23 @@
 namespace Pico.Tunnel.Transports;
 
 /// <summary>
-/// Decides whether the host of a peer that owes an acknowledgement is dead. It is if it has said nothing for a minute, although it was asked several times.
-/// A live peer that only stops reading answers each time, however rarely the kernel asks. <c>TCP_USER_TIMEOUT</c> would cut that one too.
+/// Declares a peer's host dead if data is pending, and several retransmissions or probes go unanswered for a minute.
+/// A live peer that merely stops reading answers every window probe. <c>TCP_USER_TIMEOUT</c> is unsuitable, because it would cut that peer too.
 /// </summary>
 internal struct PeerSilence
 {
     /// <summary>
-    /// How long a host may be silent. The kernel doubles its pauses between tries, so a session is sure to outlast an outage of half of that.
+    /// How long a host may be silent. Retransmission intervals double, so a connection is only sure to survive an outage half as long.
     /// </summary>
     public static readonly TimeSpan Limit = TimeSpan.FromMinutes(1);
 
-    /// <summary>The kernel asks a peer without room as rarely as every two minutes, and one answer may get lost.</summary>
+    /// <summary>Several attempts must go unanswered, because zero-window probes can be two minutes apart, and one answer may get lost.</summary>
     private const int MinUnanswered = 3;
 
     private TimeSpan? _since;
     private uint _retransmissionsBefore;
 
-    /// <summary>Takes what the kernel says at <paramref name="now"/>. True if the host is dead.</summary>
+    /// <summary>Records a sample taken at <paramref name="now"/>. Returns true if the host is dead.</summary>
     public bool Record(TcpDelivery delivery, TimeSpan now)
     {
         if (!delivery.IsPending)

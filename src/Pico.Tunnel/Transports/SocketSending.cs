@@ -5,7 +5,7 @@ using System.Runtime.InteropServices;
 
 namespace Pico.Tunnel.Transports;
 
-/// <summary>Sends what a stream has received from the blocks in which it lies.</summary>
+/// <summary>Sends a stream's received data to a socket straight from its buffers.</summary>
 public static class SocketSending
 {
     /// <summary>Sends all of <paramref name="data"/>. Its segments share a system call, and so wake the peer once.</summary>

@@ -3,24 +3,23 @@ using System.Net.Sockets;
 namespace Pico.Tunnel.Transports;
 
 /// <summary>
-/// Notices the three ends of a TCP connection that neither a read, a write nor <see cref="TcpKeepAlive"/> reports in time:
-/// (1) The peer's host dies with data in flight. Keep-alive rests then, and the kernel retransmits for a quarter of an hour.
+/// Detects three failures of a TCP connection that neither a read, a write nor <see cref="TcpKeepAlive"/> reports in time:
+/// (1) The peer's host dies with data in flight. Keep-alive is inactive then, and the kernel retransmits for 15 minutes.
 /// (2) The connection breaks while nobody reads it, because its reader waits for the other side to take earlier bytes.
 /// (3) A client has closed in order, and its service neither reads nor answers. Keep-alive ends the connection, but nobody reads it any more.
-/// The owner reports its writes and these waits. The kernel is asked only for a while after them, so an idle connection costs nothing.
-/// Where the kernel does not tell, the watch never fires.
+/// The owner reports its writes and its reader's waits. The kernel is polled only for a while after them, so an idle connection costs nothing.
+/// Where the kernel exposes no TCP state, the watch never fires.
 /// </summary>
 /// <remarks>
-/// A client's reset reaches a service that does not read within 10 s, and a service's reset such a client within 40 s. So a client that pauses can lose the
-/// last bytes before the reset. Behind <c>forward</c> or another node, such a reset can take ten minutes. If the host of a peer that has stopped reading
-/// dies, that shows within seven minutes.
+/// A reset reaches a non-reading service within 10 s, and a non-reading client within 40 s. So a paused client can lose the last bytes before the reset.
+/// Behind <c>forward</c> or another node, such a reset can take ten minutes. A non-reading peer's dead host is detected within seven minutes.
 /// </remarks>
-/// <param name="watcher">Polls it.</param>
+/// <param name="watcher">Polls this watch.</param>
 /// <param name="socket">The connection.</param>
 /// <param name="onBroken">Has to end the connection and its stream. Called at most once, on the thread pool, with the cause.</param>
 public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exception> onBroken) : IDisposable
 {
-    private const int Idle = 0;  // the watcher does not have it
+    private const int Idle = 0;  // not registered with the watcher
     private const int Quiet = 1; // not used since the last poll
     private const int Used = 2;
 
@@ -30,7 +29,7 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
     private volatile bool _mayEndInOrder;
     private volatile bool _isEnded;
     private volatile bool _isReadToEnd;
-    private long _patience = long.MaxValue; // in ticks: how long the reader may stand still once the connection is over
+    private long _patience = long.MaxValue; // in ticks: how long the reader may stay blocked if the connection is closed
 
     // Only the watcher uses these.
     private int _waitsAtLastPoll;
@@ -45,16 +44,14 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
     /// <summary>Is called at each poll that finds the reader in the same wait as before.</summary>
     internal Action? OnStandstill { get; set; }
 
-    /// <summary>To be called before each write. It costs one comparison, but for the first call after a poll.</summary>
+    /// <summary>Call this before each write. It costs one comparison, except for the first call after a poll.</summary>
     public void RecordUse()
     {
         if (Volatile.Read(ref _state) != Used && Interlocked.Exchange(ref _state, Used) == Idle)
             watcher.Add(this);
     }
 
-    /// <summary>
-    /// Says that nobody reads the connection until the result is disposed of. Does nothing if <paramref name="isCompleted"/>: the reader does not have to wait.
-    /// </summary>
+    /// <summary>Marks the reader as paused until the result is disposed of. Does nothing if <paramref name="isCompleted"/>, since no wait occurs.</summary>
     public ReaderWait BeginWait(bool isCompleted = false)
     {
         if (isCompleted)
@@ -64,9 +61,7 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
         return new ReaderWait(this);
     }
 
-    /// <summary>
-    /// Says that this side has half-closed, or has learnt that the peer did. The connection can then be over without a break, with bytes still to be read.
-    /// </summary>
+    /// <summary>Records a half-close by either side. A closed connection may then have ended gracefully, with bytes still unread.</summary>
     public void RecordHalfClose() => _mayEndInOrder = true;
 
     /// <summary>Stops watching.</summary>
@@ -76,11 +71,11 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
         watcher.Remove(this);
     }
 
-    /// <summary>Makes the watch fire if the connection is over, even in order, and one wait has lasted for <paramref name="patience"/>.</summary>
+    /// <summary>Makes the watch fire if the connection has closed, even gracefully, and one wait has lasted for <paramref name="patience"/>.</summary>
     internal void LimitStandstill(TimeSpan patience) => Volatile.Write(ref _patience, patience.Ticks);
 
-    /// <summary>Says that the peer's last byte is read, and that its answer is awaited until the result is disposed of.</summary>
-    /// <param name="patience">The time that the peer's bytes get to arrive, also if the peer is gone.</param>
+    /// <summary>Marks the peer as read to EOF and awaiting a response, until the result is disposed of.</summary>
+    /// <param name="patience">The time allowed for delivering the peer's bytes, even if the peer is gone.</param>
     internal ReaderWait BeginWaitForAnswer(TimeSpan patience)
     {
         _isReadToEnd = true;
@@ -89,14 +84,14 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
         return wait;
     }
 
-    /// <summary>Asks the kernel. False if there is nothing to watch until the next use.</summary>
+    /// <summary>Checks the socket's TCP state. Returns false if polling can stop until the next use.</summary>
     internal bool Poll(TimeSpan now)
     {
-        var patience = TimeSpan.FromTicks(Volatile.Read(ref _patience)); // first, so that it never applies to an earlier wait
+        var patience = TimeSpan.FromTicks(Volatile.Read(ref _patience)); // read first, so that a new time-out never applies to an earlier wait
         var wasUsed = Interlocked.Exchange(ref _state, Quiet) == Used;
         var begun = Volatile.Read(ref _waitsBegun);
         var isWaiting = begun != Volatile.Read(ref _waitsEnded);
-        // What the peer sent before it broke is passed on for as long as the other side takes it.
+        // Only a wait that spans two polls is a stall, so a failed peer's data is forwarded while the other side keeps reading.
         var standsStill = isWaiting && begun == _waitsAtLastPoll;
         (_waitsAtLastPoll, _movedAt) = (begun, standsStill ? _movedAt : now);
 
@@ -130,12 +125,12 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
         if (!TcpState.IsKnownToBeOver(socket))
             return null;
         var error = TcpState.TakeError(socket);
-        // EPIPE: the peer had ended its side in order, and refused only what came later. Its own bytes are whole.
+        // EPIPE means that the peer closed gracefully, and rejected only later writes. Its own data is complete.
         if (error == SocketError.Shutdown)
             RecordHalfClose();
         else if (error != SocketError.Success)
             return error;
-        // The kernel names an error only once, and a read or write may have taken it.
+        // The kernel reports an error only once, and a read or write may have consumed it.
         return _mayEndInOrder ? null : SocketError.ConnectionReset;
     }
 

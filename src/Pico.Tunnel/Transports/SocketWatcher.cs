@@ -50,7 +50,7 @@ public sealed class SocketWatcher(TimeProvider time)
         while (KeepsPolling());
     }
 
-    // With the lock, so that a write which comes just now adds the watch after it was removed.
+    // The lock ensures that a concurrent write re-adds the watch after this removal, not before.
     private void RemoveIfIdle(SocketWatch watch)
     {
         lock (_lock)
