@@ -1,9 +1,9 @@
 namespace Pico.Model;
 
-/// <summary>An option with a port's keys that was given empty, as an unset variable leaves it. The status and <c>pico check</c> warn of it.</summary>
+/// <summary>The warning of the status and <c>pico check</c> for an authentication key option that was given empty, as by an unset variable.</summary>
 public static class EmptyKey
 {
-    /// <summary>The response header in which the upstream port names such options to <c>pico check</c>.</summary>
+    /// <summary>The response header in which the upstream port lists the empty options for <c>pico check</c>.</summary>
     public const string Header = "Pico-Empty-Keys";
 
     /// <summary>The warning for <paramref name="option"/>, such as <c>proxy.auth.secret</c>.</summary>

@@ -3,7 +3,7 @@ namespace Pico.Options;
 /// <summary>Web pages and word processors replace dashes, quotes and spaces with characters that look alike. A message must name those.</summary>
 public static class PastedText
 {
-    /// <summary>Spaces that neither a shell nor YAML takes for one: the no-break spaces, and those of other widths.</summary>
+    /// <summary>Spaces that shells and YAML do not treat as white space: no-break spaces, and those of other widths.</summary>
     public const string Spaces = "\u00A0\u2002\u2003\u2007\u2009\u200B\u202F\u3000";
 
     private const string Dashes = "\u2010\u2011\u2012\u2013\u2014\u2212";

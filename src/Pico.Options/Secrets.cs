@@ -25,7 +25,7 @@ public static class Secrets
             return true;
         if ((whole is ['$', .. var name] && IsVariable(name)) || (whole is ['%', .. var windowsName, '%'] && IsVariable(windowsName)))
             return true;
-        // A random secret may have these signs too. So inside a text, only a variable's usual name counts.
+        // A random secret may contain ${ too. So within a longer text, only a typical variable name counts.
         return text.Split("${").Skip(1).Any(rest => rest.Contains('}', StringComparison.Ordinal) && IsVariable(rest.AsSpan(0, rest.IndexOfAny(['}', ':']))));
     }
 
@@ -42,7 +42,7 @@ public static class Secrets
         return HideUserInfo(value);
     }
 
-    /// <summary>True if <paramref name="text"/> is a value as it is shown, with a secret taken out.</summary>
+    /// <summary>True if <paramref name="text"/> is a redacted value.</summary>
     public static bool IsHidden(string text) => text == Mask || Array.Exists(["…@", "?…", "#…"], mark => text.Contains(mark, StringComparison.Ordinal));
 
     /// <summary>Hides the user and password of a URL or of <c>user:password@host</c>. A name such as <c>ann@example.com</c> stays.</summary>
@@ -55,7 +55,7 @@ public static class Secrets
         return value[..start] + UrlText.HideCredentials(value[start..]);
     }
 
-    /// <summary>An accepted URL as a log may show it: without its query, and without what <see cref="MayHavePassword"/> doubts.</summary>
+    /// <summary>Redacts a valid URL for logs. Hides the query, and possible credentials (<see cref="MayHavePassword"/>).</summary>
     public static string HideInUrl(string url) => MayHavePassword(url) ? UrlText.HideSecrets(url) : UrlText.HideQuery(url);
 
     /// <summary>

@@ -4,12 +4,12 @@ using Pico.Options;
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>
-/// Tells a forwarder's user what was cut. One outage cuts many connections at once, so those with the same server and reason share a line.
-/// The first lines come after a second. While cuts go on, the next come every ten seconds. Any thread.
+/// Logs the connections of a forwarder that were cut. One outage cuts many at once, so those with the same server and reason share a line.
+/// The first lines are logged after a second, and further lines every ten seconds while cuts continue. Thread-safe.
 /// </summary>
 internal sealed partial class CutReport : IDisposable
 {
-    /// <summary>Further servers and reasons count for the last line.</summary>
+    /// <summary>Further servers and reasons are combined in one extra line.</summary>
     private const int MaxLines = 4;
 
     private const int MaxTargets = 3;
@@ -47,7 +47,7 @@ internal sealed partial class CutReport : IDisposable
         }
     }
 
-    /// <summary>Writes what is gathered.</summary>
+    /// <summary>Logs the pending lines.</summary>
     public void Dispose()
     {
         Write();

@@ -11,8 +11,8 @@ using Pico.Tunnel.Streams;
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>
-/// Opens a forwarder's connections as sessions, if the agent and the nodes on the way know them.
-/// A <see cref="SessionResumer"/> keeps each one going. Any thread.
+/// Opens a forwarder's connections as sessions, if the agent and the nodes on the route support sessions.
+/// A <see cref="SessionResumer"/> replaces each session's lost legs. Thread-safe.
 /// </summary>
 internal sealed partial class ForwardSessions : IDisposable
 {
@@ -41,16 +41,15 @@ internal sealed partial class ForwardSessions : IDisposable
     /// <summary>Where legs are opened.</summary>
     public ForwardTunnel Tunnel { get; }
 
-    /// <summary>The clock.</summary>
     public TimeProvider Time { get; }
 
     /// <summary>Fires when the forwarder has stopped.</summary>
     public CancellationToken Over { get; }
 
-    /// <summary>What the sessions share.</summary>
+    /// <summary>The state that all sessions share.</summary>
     public SessionKeeper Keeper => _keeper;
 
-    /// <summary>As <see cref="ForwardTunnel.OpenAsync"/>. After a plain ACCEPT, the result is an ordinary stream.</summary>
+    /// <summary>Calls <see cref="ForwardTunnel.OpenAsync"/> and asks for a session. Returns an ordinary stream if the ACCEPT has no ticket.</summary>
     public async Task<IByteStream> OpenAsync(StreamOpen open, CancellationToken cancellationToken)
     {
         var asked = new SessionTicket { Secret = SessionSecret.Create(), Room = _keeper.Room };
@@ -67,7 +66,7 @@ internal sealed partial class ForwardSessions : IDisposable
         return session;
     }
 
-    /// <summary>The search of the sessions whose tries would fail alike. Call <see cref="LeaveSearch"/> once for each call.</summary>
+    /// <summary>Returns the retry state shared by sessions that need the same route. Pair each call with <see cref="LeaveSearch"/>.</summary>
     public AgentSearch JoinSearch(Way way)
     {
         lock (_lock)
@@ -78,7 +77,7 @@ internal sealed partial class ForwardSessions : IDisposable
         }
     }
 
-    /// <summary>Ends a call of <see cref="JoinSearch"/>.</summary>
+    /// <summary>Releases a reference taken by <see cref="JoinSearch"/>.</summary>
     public void LeaveSearch(Way way)
     {
         lock (_lock)
@@ -88,14 +87,14 @@ internal sealed partial class ForwardSessions : IDisposable
         }
     }
 
-    /// <summary>Logs why a session has lost its leg, once for all that lose theirs alike. No other line says that if they go on.</summary>
+    /// <summary>Logs why a session lost its leg, and suppresses repeats. If the session resumes, no other log line has this reason.</summary>
     public void RecordLoss(string reason)
     {
         if (_lost.ShouldSay(reason) && PrintableText.Of(reason) is var printable)
             LogLost(printable);
     }
 
-    /// <summary>Tells a node of a cut that no node can see. It dials no tunnel for that, but waits for the next.</summary>
+    /// <summary>Reports a cut to a node, since no node can observe it. The report waits for a tunnel instead of dialling one.</summary>
     public void RecordCut(string endpointId, CutCause cause) => _cuts.Add(new(endpointId, cause, 1));
 
     /// <summary>Resets the sessions that are left, so that their agents need not wait for them.</summary>
@@ -141,6 +140,6 @@ internal sealed partial class ForwardSessions : IDisposable
     [LoggerMessage(3626, LogLevel.Information, "Open connections wait for another way to their agent: {Reason}")]
     private partial void LogLost(string reason);
 
-    /// <summary>Where a leg is to lead. A move may find no way while a session without a leg does, through a node that drains.</summary>
+    /// <summary>The route that a new leg needs. Moves are kept apart, because a draining node refuses them but accepts a session without a leg.</summary>
     internal readonly record struct Way(string Agent, string EndpointId, bool IsMove);
 }

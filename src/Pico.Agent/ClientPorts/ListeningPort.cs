@@ -10,29 +10,28 @@ namespace Pico.Agent.ClientPorts;
 /// <summary>A <see cref="ForwardedPort"/> that listens from its construction on, or throws <see cref="SocketException"/>.</summary>
 /// <param name="port">The port.</param>
 /// <param name="time">The clock.</param>
-/// <param name="logger">Where it warns of a port that it has on only one loopback.</param>
+/// <param name="logger">Gets a warning if only one loopback address could be bound.</param>
 internal sealed class ListeningPort(ForwardedPort port, TimeProvider time, ILogger logger) : IDisposable
 {
     /// <summary>One socket, or one for each loopback.</summary>
     public Socket[] Sockets { get; } = ListeningSocket.Listen(port.Listen, logger);
 
-    /// <summary>Where it listens.</summary>
     public IPEndPoint Address => (IPEndPoint)Sockets[0].LocalEndPoint!;
 
-    /// <summary>Where it leads, for the log.</summary>
+    /// <summary>The port's target, for the log.</summary>
     public string Target { get; } = port.Target;
 
-    /// <summary>What each of its connections asks the server for.</summary>
+    /// <summary>The OPEN that is sent for each connection.</summary>
     public StreamOpen Open { get; } =
         new() { EndpointId = port.EndpointId.ToLowerInvariant(), Protocol = EndpointProtocol.Tcp, Destination = port.Destination };
 
-    /// <summary>Its own, so that one port's failure or success hides nothing of another's.</summary>
+    /// <summary>Suppresses repeated failure messages. It is per port, so that one port's results do not hide another's.</summary>
     public RepeatedMessage Failure { get; init; } = new(time);
 
     /// <summary>Warns if its first clients wait for a greeting in vain.</summary>
     public SilentClients Silence { get; } = new(port.Target, time, logger);
 
-    /// <summary>What became of its last connection; null for a fixed port, about which nobody can ask.</summary>
+    /// <summary>The outcome of the last connection; null for a fixed port, which cannot be queried.</summary>
     public PortOutcome? Outcome { get; init; }
 
     /// <inheritdoc/>

@@ -8,10 +8,10 @@ namespace Pico.Agent.ClientPorts;
 /// <summary>What became of the last connection at an address of <c>PORT=*</c>. Its client sees only a reset, and can ask for the reason. Any thread.</summary>
 internal sealed class PortOutcome
 {
-    /// <summary>A broken connection lasts longer only while its client is slow to read the last bytes.</summary>
+    /// <summary>The longest wait for a broken connection to finish. It takes longer only if its client reads the last bytes slowly.</summary>
     private static readonly TimeSpan LongestEnd = TimeSpan.FromSeconds(2);
 
-    /// <summary>In a roll, sessions find their agent again well within this time.</summary>
+    /// <summary>During a rolling update, sessions resume well within this time.</summary>
     private static readonly TimeSpan UsualSearch = TimeSpan.FromSeconds(5);
 
     private readonly Lock _lock = new();
@@ -20,7 +20,7 @@ internal sealed class PortOutcome
     private (string? Reason, long At) _failure = (null, long.MinValue); // under _lock
     private long _lastSuccessBegan = long.MinValue; // under _lock
 
-    /// <summary>A connection has reached its service. Call <see cref="RecordEnd"/> when all is recorded of it.</summary>
+    /// <summary>Records that a connection reached its service. Call <see cref="RecordEnd"/> last, after recording any failure.</summary>
     /// <param name="stream">Its stream.</param>
     /// <param name="began">The timestamp of its start. Only older failures are cleared, because a refusal comes back sooner than a success.</param>
     public void RecordOpen(IByteStream stream, long began)
@@ -34,14 +34,14 @@ internal sealed class PortOutcome
 
     /// <summary>A connection was refused or cut. Record a refusal before the client is reset.</summary>
     /// <param name="reason">Why it has happened.</param>
-    /// <param name="at">Its timestamp. A cut is recorded later than that, when its client may have connected again.</param>
+    /// <param name="at">The timestamp of the failure itself. By the time a cut is recorded, its client may have reconnected.</param>
     public void RecordFailure(string reason, long at)
     {
         lock (_lock)
             _failure = at >= _failure.At ? (reason, at) : _failure;
     }
 
-    /// <summary>Ends a call of <see cref="RecordOpen"/>.</summary>
+    /// <summary>Removes a stream that <see cref="RecordOpen"/> added.</summary>
     public void RecordEnd(IByteStream stream)
     {
         lock (_lock)

@@ -9,45 +9,45 @@ using Pico.Tunnel.Sessions;
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>
-/// Finds the next leg for one session of a forwarder, whenever it has none, or that passes a node which drains or is silent:
+/// Opens the next leg of a forwarder's session when its leg is lost. It also replaces a leg through a draining or silent node, which is called a move.
 /// <code>
 ///   open a leg ─1▶ the session's agent accepts: done
 ///    ▲         ├─2▶ <see cref="SessionRules"/> says that the session or its access is gone: it ends, unless it still has a leg
-///    └─────────┴─3─ no way to the agent yet: the sessions to it take turns, until one gets through
+///    └─────────┴─3─ no route to the agent yet: its sessions take turns retrying, until one succeeds
 /// </code>
-/// The session ends by itself when it has waited for too long. One that its client has reset tries too, until its agent says that it is gone. Any thread.
+/// The session enforces its own time-out. After a reset by the client, attempts continue until the agent confirms that the session is gone. Thread-safe.
 /// </summary>
 /// <param name="sessions">What the forwarder's sessions share.</param>
 /// <param name="session">The session.</param>
-/// <param name="open">What its first leg has asked for.</param>
-/// <param name="name">Names it to the agent.</param>
-/// <param name="proof">What only its agent can answer with.</param>
-/// <param name="logger">Where tries are logged.</param>
+/// <param name="open">The OPEN of the first leg.</param>
+/// <param name="name">Identifies the session to the agent.</param>
+/// <param name="proof">The secret that the agent must repeat in each ACCEPT.</param>
+/// <param name="logger">Where attempts are logged.</param>
 internal sealed partial class SessionResumer(ForwardSessions sessions, Session session, StreamOpen open, SessionTicket name, UInt128 proof, ILogger logger)
 {
-    /// <summary>A node that drains asks all of its sessions at once. Their moves begin a millisecond apart, but within this many.</summary>
+    /// <summary>The longest random delay before a move, in milliseconds. A draining node asks all of its sessions to move at once.</summary>
     private const int LongestSpread = 2000;
 
-    /// <summary>While a move is under way, the log drops nothing, so other transfers may have to wait.</summary>
+    /// <summary>The time-out of a move. Meanwhile the session's replay log drops no bytes, so other transfers may have to wait for memory.</summary>
     private static readonly TimeSpan LongestMove = TimeSpan.FromSeconds(10);
 
-    /// <summary>After so many brief legs in a row, the next one waits, so that no agent can spin a session.</summary>
+    /// <summary>After this many short-lived legs in a row, resumes back off, so that an agent cannot cause a busy loop.</summary>
     private const int MaxBriefLegs = 3;
 
     private static readonly TimeSpan BriefLeg = TimeSpan.FromSeconds(1);
 
-    /// <summary>A reset gets this time to arrive before the agent is asked.</summary>
+    /// <summary>How long a RESET has to reach the agent before a resume checks that it arrived.</summary>
     private static readonly TimeSpan ResetHeadStart = TimeSpan.FromSeconds(1);
 
     private readonly SessionLegs _legs = session.Legs;
     private readonly (string Issuer, string Name)? _subject = sessions.Tunnel.Credential?.Subject;
     private int _requests;
 
-    // Used by the one run of tries.
-    private long? _legBegan = sessions.Time.GetTimestamp(); // null once the leg's life has been judged
+    // Only RunAsync and its callees use these, one run at a time.
+    private long? _legBegan = sessions.Time.GetTimestamp(); // null once PaceAsync has counted this leg
     private int _briefLegs;
 
-    /// <summary>The session may need a leg. Returns at once.</summary>
+    /// <summary>Opens a new leg in the background, if the session needs one.</summary>
     public void Request()
     {
         if (Interlocked.Increment(ref _requests) == 1)
@@ -62,7 +62,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
             var resuming = ResumeAsync(over.Token);
             for (var changed = _legs.Changed; !resuming.IsCompleted && !_legs.IsOver; changed = _legs.Changed)
                 await Task.WhenAny(resuming, changed);
-            // The agent may have taken a try that is under way, and hears of a reset only on that leg.
+            // Let a pending attempt finish. The agent may have accepted its leg, and can then learn of a reset only on that leg.
             await resuming.WaitAsync(SessionWait.ForEnd, sessions.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await over.CancelAsync();
             await resuming.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -106,7 +106,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
             await Task.Delay(GrowingPause(_briefLegs - MaxBriefLegs), sessions.Time, over);
     }
 
-    /// <summary>Tries for as long as the session needs a leg in the same way. False if no try can help.</summary>
+    /// <summary>Retries until the session gets a leg, needs none, or loses its current leg during a move. Returns false if retrying cannot help.</summary>
     private async Task<bool> TryInTurnsAsync(AgentSearch search, bool isMove, CancellationToken over)
     {
         var turns = search.Turns;
@@ -119,7 +119,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
             var failure = await TryAsync(over);
             var code = failure is null ? StreamError.None : (failure as StreamException)?.Error ?? StreamError.TunnelLost;
             search.Record(code);
-            // A move can fail while its leg works. Only these codes say that no node has got an answer from the agent.
+            // A move can fail while the current leg works. Only these codes mean that no node could reach the agent.
             var hasNoWay = failure is not null && (!isMove || code is StreamError.UnknownEndpoint or StreamError.Cancelled);
             session.NoWaySince = hasNoWay ? noWaySince : null;
             if (failure is null)
@@ -131,11 +131,11 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
             var cause = Cause.Of(failure).TrimEnd('.');
             LogFailed(name.Number, open.EndpointId, cause);
             var isBehind = code == StreamError.SessionBehind;
-            // Only a closed connection makes it likely that the agent was killed. After the loss of a node, it may just be slower than the other.
+            // Treat the agent as replaced only if its own connection was closed. After a node's loss, it may just reconnect later than the other agent.
             var isVerdict = SessionRules.Of(code).IsVerdict || (search.IsAgentReplaced && _legs.Current.Error == StreamError.EndLost);
             if (isBehind || isVerdict)
-                turns.Restart(); // there is a way, and each session has to get its own answer
-            // A move goes on trying, slowly. Its token may be renewed before its leg ends.
+                turns.Restart(); // a route exists, and each session needs its own answer
+            // If the credential is refused, a move keeps retrying slowly, because the token may be renewed before the current leg ends.
             var isShutOut = failure is TunnelException { Error: var end } && SessionRules.IsVerdict(end);
             if (isVerdict || (isShutOut && !isMove)) // 2
             {
@@ -147,12 +147,12 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
             if (!isBehind) // 3
                 turns.RecordFailure();
             if (!_legs.NeedsLeg)
-                return true; // a move that was only offered is tried once
+                return true; // an optional move (OfferMove) gets only one attempt
             using var paused = CancellationTokenSource.CreateLinkedTokenSource(over);
             var pausing = isBehind
                 ? Task.Delay(GrowingPause(count), sessions.Time, paused.Token)
                 : turns.Plan(isHurried: () => !isShutOut).WaitAsync(paused.Token);
-            // A move that loses its leg meanwhile must not wait for the turns of other moves.
+            // Stop pausing if the current leg is lost, so that the session does not queue behind other moves.
             for (var changed = _legs.Changed; !pausing.IsCompleted && _legs.IsWaiting != isMove; changed = _legs.Changed)
                 await Task.WhenAny(pausing, changed);
             await paused.CancelAsync();
@@ -165,17 +165,17 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
     private void GiveUp(StreamError refusal, TunnelError? dial, string cause)
     {
         var decision = EndTable.JudgeLastResume(refusal, dial, hasOtherSubject: sessions.Tunnel.Credential?.Subject != _subject);
-        if (_legs.Error == StreamError.None) // its client may have reset it first
+        if (_legs.Error == StreamError.None) // the client may have reset the session first
             session.GivenUpFor = decision;
         _legs.GiveUp(decision == EndReason.OtherSubject ? "the forwarder's token has another subject or issuer than the one that opened it" : cause);
     }
 
-    /// <summary>Null if the session needs no further try.</summary>
+    /// <summary>Makes one attempt to open a leg. Returns the failure, or null if it succeeded or no leg is needed.</summary>
     private async Task<IOException?> TryAsync(CancellationToken over)
     {
         try
         {
-            // A silent tunnel may be heard again while another is dialled.
+            // A silent tunnel may recover while another is dialled, so check NeedsLeg again afterwards.
             await sessions.Tunnel.GetAsync(TimeSpan.MaxValue, isResume: true, over);
             if (!_legs.NeedsLeg)
                 return null;

@@ -18,7 +18,9 @@ internal sealed partial class SilentClients(string target, TimeProvider time, IL
 
     private bool _isDecided;
 
-    /// <summary>Watches a connection until the result is disposed. Null if there is no doubt: a session always leads to a TCP endpoint.</summary>
+    /// <summary>
+    /// Watches a connection until the result is disposed. Returns null once the port is judged, or for a session, whose endpoint is always TCP.
+    /// </summary>
     public IDisposable? Watch(IByteStream stream) => stream is TunnelStream plain && !Volatile.Read(ref _isDecided) ? new Connection(this, plain, time) : null;
 
     private void Judge(TunnelStream stream, bool hasWaited)

@@ -7,7 +7,7 @@ namespace Pico.Agent.Dialing;
 /// <summary>Reads claims (RFC 7519, section 4.1) of a JWT without verifying anything: good for planning and for messages, not for trust.</summary>
 internal static class UnverifiedClaims
 {
-    // The first and the last second that there is a date for.
+    // The range of DateTimeOffset, in Unix seconds.
     private static readonly double First = DateTimeOffset.MinValue.ToUnixTimeSeconds();
     private static readonly double Last = DateTimeOffset.MaxValue.ToUnixTimeSeconds();
 
@@ -39,7 +39,7 @@ internal static class UnverifiedClaims
         }
         catch (Exception e) when (e is FormatException or JsonException)
         {
-            // No JWT, then.
+            // The token is not a JWT.
         }
 
         return false;

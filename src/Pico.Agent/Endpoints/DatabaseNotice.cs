@@ -3,7 +3,7 @@ namespace Pico.Agent.Endpoints;
 /// <summary>An address without a scheme means HTTP. At a database's usual port, its author has probably forgotten <c>tcp://</c>.</summary>
 internal static class DatabaseNotice
 {
-    /// <summary>The warning for such an endpoint; null for any other.</summary>
+    /// <summary>Returns a warning if the address probably lacks <c>tcp://</c>; otherwise null.</summary>
     public static string? For(EndpointSpec spec) => spec.MayLackTcp
         ? $"{spec.Id}: {spec.Authority} is served as HTTP, but {spec.Port} is the usual port of {FindService(spec.Port)}. "
             + $"Write tcp://{spec.Authority}, or http://{spec.Authority} if it does speak HTTP."

@@ -5,14 +5,14 @@ using Pico.Tunnel.Sessions;
 
 namespace Pico.Agent.Forwarding;
 
-/// <summary>Puts a verdict of <see cref="EndTable"/> into the words of the agent's connection log, and into those of <c>forward</c>.</summary>
+/// <summary>Formats a verdict of <see cref="EndTable"/> for the agent's connection log and for <c>forward</c>.</summary>
 internal static class EndWords
 {
     private const string OutOfMemory = "it stalled while the process was near its memory limit";
 
     /// <summary>The line of the agent's connection log.</summary>
     /// <param name="verdict">How the connection has ended.</param>
-    /// <param name="end">What the splice has seen.</param>
+    /// <param name="end">The outcome of the splice.</param>
     public static Outcome ForAgent(EndVerdict verdict, in SpliceOutcome end) =>
         verdict.Kind == EndKind.InOrder ? new(ConnectionResult.Closed) : new(ConnectionResult.Reset, verdict.Reason switch
         {
@@ -23,9 +23,9 @@ internal static class EndWords
             var reason => FindShared(reason) ?? "the caller or the server broke it off",
         });
 
-    /// <summary>The reason for the log and the GET of <c>forward</c>. Null if the connection has ended in order, or by its own client.</summary>
+    /// <summary>The reason that <c>forward</c> logs and serves by HTTP. Null after an orderly close, or a reset by the client or the forwarder.</summary>
     /// <param name="verdict">How the connection has ended.</param>
-    /// <param name="end">What the splice has seen.</param>
+    /// <param name="end">The outcome of the splice.</param>
     public static string? ForForwarder(EndVerdict verdict, in SpliceOutcome end) => verdict.Reason switch
     {
         EndReason.Closed or EndReason.Moved or EndReason.ClientReset or EndReason.Aborted => null,

@@ -11,33 +11,35 @@ namespace Pico.Agent.Forwarding;
 
 /// <summary>
 /// A TCP connection of the agent or of <c>forward</c> as an end of a splice.
-/// It waits with a small block, or with none, and borrows a large one only while bytes are there. So an idle connection holds little.
-/// Under a limit of bandwidth, each piece waits for its turn. The peer gets credit only for what was sent, so that paces it too.
-/// In <c>forward</c> the connection is a client's, though its counters and the code of its reset speak of a service.
+/// It waits with a small buffer or none, and rents a large one only while data is available, so an idle connection holds little memory.
+/// A bandwidth limit delays each chunk. That also slows the stream's peer, which gets credit only for bytes written to the socket.
+/// In <c>forward</c> the socket leads to a client, although the counters and the reset code say "service".
 /// </summary>
-/// <param name="connection">It takes ownership of this.</param>
+/// <param name="connection">The connection, which this object owns.</param>
 /// <param name="stream">The other end of the splice.</param>
-/// <param name="buffers">What is received goes there.</param>
+/// <param name="buffers">Supplies the receive buffers.</param>
 /// <param name="statistics">Where the bytes are counted.</param>
 /// <param name="time">The clock.</param>
 internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream, ReceiveBuffers buffers, ForwardingStatistics statistics, TimeProvider time)
     : ISpliceEnd
 {
-    /// <summary>More than a tunnel reads at once. The rest of a read would cost a send of its own, and wake the service for little.</summary>
+    /// <summary>Larger than one read of a tunnel, because splitting a read would cost an extra send and wake the service for few bytes.</summary>
     private const int MaxSend = 160 * 1024;
 
     private Task _halfClosing = Task.CompletedTask;
     private Task? _resetting;
     private volatile bool _isAborted;
 
-    // The reader's.
+    // Only the reader uses these.
     private Block? _small = buffers.BeginWaiting();
     private Block? _large;
     private Memory<byte> _unread;
     private ReceiveSize _size;
     private bool _mayHaveMore; // the last receive has filled its block
 
-    /// <summary>True for a client's connection. It gets what was sent to it before the reset of its service, while a service is reset at once.</summary>
+    /// <summary>
+    /// True if the socket leads to a client. A client gets its pending bytes before a service's reset is passed on; a service is reset at once.
+    /// </summary>
     public bool IsClients { get; init; }
 
     /// <summary>Counts what is sent, if the connection carries requests.</summary>
@@ -72,7 +74,7 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
         {
             while (_unread.IsEmpty)
             {
-                // A connection whose reads are large would cut off each one's beginning with the small block.
+                // Skip the small block when reads are large, because it would split each read in two.
                 var block = _mayHaveMore || !_size.IsSmallest ? null : _small;
                 var received = _mayHaveMore ? 0 : await connection.ReceiveAsync(block?.Memory ?? Memory<byte>.Empty);
                 if (block is null)
@@ -110,7 +112,7 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
         _unread = _unread[count..];
         if (count > 0 && !_unread.IsEmpty)
             return;
-        ReturnLarge(); // nothing is taken only at the end, or after a failure
+        ReturnLarge(); // a count of 0 occurs only at the end or after a failure
         connection.Share?.Resume();
     }
 
@@ -164,7 +166,7 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
     /// <inheritdoc/>
     public Task WhenTakenAsync(Task writing) => connection.WhenTakenAsync(writing, time);
 
-    /// <summary>The connection has broken, as its reader or its <see cref="SocketWatch"/> has found. Resets both ends.</summary>
+    /// <summary>Resets both ends after the reader or the <see cref="SocketWatch"/> has found the connection broken.</summary>
     public void Break(Exception cause)
     {
         Failure ??= connection.Watch?.Cause ?? (_isAborted ? null : cause);
@@ -174,7 +176,7 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
         connection.Abort();
     }
 
-    /// <summary>After the splice: waits until the peer has what it is still to get, and closes.</summary>
+    /// <summary>Lets the peer receive the pending bytes, and closes the connection. Call it after the splice.</summary>
     public async Task CloseAsync()
     {
         ReturnBlocks();
@@ -188,7 +190,7 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
 
     private static Memory<byte> RoomIn(Block block) => block.Memory[..Math.Min(block.Memory.Length, ReceiveSize.Max)];
 
-    /// <summary>Takes the result of a receive into <paramref name="room"/>. It is negative if nothing was there.</summary>
+    /// <summary>Records a receive into the buffer <paramref name="room"/>. A negative count means that no data was available.</summary>
     private void Keep(Memory<byte> room, int received)
     {
         _mayHaveMore = received == room.Length;
@@ -217,7 +219,7 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
     {
         try
         {
-            connection.Watch?.RecordUse(); // the peer has to acknowledge the end too
+            connection.Watch?.RecordUse(); // the peer has to acknowledge the FIN too
             await connection.CompleteSendAsync();
         }
         catch (Exception)

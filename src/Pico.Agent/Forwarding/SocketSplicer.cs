@@ -17,16 +17,18 @@ namespace Pico.Agent.Forwarding;
 /// <param name="AbortedAt">The <see cref="SocketEnd.AbortedAt"/> of the TCP connection.</param>
 internal readonly record struct SpliceOutcome(EndFacts Facts, Exception? Failure, string? PeerReason, bool HasServiceEnded, long AbortedAt);
 
-/// <summary>Joins streams and sessions with TCP connections by a <see cref="StreamSplice"/>, and has what all <see cref="SocketEnd"/>s share.</summary>
-/// <param name="buffers">What is received goes there.</param>
+/// <summary>
+/// Joins streams and sessions to TCP connections with a <see cref="StreamSplice"/>, and holds the state that all <see cref="SocketEnd"/>s share.
+/// </summary>
+/// <param name="buffers">Supplies the receive buffers.</param>
 /// <param name="time">The clock.</param>
 /// <param name="statistics">Where the bytes are counted.</param>
-/// <param name="servesClients">The connections are clients', in <c>forward</c>, and not services'.</param>
+/// <param name="servesClients">True in <c>forward</c>, whose sockets lead to clients instead of services.</param>
 /// <param name="maxBandwidth">The bits per second of all streams together, in each direction; 0 for no limit.</param>
 internal sealed class SocketSplicer(
     ReceiveBuffers buffers, TimeProvider time, ForwardingStatistics statistics, bool servesClients = false, long maxBandwidth = 0)
 {
-    /// <summary>How long a stream lingers whose service no longer takes data but ended its own orderly: the peer may still be reading the answer.</summary>
+    /// <summary>How long a stream stays open after its service has closed cleanly and stopped reading. The peer may still be reading the response.</summary>
     private static readonly TimeSpan LingerTime = TimeSpan.FromSeconds(5);
 
     private readonly SocketWatcher _watcher = new(time);
@@ -34,8 +36,8 @@ internal sealed class SocketSplicer(
     private readonly Pacer? _outbound = maxBandwidth > 0 ? new(maxBandwidth, time) : null;
 
     /// <summary>
-    /// Never throws; both ends are closed when it returns. With <paramref name="delivered"/> the service's end ends both directions:
-    /// the connection carries requests, and serves none after that.
+    /// Relays bytes, and closes both ends before it returns. Never throws. With <paramref name="delivered"/>, the connection carries HTTP requests,
+    /// so a close by the service ends both directions.
     /// </summary>
     public async Task<SpliceOutcome> RunAsync(IByteStream stream, ServiceConnection connection, DeliveredBytes? delivered = null)
     {
@@ -50,7 +52,7 @@ internal sealed class SocketSplicer(
         var pair = servesClients ? new EndPair(socket, stream, time) : new EndPair(stream, socket, time);
         await StreamSplice.RunAsync(pair, CancellationToken.None);
 
-        // An early answer (a 413 before the body was read, say) comes whole although the service stopped reading.
+        // An early response, such as a 413, must arrive complete although the service stopped reading.
         if (socket.HasStoppedTaking && stream.Error == StreamError.None)
             await LingerAsync(stream);
         await socket.CloseAsync();
@@ -58,7 +60,7 @@ internal sealed class SocketSplicer(
         return new(CollectFacts(stream, connection, socket, pair), socket.Failure, stream.PeerReason, pair.HasServiceEnded, socket.AbortedAt);
     }
 
-    /// <summary>Throws away what still comes, for a while, then resets; a reset at once could overtake the answer at the peer.</summary>
+    /// <summary>Discards input until the stream ends, or resets it after a time-out. An immediate reset could overtake the response.</summary>
     public async Task LingerAsync(IByteStream stream)
     {
         using var timeout = new CancellationTokenSource(LingerTime, time);
@@ -96,7 +98,7 @@ internal sealed class SocketSplicer(
             Decision = connection.Share is { WasResetForMemory: true } ? EndReason.OutOfMemory : session?.GivenUpFor,
             IsComplete = session is { HasEndedInOrder: true },
             IsFarewell = pair.Farewell.IsSaid,
-            IsAgentGone = session?.Legs.Current is { Error: StreamError.ServiceReset, PeerWords: not null }, // only a node adds words to this code
+            IsAgentGone = session?.Legs.Current is { Error: StreamError.ServiceReset, PeerWords: not null }, // only a node adds a message to this code
             TunnelEnd = stream.Tunnel.End?.Error,
             LastLeg = session?.Legs.Current.Error ?? StreamError.None,
         };

@@ -10,7 +10,7 @@ using Pico.Options.Net;
 
 namespace Pico.Agent.Net;
 
-/// <summary>The certificate that the agent shows to a server or a service, and what is known when that peer refuses it.</summary>
+/// <summary>Loads the certificate that the agent presents to a server or service, and explains why a peer refuses it.</summary>
 internal static class ClientCertificate
 {
     /// <summary>The variable in which systemd names the folder of the files that it has read for a service.</summary>
@@ -20,7 +20,7 @@ internal static class ClientCertificate
 
     private static readonly ParsedFiles<SslStreamCertificateContext> Parsed = new();
 
-    /// <summary>The name of the copy that the unit of an installed agent hands over for <paramref name="path"/>.</summary>
+    /// <summary>The name under which systemd gives an installed agent a copy of <paramref name="path"/>.</summary>
     public static string NameOfCopy(string path) => $"tls-{CustomerSecret.Hash(path)[..16]}";
 
     /// <summary>The certificate of <paramref name="settings"/> as its files are now. Throws <see cref="TlsException"/>.</summary>
@@ -64,7 +64,7 @@ internal static class ClientCertificate
     /// </summary>
     public static string? FindAlert(Exception failure) => failure.GetBaseException() switch
     {
-        // OpenSSL's reason is 1000 and the alert's number.
+        // OpenSSL's reason code is 1000 plus the alert's number.
         CryptographicException { HResult: var code } when !OperatingSystem.IsWindows() => ((code & 0xFFF) - 1000) switch
         {
             42 => "bad certificate",
@@ -95,7 +95,7 @@ internal static class ClientCertificate
         return usages is null || usages.Cast<Oid>().Any(usage => usage.Value is TrustAnchors.ClientUsage or AnyUsage) ? null : "lacks the usage clientAuth";
     }
 
-    // The key of an installed agent stays root's. Both files then come from the copies, since a renewed certificate would not fit the copy of its key.
+    // If only root can read a file, both come from systemd's copies, since a renewed certificate would not match the copied key.
     private static (byte[] Certificate, byte[] Key) ReadFiles(string certificate, string key)
     {
         try

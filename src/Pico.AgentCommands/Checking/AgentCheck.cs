@@ -10,7 +10,7 @@ using Pico.Tunnel.Lines;
 
 namespace Pico.AgentCommands.Checking;
 
-/// <summary>Checks all that an agent would need: the way to each server, and each service. It takes no traffic.</summary>
+/// <summary>Checks that an agent could reach each server and each service. It accepts no traffic.</summary>
 internal static class AgentCheck
 {
     private const string AllowedAlgorithms = "/proc/sys/net/ipv4/tcp_allowed_congestion_control";
@@ -75,7 +75,7 @@ internal static class AgentCheck
         }
     }
 
-    // Any name may lead to loopback, as a machine's own often does.
+    // Any name may resolve to loopback, as a machine's host name often does.
     private static async Task<IPAddress[]> ResolveAsync(string host, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
     {
         try
@@ -96,12 +96,12 @@ internal static class AgentCheck
             report.Pass(CheckStep.Service, $"{spec.Id}: {spec.Target} answers");
         else
             report.Fail(CheckStep.Service, $"{spec.Id}: {spec.Target}: {failure.Text}", Remedies.OfService(failure.Tls));
-        // Some services refuse a certificate only at a request, or without a word.
+        // Some services refuse a certificate only at the first request, or without a TLS alert.
         if (failure?.Tls is null && spec.Tls is { } tls && ClientCertificate.FindFlaw(tls, now) is { } flaw)
             report.Note(CheckStep.Service, $"{spec.Id}: {flaw}");
     }
 
-    // The list has what a process without root may choose.
+    // The file lists the algorithms that an unprivileged process may choose.
     private static async Task<bool> LacksBbrAsync(CancellationToken cancellationToken)
     {
         try
@@ -110,7 +110,7 @@ internal static class AgentCheck
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return false; // another system, or a sandbox that does not tell
+            return false; // not Linux, or a sandbox hides the file
         }
     }
 }

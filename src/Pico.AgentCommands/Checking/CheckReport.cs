@@ -28,13 +28,13 @@ internal sealed class CheckReport(TextWriter output)
     /// <summary>The steps that have failed, in order.</summary>
     public IReadOnlyList<string> Failed => _failed;
 
-    /// <summary>True if a server does not know the credential. That of a suspended customer is known.</summary>
+    /// <summary>True if a server does not know the credential. A suspended customer's credential counts as known.</summary>
     public bool IsCredentialUnknown { get; set; }
 
     /// <summary>The step has passed.</summary>
     public void Pass(string step, string text) => Write("ok", step, text);
 
-    /// <summary>The step was not checked, or shows something that keeps nothing from working.</summary>
+    /// <summary>Reports a skipped step or a harmless finding.</summary>
     public void Note(string step, string text) => Write("note", step, text);
 
     /// <summary>The step shows what is probably a mistake. It does not fail the check.</summary>
@@ -48,6 +48,6 @@ internal sealed class CheckReport(TextWriter output)
         Write("", "", "→ " + remedy);
     }
 
-    // The texts quote servers, proxies and certificates.
+    // The text is sanitized because it can quote servers, proxies and certificates.
     private void Write(string mark, string step, string text) => output.WriteLine($"{mark,-8}{step,-12}{PrintableText.Of(text)}");
 }

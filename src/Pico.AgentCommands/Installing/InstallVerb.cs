@@ -24,7 +24,7 @@ internal static class InstallVerb
     /// <summary>Makes the verb for <paramref name="program"/>.</summary>
     public static Verb Create(string program) => Create(program, agent => agent.CreateSetup(TimeProvider.System));
 
-    /// <summary>The same, with the setup that <paramref name="createSetup"/> gives for an agent.</summary>
+    /// <summary>Makes the verb with a custom service setup from <paramref name="createSetup"/>.</summary>
     public static Verb Create(string program, Func<InstalledAgent, IServiceSetup> createSetup) => new Verb<InstallSettings>(
         new VerbText
         {
@@ -92,7 +92,7 @@ internal static class InstallVerb
                     + "Unless you mean to go back, install the newest secret again.");
             }
 
-            // A stop is one of the customer's limits, which a new secret leaves alone.
+            // A new secret must not start an agent that the customer has stopped.
             if (secret is not null && !await setup.IsRunningAsync())
             {
                 await setup.WriteConfigAsync(config, plan.Previous);
@@ -131,7 +131,7 @@ internal static class InstallVerb
         // The service will not have this shell's variables.
         var ignoresProxy = options.HttpProxy.Url.Length == 0 && options.Servers.Any(HasProxyInEnvironment);
         if (OperatingSystem.IsWindows())
-            ProxyChoice.ForgetVariables(); // it will have the system's proxy
+            ProxyChoice.ForgetVariables(); // the service will use the system's proxy
         else if (options.HttpProxy.Url.Length == 0)
             options.HttpProxy = options.HttpProxy with { Url = HttpProxySettings.None };
         var report = await AgentCheck.RunAsync(settings, context.Out, TimeProvider.System, context.Stopping); // (4)
@@ -186,7 +186,7 @@ internal static class InstallVerb
             : null;
     }
 
-    // The server of the installed agent, if the new file has none of its servers. Two vendors may well send files of one name.
+    // Returns the installed agent's server if the new file shares no server with it. Two vendors may send files with the same name.
     private static Uri? FindOtherServer(InstalledAgent agent, AgentSettings settings)
     {
         if (!agent.IsInstalled || !File.Exists(agent.Config))

@@ -14,7 +14,7 @@ namespace Pico.AspNetCore.Configuration;
 /// <param name="Options">Its options.</param>
 internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
 {
-    // The three others make a service see another host than the client's. Here the application gets the client's.
+    // The excluded settings hide the host that the client asked for, but the application always gets that host.
     private static readonly string[] SettingNames = [.. EndpointPolicy.Names.Except(["host", "origin", "forwarded"])];
 
     /// <summary>Is equal for endpoints that can share their tunnels.</summary>
@@ -96,7 +96,7 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
         if (agent.Servers.Count == 0)
         {
             yield return "No server is given: set Pico:Server, or Server in this endpoint's ListenOnPico, to a URL such as wss://tunnel.example.com.";
-            agent.Servers = new AgentOptions().Servers; // so that the agent does not report it again
+            agent.Servers = new AgentOptions().Servers; // keeps Validate from reporting the same problem
         }
         else if (Tls != TlsSettings.Default && !agent.Servers.Any(server => server is { IsAbsoluteUri: true, Scheme: "wss" or "https" }))
         {

@@ -39,16 +39,16 @@ internal sealed record Invitation(
     /// <summary>The authorities of the servers' certificates, as PEM text; null if the system's are trusted.</summary>
     public string? Authorities { get; init; }
 
-    /// <summary>The file's name in the commands of its first lines. It is safe in a shell, and <c>pico-agent install</c> takes it.</summary>
+    /// <summary>The file name used by the commands in the header comment. It is shell-safe, and <c>pico-agent install</c> accepts it.</summary>
     public string FileName =>
         Path.GetExtension(OutPath) is ".yaml" or ".yml" && EndpointId.IsValid(Path.GetFileNameWithoutExtension(OutPath))
             ? Path.GetFileName(OutPath)
             : $"{Customer}.yaml";
 
-    /// <summary>The installed agent. The sudo of RHEL does not search its folder.</summary>
+    /// <summary>The installed agent's full path, because sudo on RHEL does not search that folder.</summary>
     public static string InstalledAgent => "/usr/local/bin/pico-agent";
 
-    /// <summary>The name of its containers and Secrets. It depends on the server too, since another vendor calls the customer by the same name.</summary>
+    /// <summary>The name of the agent's containers and Secrets. It depends on the server, since another vendor may use the same customer name.</summary>
     public string Name
     {
         get
@@ -58,10 +58,10 @@ internal sealed record Invitation(
         }
     }
 
-    /// <summary>The servers as the option takes them.</summary>
+    /// <summary>The value of the agent's option <c>server</c>.</summary>
     public string ServerList => string.Join(',', Servers.Select(server => server.ToString().TrimEnd('/')));
 
-    /// <summary>The agent's option <c>connections</c>, by which each of several servers has its own tunnels; null if the default does that.</summary>
+    /// <summary>The agent's option <c>connections</c>, sized so that each server gets its own tunnels; null with one server.</summary>
     public int? Connections => Servers.Count > 1 ? Math.Min(TunnelsPerServer * Servers.Count, MaxConnections) : null;
 
     /// <summary>Says how many tunnels the agent keeps; null with one server.</summary>
@@ -90,7 +90,7 @@ internal sealed record Invitation(
             configuration["token"] = Secret;
         configuration["connection-log"] = "stdout";
         configuration["endpoints"] = ListOf(Endpoints);
-        // As one key, so that the customer can still add a group server-tls.
+        // A single dotted key lets the customer still add a server-tls section.
         if (Authorities is not null)
             configuration[AgentSettings.ServerCa] = Authorities;
         return configuration;

@@ -4,7 +4,7 @@ using Pico.Options;
 
 namespace Pico.Cli.Invitations;
 
-/// <summary>Says what a record opens, for the person who is about to apply it.</summary>
+/// <summary>Describes the access that a record grants, for the person about to apply it.</summary>
 internal static class RecordSummary
 {
     private const int FirstUnprivilegedPort = 1024;

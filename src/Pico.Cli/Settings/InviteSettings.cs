@@ -85,7 +85,6 @@ internal sealed class InviteSettings
         .Add("force", OptionTypes.Switch, s => s.Force, (s, v) => s.Force = v, "Replace an existing file atomically.")
         .Rules(s => s.Problems());
 
-    /// <summary>The customer.</summary>
     public string Customer { get; set; } = "";
 
     /// <summary>The services; each ID is an entry's name.</summary>
@@ -160,7 +159,7 @@ internal sealed class InviteSettings
     /// <summary>The services under their full IDs, as the customer's file has them.</summary>
     public IReadOnlyList<EndpointSpec> AgentEndpoints => [.. Endpoints.Select(endpoint => endpoint with { Id = $"{Customer}-{endpoint.Id}" })];
 
-    // A port such as 30443 means TLS too. Agents keep their narrower rule, because running ones rely on it.
+    // Without a scheme, any port that ends in 443, such as 30443, implies TLS. Agents keep their narrower rule for compatibility.
     private static Uri? ReadServer(string text)
     {
         var meansTls = OptionTypes.WithScheme(text) != text && text.EndsWith("443", StringComparison.Ordinal);

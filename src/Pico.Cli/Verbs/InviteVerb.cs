@@ -91,16 +91,16 @@ internal static class InviteVerb
         var hadServices = draft.HasServices;
         foreach (var client in settings.Clients)
             draft.AddClient(client);
-        // A Service would let in every pod beside the listed ones. Who gives --from asks for a Service, and guards it.
+        // A Service would admit every pod, not only the listed clients. But --from explicitly asks for a restricted Service.
         var getsService = !settings.HasNoServices && (!draft.HasClients || settings.From.Count > 0);
         foreach (var endpoint in settings.Endpoints)
             draft.AddEndpoint(endpoint, settings.Public.Contains(endpoint.Id), getsService, settings.From);
-        // A record with such a name that had a port already is in a customers file.
+        // Kubernetes refuses a Service whose name begins with a digit. So a record that already had a port comes from a customers file.
         if (!hadServices && draft.HasServices && !char.IsAsciiLetter(settings.Customer[0]))
             RefuseServiceName($"{settings.Customer}-{settings.Endpoints[0].Id}", context);
     }
 
-    // A customers file takes such a name, and scripts for 0.2.0 append these records to one. So a record that goes into a file gets only a warning.
+    // A customers file allows a leading digit, and scripts written for 0.2.0 rely on that. So only warn if the output goes to a file.
     private static void RefuseServiceName(string service, VerbContext context)
     {
         var problem = $"Kubernetes would refuse the record, since the name of the Service {service} must begin with a letter. "

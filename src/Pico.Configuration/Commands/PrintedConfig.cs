@@ -6,7 +6,7 @@ namespace Pico.Configuration.Commands;
 /// <summary>The output of <c>--print-config</c>: a file from which <c>--config</c> reads the same options, apart from the hidden secrets.</summary>
 internal static class PrintedConfig
 {
-    /// <summary>Writes each option with its source. One that is not set stands in a comment, because no value would mean the same.</summary>
+    /// <summary>Writes each option with its source. An unset option is commented out, because there is no value that means "unset".</summary>
     public static void Write<T>(TextWriter output, OptionSet<T> options, LoadedOptions<T> loaded)
         where T : class, new()
     {

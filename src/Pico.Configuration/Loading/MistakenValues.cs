@@ -17,7 +17,7 @@ internal static class MistakenValues
             : null;
     }
 
-    /// <summary>Why <paramref name="text"/> is probably not meant as it is taken; null if nothing shows that.</summary>
+    /// <summary>Returns a warning if <paramref name="text"/> is probably a mistake; otherwise null.</summary>
     public static string? FindDoubt(OptionDefinition option, string text, IEnumerable<OptionDefinition> all)
     {
         if (PastedText.IsInCurlyQuotes(text))

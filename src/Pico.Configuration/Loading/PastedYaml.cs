@@ -2,12 +2,12 @@ using Pico.Options;
 
 namespace Pico.Configuration.Loading;
 
-/// <summary>Finds what a web page has left in the structure of a YAML text. Inside a value or a comment, the same characters are no mistake.</summary>
+/// <summary>Finds special spaces and Markdown fences pasted into YAML from a web page. They are allowed inside values and comments.</summary>
 internal static class PastedYaml
 {
     private static readonly char[] AnySpace = [' ', .. PastedText.Spaces];
 
-    /// <summary>The lines that look wrong, by their numbers. The caller knows whether they belong to a value of several lines.</summary>
+    /// <summary>Returns a message for each suspect line, by line number. The caller must skip lines inside multi-line values.</summary>
     public static Dictionary<long, string> FindSuspects(string text)
     {
         var suspects = new Dictionary<long, string>();
@@ -22,7 +22,7 @@ internal static class PastedYaml
         return suspects;
     }
 
-    /// <summary>False for almost every text, and cheap.</summary>
+    /// <summary>A cheap pre-check that rules out almost every text.</summary>
     public static bool MayHaveSuspects(string text) => PastedText.ExplainSpace(text) is not null || text.Contains("```", StringComparison.Ordinal);
 
     private static string? Explain(string line)

@@ -1,11 +1,11 @@
 namespace Pico.Configuration.Loading;
 
-/// <summary>Pico's options for those of Piko, a similar tunnel whose examples people copy. They serve only as hints.</summary>
+/// <summary>Maps the options of Piko, a similar tunnel whose examples people copy, to Pico's. Used only for hints.</summary>
 internal static class PikoNames
 {
     /// <summary>Those of the <paramref name="known"/> options that do the job of <paramref name="name"/>; null if there are none.</summary>
     /// <param name="name">A flag without its dashes, a key of the file, or a variable without its prefix.</param>
-    /// <param name="known">Gives an option as the hint is to spell it, or null if the verb does not have it.</param>
+    /// <param name="known">Returns an option's spelling for the hint, or null if the verb lacks it.</param>
     public static string? FindHint(string name, Func<string, string?> known)
     {
         var options = Translate(name.ToLowerInvariant().Replace('_', '-').Replace('.', '-'));

@@ -9,10 +9,10 @@ namespace Pico.Configuration.Loading;
 /// <summary>Reads a YAML text of many documents, for parts of Pico that read only JSON. Each is parsed alone, so a mistake in one hides no other.</summary>
 public static partial class YamlDocuments
 {
-    /// <summary>How many times its own length a document's aliases may add. A fixed amount would add up over thousands of documents.</summary>
+    /// <summary>Aliases may expand a document by this multiple of its length. A fixed allowance would add up over thousands of documents.</summary>
     private const int AliasFactor = 32;
 
-    /// <summary>Gives each document, with typed scalars (<see cref="YamlToJson.Read"/>). It never throws for what the text holds.</summary>
+    /// <summary>Returns each document, with typed scalars (<see cref="YamlToJson.Read"/>). Invalid YAML does not throw.</summary>
     public static IReadOnlyList<YamlDocument> Read(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -58,7 +58,7 @@ public static partial class YamlDocuments
         return isInDoubt && ReadJoined(part) is { } separated ? separated : documents;
     }
 
-    // A missing or mistyped --- joins two documents. The second begins where the first key stands again. Null if that is nowhere.
+    // Splits documents that a missing or mistyped --- has joined, wherever the first key repeats. Returns null if they cannot be split.
     private static List<YamlDocument>? ReadJoined(Part part)
     {
         var text = Dashes().Replace(part.Text, "");
@@ -78,7 +78,7 @@ public static partial class YamlDocuments
         isInDoubt = false;
         try
         {
-            // The scanner takes a zero for the end, which would hide what stands behind it.
+            // The scanner treats a zero byte as the end, and would ignore the rest.
             if (part.Text.IndexOf('\0', StringComparison.Ordinal) is >= 0 and var zero)
                 return [Unreadable(part, InputFile.LineOf(part.Text, zero), "a zero byte; save the file as UTF-8")];
 
@@ -93,7 +93,7 @@ public static partial class YamlDocuments
                 documents.Add(new(part.LinesBefore + line, JsonElement.Parse(value.Json)));
             }
 
-            // YAML takes a no-break space for a part of the key. The documents stay, so that their reader still knows whose they are.
+            // YAML reads a no-break space as part of the key. Keep the documents, so that the caller can tell whose record has the mistake.
             if (PastedYaml.MayHaveSuspects(part.Text) && YamlText.FindMistake(part.Text, isTyped: false) is { } pasted)
                 documents.Insert(0, new(part.LinesBefore + 1, JsonElement.Parse("null"), $"line {part.LinesBefore + pasted.Line}: {pasted.Message}"));
             return documents;

@@ -4,15 +4,15 @@ using Pico.Options.Definitions;
 
 namespace Pico.Options.Endpoints;
 
-/// <summary>The time-outs that hold for an endpoint which asks for none. Zero is no limit.</summary>
-/// <param name="Response">For the beginning of a response.</param>
-/// <param name="Idle">For silence.</param>
+/// <summary>The default time-outs of an endpoint. Zero means no limit.</summary>
+/// <param name="Response">The wait for a response to begin.</param>
+/// <param name="Idle">The longest time without traffic.</param>
 public readonly record struct UsualTimeouts(TimeSpan Response, TimeSpan Idle);
 
-/// <summary>All that Pico knows of one setting of an <see cref="EndpointPolicy"/>.</summary>
+/// <summary>Describes one setting of an <see cref="EndpointPolicy"/>.</summary>
 /// <param name="Name">Its name in an endpoint spec, in an agent's file and on the wire.</param>
 /// <param name="Field">Its name in a PicoEndpoint, and in an entry of a customer's record.</param>
-/// <param name="Expected">What it takes, for messages.</param>
+/// <param name="Expected">The allowed values, for messages.</param>
 internal sealed record SettingRow(string Name, string Field, string Expected)
 {
     /// <summary>Its value as <see cref="Set"/> takes it; null or empty if it is not set.</summary>
@@ -21,13 +21,13 @@ internal sealed record SettingRow(string Name, string Field, string Expected)
     /// <summary>The policy with this value; null if the value is wrong.</summary>
     public required Func<EndpointPolicy, string, EndpointPolicy?> Set { get; init; }
 
-    /// <summary>The first of two agents' policies, with the value that holds while they differ. Their order must not matter, so that all nodes agree.</summary>
+    /// <summary>Merges this setting of two agents' policies into the first. The value must not depend on their order, so that all nodes agree.</summary>
     public required Func<EndpointPolicy, EndpointPolicy, UsualTimeouts, EndpointPolicy> Merge { get; init; }
 
-    /// <summary>The agents' policy, with the value that holds beside that of a resource, which comes second.</summary>
+    /// <summary>Applies this setting of a resource's policy (second argument) to the agents' policy (first).</summary>
     public required Func<EndpointPolicy, EndpointPolicy, EndpointPolicy> Override { get; init; }
 
-    /// <summary>What a change of it does to the vendor's access. The rule judges two policies.</summary>
+    /// <summary>Judges whether a change of this setting widens the vendor's access, by comparing two policies.</summary>
     public required ChangeRule Effect { get; init; }
 
     /// <summary>Why its value does not fit a TCP service; null if it does.</summary>
@@ -113,7 +113,7 @@ internal static class SettingTable
         new("access", "access", AccessRule.Expected)
         {
             Get = p => p.Access.ToString(),
-            // Given twice, both count: a restriction must not vanish without a word.
+            // A repeated setting combines both values, so that no restriction is silently lost.
             Set = (p, v) => v.Length > 0 && AccessRule.TryParse(string.Join('+', [$"{p.Access}", .. p.Access.WithHostBits, v]), out var rule)
                 ? p with { Access = rule }
                 : null,
@@ -140,7 +140,7 @@ internal static class SettingTable
 
     private static string? Format(TimeSpan? timeout) => timeout is { } set ? Duration.Format(set) : null;
 
-    // An agent that is too old to ask for preflights does not forbid them, nor does a PicoEndpoint that asks for no token.
+    // Preflights pass if the resource allows them, since old agents lack that setting, or if the agents allow them and the resource needs no token.
     private static AccessRule Both(AccessRule agents, AccessRule declared) =>
         declared.And(agents) with { PassesPreflights = declared.PassesPreflights || (agents.PassesPreflights && !declared.NeedsToken) };
 

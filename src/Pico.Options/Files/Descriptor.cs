@@ -5,8 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Pico.Options.Files;
 
 /// <summary>
-/// Writes to a file descriptor, and hides nothing. .NET's console stream takes a closed pipe for success. Its file stream does not say how much
-/// of a failed write is out, and writes at a position of its own, over the lines of another process.
+/// Writes to a file descriptor, and reports every failure. .NET's console stream ignores a closed pipe. Its file stream does not report
+/// partial writes, and keeps its own position, so it overwrites the lines of other processes.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal static class Descriptor
@@ -23,7 +23,9 @@ internal static class Descriptor
     /// <summary>Standard output, which stays open when the handle is disposed.</summary>
     public static SafeFileHandle StandardOutput() => new(1, ownsHandle: false);
 
-    /// <summary>Opens <c>/dev/null</c> for each standard descriptor that is closed. Standard output then takes no write, so nothing is lost silently.</summary>
+    /// <summary>
+    /// Opens <c>/dev/null</c> for each closed standard descriptor. Standard output is opened read-only, so that writes fail instead of vanishing.
+    /// </summary>
     public static void FillStandard()
     {
         // A new descriptor gets the lowest free number.
@@ -38,7 +40,7 @@ internal static class Descriptor
     /// <summary>Makes each write go to the file's end, whoever else writes to it or cuts it off.</summary>
     public static void AlwaysAppend(SafeFileHandle file) => _ = Control(file, SetFlags, Append);
 
-    /// <summary>Writes the start of <paramref name="bytes"/>, and returns its length. It waits for a slow reader. Throws <see cref="IOException"/>.</summary>
+    /// <summary>Writes some of <paramref name="bytes"/>, and returns how many. Blocks for a slow reader. Throws <see cref="IOException"/>.</summary>
     public static int WriteSome(SafeFileHandle file, ReadOnlySpan<byte> bytes)
     {
         while (true)

@@ -1,9 +1,9 @@
 namespace Pico.Options.Files;
 
-/// <summary>A log's option takes any word but <c>stdout</c> for a file, also one that was meant as a keyword.</summary>
+/// <summary>Detects a log file name that was probably meant as a keyword, such as <c>off</c>. Only <c>stdout</c> is a keyword.</summary>
 public static class LogFileName
 {
-    /// <summary>The warning for such a word; null for any other. <paramref name="toSwitchOff"/> says how this log is switched off.</summary>
+    /// <summary>Returns a warning if the name looks like a keyword; otherwise null. <paramref name="toSwitchOff"/> says how to disable this log.</summary>
     public static string? FindDoubt(string name, string toSwitchOff)
     {
         ArgumentNullException.ThrowIfNull(name);

@@ -12,8 +12,8 @@ public static class StandardStreams
     public static void Replace(Stream output, Stream error) => (_output, _error) = (output, error);
 
     /// <summary>
-    /// Call it first. A parent may have closed some of the three streams. The console would then throw, or the next socket would take such a
-    /// number, and get the log.
+    /// Opens <c>/dev/null</c> for standard streams that the parent process has closed. Call it first, or the console would throw,
+    /// or a new socket would reuse the descriptor and receive the log.
     /// </summary>
     public static void FillClosed()
     {
@@ -33,7 +33,9 @@ public static class StandardStreams
         return output.CanSeek;
     }
 
-    /// <summary>Completes when the reader of standard output has gone, which the console's writer hides. It takes a thread, and only Linux tells.</summary>
+    /// <summary>
+    /// Completes when the reader of standard output has gone, which the console's writer hides. Uses a dedicated thread, and completes only on Linux.
+    /// </summary>
     public static Task WhenOutputClosesAsync()
     {
         var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

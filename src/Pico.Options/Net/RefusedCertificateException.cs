@@ -15,7 +15,7 @@ public enum CertificateFault
     /// <summary>Its chain has no certificate of the CA file, or of the system's authorities.</summary>
     NotTrusted,
 
-    /// <summary>The peer has sent its certificate alone, which names an issuer to download that could not be had.</summary>
+    /// <summary>The peer sent only its own certificate, and the issuer's could not be downloaded.</summary>
     IncompleteChain,
 
     /// <summary>It or one of its authorities has expired, or is not valid yet.</summary>
@@ -34,7 +34,7 @@ public sealed class RefusedCertificateException(CertificateFault fault, string m
     /// <summary>The message for <see cref="CertificateFault.Expired"/>.</summary>
     public const string Expired = "its certificate has expired, or is not valid yet: renew it, or set the clock";
 
-    /// <summary>The code with which a port of Pico answers a client whose certificate it refuses, or misses.</summary>
+    /// <summary>The error code for a client whose certificate is refused or missing.</summary>
     public const string ClientCode = "client_certificate_refused";
 
     /// <summary>Why the certificate was refused.</summary>

@@ -23,7 +23,7 @@ public static class TrustAnchors
     /// <param name="options">The client's options.</param>
     /// <param name="anchors">The certificates of the CA file.</param>
     /// <param name="onTrusted">Gets the chain of a server that passes.</param>
-    /// <param name="findIssuers">Gives certificates that may complete a chain, and are not trusted. It is asked only if the chain has a gap.</param>
+    /// <param name="findIssuers">Returns untrusted intermediate certificates. Called only if the chain is incomplete.</param>
     public static void TrustOnly(
         SslClientAuthenticationOptions options, X509Certificate2Collection anchors, Action<X509Chain>? onTrusted = null,
         Func<X509Certificate2Collection?>? findIssuers = null)
@@ -42,7 +42,7 @@ public static class TrustAnchors
         };
     }
 
-    /// <summary>The same for the system's authorities, of which only the roots count.</summary>
+    /// <summary>Makes a client trust the system's root authorities.</summary>
     /// <remarks>Without <paramref name="authorities"/>, the framework finds them.</remarks>
     public static void TrustSystem(SslClientAuthenticationOptions options, X509Certificate2Collection? authorities, Action<X509Chain>? onTrusted = null)
     {
@@ -101,7 +101,7 @@ public static class TrustAnchors
         return true;
     }
 
-    // The framework's own exception would only say that the callback has refused.
+    // Throws a detailed exception, because the framework's would only say that the callback refused.
     private static bool Decide(CertificateFault fault, X509Chain? chain, SslPolicyErrors errors, string authorities, Action<X509Chain>? onTrusted)
     {
         if (fault == CertificateFault.None)
@@ -131,13 +131,13 @@ public static class TrustAnchors
         return errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) ? CertificateFault.OtherName : CertificateFault.None;
     }
 
-    // A lone certificate without such an address usually comes straight from a private root, or from a firewall.
+    // A lone certificate without a download URL for its issuer usually comes straight from a private root or a firewall.
     private static bool LacksIssuer(X509Chain chain) =>
         chain is { ChainPolicy.DisableCertificateDownloads: false, ChainElements: [{ Certificate: var only }] }
         && !SentChain.IsRoot(only)
         && SentChain.AddressOfIssuer(only) is not null;
 
-    // Names what the framework has refused, and so never passes it.
+    // Classifies a chain that the framework has already refused, so it never returns None.
     private static CertificateFault VerifyUpToRoot(X509Chain chain) => Flags(chain.ChainStatus) switch
     {
         var faults when (faults & NoRoot) != 0 => CertificateFault.NotTrusted,

@@ -39,10 +39,10 @@ internal sealed partial class RevokedList : IDisposable
     /// <summary>True if there is a list, even an empty one.</summary>
     public bool IsEnabled => _file is not null || IsFed;
 
-    /// <summary>True if the platform hands over the list, beside the file.</summary>
+    /// <summary>True if <c>RevokedFeed</c> supplies a list, in addition to any file.</summary>
     public bool IsFed => _feed.Text is not null;
 
-    /// <summary>The same at all nodes that revoke the same tokens, also if one has an empty list and another has none.</summary>
+    /// <summary>A hash that is equal on all nodes that revoke the same tokens. An empty list equals no list.</summary>
     public string Digest => _digest;
 
     /// <summary>Why the file's content is not all in force; null if it is.</summary>
@@ -57,10 +57,10 @@ internal sealed partial class RevokedList : IDisposable
         OnFeed();
     }
 
-    /// <summary>True if the list names <paramref name="token"/>. It warns, once, if a line only nearly does. Allocates nothing otherwise.</summary>
+    /// <summary>True if the list names <paramref name="token"/>. Warns once if a line nearly matches, and otherwise allocates nothing.</summary>
     public bool Has(VerifiedToken token)
     {
-        // Update writes the names first. So a token does not seem to pass a new line that revokes it.
+        // Read in the opposite order of Update's writes, so that a newly revoked token is not logged as a near miss.
         var (mentions, names) = (_mentions, _names);
         if (names.Count == 0)
             return false;
@@ -121,7 +121,7 @@ internal sealed partial class RevokedList : IDisposable
         Changed?.Invoke();
     }
 
-    // Once for each line, also if its customer is added later.
+    // Warns once for each doubtful line. A customer that is added later can make a line doubtful.
     private void WarnOfDoubts()
     {
         lock (_lock)

@@ -8,7 +8,7 @@ namespace Pico.Server.Errors;
 /// </summary>
 internal enum EndCause : byte
 {
-    /// <summary>The error tells it.</summary>
+    /// <summary>The <c>ProxyError</c> is the whole explanation.</summary>
     None,
 
     /// <summary>The client's token was revoked.</summary>
@@ -35,7 +35,7 @@ internal enum EndCause : byte
     /// <summary>The session goes on over another leg. That is no error.</summary>
     Moved,
 
-    /// <summary>The node with the agent's tunnel, or the link to it, was lost under a session's leg. The session may go on over another.</summary>
+    /// <summary>A leg ended because the tunnel's node, or the link to it, was lost. The session may resume on another leg.</summary>
     NodeLost,
 
     /// <summary>The service has not read a request's body, and other requests needed the HTTP/2 window or the memory that it held.</summary>
@@ -61,7 +61,7 @@ internal static class EndCauses
         _ => throw new ArgumentOutOfRangeException(nameof(cause), cause, null),
     };
 
-    /// <summary>The cause that a stream has broken with. A tunnel's node tells it to the client's node in this way.</summary>
+    /// <summary>Maps a reset code to its cause. The tunnel's node reports withdrawals to the client's node with these codes.</summary>
     public static EndCause Of(StreamError error) => error switch
     {
         StreamError.CustomerSuspended => EndCause.CustomerSuspended,

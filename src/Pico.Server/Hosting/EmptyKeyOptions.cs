@@ -8,12 +8,12 @@ namespace Pico.Server.Hosting;
 /// <summary>Finds the empty options that leave a port open, and tells <c>pico check</c> of them.</summary>
 internal static class EmptyKeyOptions
 {
-    /// <summary>Those of <see cref="ServerOptions.GivenEmpty"/> that would have held keys, where the port has no others.</summary>
+    /// <summary>Returns the key options in <see cref="ServerOptions.GivenEmpty"/> whose port has no other key.</summary>
     public static IReadOnlyList<string> Find(ServerOptions options) => [.. options.GivenEmpty.Where(name => LeavesPortOpen(name, options))];
 
     /// <summary>
-    /// A step of the upstream port, since <c>pico check</c> does not know the admin port. It names the <paramref name="options"/> in the answer 426,
-    /// which only an admitted agent gets that asks for no upgrade. A customer is not told.
+    /// Adds middleware to the upstream port, since <c>pico check</c> does not know the admin port. It lists the <paramref name="options"/> in the 426 response
+    /// to an admitted request without an upgrade. Customers do not get the list.
     /// </summary>
     public static IApplicationBuilder UseEmptyKeys(this IApplicationBuilder upstream, IReadOnlyList<string> options) =>
         options.Count == 0 ? upstream : upstream.Use(next => context =>

@@ -4,28 +4,28 @@ using Pico.Server.Node;
 namespace Pico.Server.Hosting;
 
 /// <summary>
-/// What <see cref="ServerOptions.SessionGracePeriod"/> adds to a <see cref="Drain"/>. A client's connection ends at this node and cannot move. So the node,
-/// which has left service by now, stays while a session is in use. It closes those that are idle, since a pool would keep them for ever.
+/// Extends a <see cref="Drain"/> up to <see cref="ServerOptions.SessionGracePeriod"/>, for long-lived connections that cannot move to another node.
+/// The node has left service, but keeps running while any is in use. It closes idle connections, since a pool would keep them for ever.
 /// </summary>
 /// <remarks>
-/// Pico does not know the protocol inside a TCP connection. One on which the client sent the last bytes counts as waiting for an answer, however long it is
-/// silent. So even one connection holds a node for minutes. The horizontal autoscaler does not count a node that lingers.
+/// Pico does not know the protocol inside a TCP connection. If the client sent the last bytes, it counts as waiting for an answer, however long that
+/// takes. So even one connection holds a node for minutes. The horizontal autoscaler does not count a node that lingers.
 /// </remarks>
 internal sealed partial class Linger(Sessions sessions, NodeLifecycle lifecycle, ServerOptions options, TimeProvider time, ILogger<Linger> logger)
 {
-    /// <summary>A session that carries nothing for this long, and waits for no answer, is taken for a pool's.</summary>
+    /// <summary>A connection that is silent for this long, and awaits no answer, counts as idle in a pool.</summary>
     public static readonly TimeSpan IdleLimit = TimeSpan.FromMinutes(3);
 
-    /// <summary>How often the sessions are looked at.</summary>
+    /// <summary>How often connections are checked for idleness.</summary>
     public static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>A pool's connections reach the limit together. They are closed over this time, so that the pool refills while the others still work.</summary>
     private static readonly TimeSpan Spread = TimeSpan.FromSeconds(30);
 
-    /// <summary>At the very end, the drain closes busy TCP connections between an answer and the next request. It has this long, or a tenth of all.</summary>
+    /// <summary>The time reserved at the end of the drain for closing busy TCP connections between requests. It is capped at a tenth of the total.</summary>
     private static readonly TimeSpan LastCall = TimeSpan.FromSeconds(10);
 
-    /// <summary>False without the option, and for a node that has failed: that one waits to be started again.</summary>
+    /// <summary>False without <c>session-grace-period</c>, or if the node has failed and needs a restart.</summary>
     public bool IsWanted => options.SessionGracePeriod > TimeSpan.Zero && lifecycle.Failure is null;
 
     /// <summary>The longest time that the options give the whole drain.</summary>
@@ -33,7 +33,7 @@ internal sealed partial class Linger(Sessions sessions, NodeLifecycle lifecycle,
 
     /// <summary>
     /// Lingers until <paramref name="finishing"/> completes, or until the drain's time is nearly over.
-    /// Gives false if all sessions must end now, because the node would not learn any more that access is withdrawn.
+    /// Returns false if all connections must end now, because the node can no longer learn that access is withdrawn.
     /// </summary>
     public async Task<bool> RunAsync(Task finishing)
     {
@@ -50,7 +50,7 @@ internal sealed partial class Linger(Sessions sessions, NodeLifecycle lifecycle,
             await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        lifecycle.Lingering = new(sessions.Count, deadline.Until); // the deadline may have moved since the last look
+        lifecycle.Lingering = new(sessions.Count, deadline.Until); // the deadline may have moved since the last poll
         await over.CancelAsync();
         if (!failing.IsCompletedSuccessfully)
             return true;

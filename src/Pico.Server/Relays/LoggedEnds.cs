@@ -3,7 +3,7 @@ using Pico.Tunnel.Ends;
 
 namespace Pico.Server.Relays;
 
-/// <summary>Translates between the reasons of <see cref="EndTable"/> and the words of the access log. It is pure.</summary>
+/// <summary>Maps between the reasons of <see cref="EndTable"/> and the access log's error codes.</summary>
 internal static class LoggedEnds
 {
     /// <summary>The <see cref="EndFacts.Decision"/> of a node that has ended a connection for <paramref name="cause"/>.</summary>
@@ -19,7 +19,7 @@ internal static class LoggedEnds
         _ => EndReason.Fault,
     };
 
-    /// <summary>What the access log and the trace say.</summary>
+    /// <summary>Returns the error and cause for access log and trace.</summary>
     /// <param name="reason">Why the connection has ended.</param>
     /// <param name="decided">This node's own cause, if it has one. For a withdrawal, it also tells whether a token was revoked.</param>
     public static (ProxyError Error, EndCause Cause) Of(EndReason reason, EndCause decided) => reason switch

@@ -12,13 +12,13 @@ using Pico.Tunnel.Splicing;
 namespace Pico.Server.Relays;
 
 /// <summary>
-/// The node's one relay. Each way in has a client and a stream to its service judged and opened, and then hands both to this.
+/// Relays between a client and its service. Callers first admit the client and open the stream to the service.
 /// <code>
 ///   port, door, TLS, forward ─▶ TcpAdmission ────┐
 ///   a session's next leg ─────▶ ResumeAdmission ─┼─1▶ join ─2▶ list ─3▶ watch, accept ─4▶ bytes ─5▶ explain the end ─6▶ count out
 ///   another node's link ──────▶ LinkEntrance ────┘
 /// </code>
-/// A leg of a session takes the same steps as any connection. <see cref="LegJoin"/> has what differs within them.
+/// A session's leg takes the same steps as any connection. <see cref="LegJoin"/> overrides the parts that differ.
 /// </summary>
 internal sealed partial class Relay(
     OpenStreams streams, OpenConnections open, RawConnections raw, CarriedLegs legs, TcpOutcomes outcomes, TimeProvider time, ILogger<Relay> logger)
@@ -28,7 +28,7 @@ internal sealed partial class Relay(
     /// <summary>Runs one connection until both of its directions have ended, and disposes of the stream to the service.</summary>
     /// <param name="client">The client's socket, or its stream, which is not answered yet.</param>
     /// <param name="relayed">The stream to its service.</param>
-    /// <param name="cancellationToken">Cuts the connection, unless it is a leg. That would end its session for good.</param>
+    /// <param name="cancellationToken">Aborts the connection. Ignored for a leg, since an abort would end its whole session.</param>
     public async Task RunAsync(ISpliceEnd client, RelayedStream relayed, CancellationToken cancellationToken)
     {
         var (upstream, service, caller) = (relayed.Connected.Upstream!, relayed.Connected.Stream!, relayed.Caller);
@@ -45,13 +45,13 @@ internal sealed partial class Relay(
             await using (service)
             using (connection)
             {
-                // 2. The client's node shows it in the status and in the access log.
+                // 2. Only the client's node shows the connection in the status and access log.
                 using var listed = relayed.Link is null ? List(connection, session) : null;
 
-                // 3. From here on, a withdrawn permission ends it.
+                // 3. From here on, withdrawing access ends the connection.
                 connection.Accept(streams);
 
-                // 4. A drain may close it meanwhile.
+                // 4. A drain may close the connection during the splice.
                 var end = await raw.SpliceAsync(connection, relayed.Link?.Kind ?? RawKind.Tcp, session is null ? cancellationToken : CancellationToken.None);
 
                 // 5.

@@ -9,26 +9,25 @@ using Pico.Tunnel.Splicing;
 
 namespace Pico.Server.Relays;
 
-/// <summary>The two ends of a connection that passes the <see cref="Relay"/>, and what this node's own decisions do to them. Any thread.</summary>
+/// <summary>The two ends of a connection in the <see cref="Relay"/>. It resets them when access is withdrawn. Thread-safe.</summary>
 internal class RelayedConnection : EndPair, IDisposable
 {
     /// <summary>Joins <paramref name="client"/> with the stream of <paramref name="relayed"/>.</summary>
     public RelayedConnection(ISpliceEnd client, RelayedStream relayed, TimeProvider time)
         : base(client, relayed.Connected.Stream!, time) => (Relayed, IdleTimeout) = (relayed, relayed.IdleTimeout);
 
-    /// <summary>How it was admitted.</summary>
+    /// <summary>The result of the client's admission.</summary>
     public RelayedStream Relayed { get; }
 
-    /// <summary>Where it leads.</summary>
     public Upstream Upstream => Relayed.Connected.Upstream!;
 
-    /// <summary>True for a finished download until the client has its end, and for a finished upload until its service answers or ends.</summary>
+    /// <summary>True while a finished download is still being delivered, or a finished upload awaits the service's answer or close.</summary>
     public virtual bool HasLastBytes => Service.Error == StreamError.None && (Stream.IsInputClosed ? !HasServiceEnded : HasClientEnded && Bytes.AwaitsAnswer);
 
     /// <summary>The stream to the service.</summary>
     protected TunnelStream Stream => Relayed.Connected.Stream!;
 
-    /// <summary>Null if nothing can withdraw its permission.</summary>
+    /// <summary>Watches for withdrawn access; null if access cannot be withdrawn.</summary>
     protected StreamWatch? Permission { get; private set; }
 
     /// <summary>Answers the client's OPEN, if it has sent one, and has <paramref name="streams"/> watch its permission.</summary>
@@ -41,9 +40,9 @@ internal class RelayedConnection : EndPair, IDisposable
         Watch(streams);
     }
 
-    /// <summary>What this node knows of a connection whose splice has given <paramref name="end"/>.</summary>
+    /// <summary>Collects this node's facts about how the connection ended.</summary>
     /// <param name="end">The result of the splice.</param>
-    /// <param name="decided">The decision of a node that has ended it, if any.</param>
+    /// <param name="decided">Why a node ended the connection, if deliberately.</param>
     public virtual EndFacts CollectFacts(StreamError end, out EndCause decided)
     {
         decided = end switch
@@ -52,7 +51,7 @@ internal class RelayedConnection : EndPair, IDisposable
             StreamError.Draining => EndCause.NodeStopped,
             _ => ExchangeRules.FindCause(Permission, Service.Error, Relayed.Caller.Work),
         };
-        // The splice passes the loss of a tunnel on as a reset, so only the streams still tell of it.
+        // The splice reports a lost tunnel as a plain reset, so check the streams' own errors.
         var (isServiceLost, isLinkLost) = (Service.Error == StreamError.TunnelLost, Relayed.Link is not null && Client.Error == StreamError.TunnelLost);
         var code = end != StreamError.None && (isServiceLost || isLinkLost) ? StreamError.TunnelLost : end;
         return FactsOf(code, isClients: !isServiceLost && (isLinkLost || HasClientBroken), decided);

@@ -17,14 +17,14 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Relays;
 
 /// <summary>
-/// Judges a new connection of this node's client to a TCP endpoint, counts it in, and gets a stream to one of the services (<see cref="UpstreamConnector"/>).
+/// Admits a client of this node to a TCP endpoint, acquires its permit, and opens a stream to a service (<see cref="UpstreamConnector"/>).
 /// </summary>
 internal sealed partial class TcpAdmission(
     RouteTable routes, ClientAccess access, UpstreamConnector connector, RequestObserver observer, TcpOutcomes outcomes,
     ProxyOptions options, TimeProvider time, ILogger<TcpAdmission> logger)
 {
     /// <summary>
-    /// Gives a stream to a service of <paramref name="endpointId"/>, or what to refuse the client with. The caller then owes the relay its run.
+    /// Returns a stream to a service of <paramref name="endpointId"/>, or the refusal. The caller must pass a stream to the relay, which releases the permit.
     /// <paramref name="waitOver"/> ends the wait for a restart, and must also fire with <paramref name="cancellationToken"/>.
     /// </summary>
     public async ValueTask<RelayedStream> ConnectAsync(string endpointId, TcpCaller caller, CancellationToken waitOver, CancellationToken cancellationToken)
@@ -66,7 +66,7 @@ internal sealed partial class TcpAdmission(
         var error => error == ProxyError.NoAvailableUpstreams,
     };
 
-    /// <summary>For <see cref="RelayedStream.CountInAgain"/>. Null unless the client's token or the endpoint has a limit of its own.</summary>
+    /// <summary>Creates <see cref="RelayedStream.CountInAgain"/>, which acquires another permit. Null unless the token or endpoint has its own limit.</summary>
     public static Func<Action>? PrepareCountIn(RequestLimits limits, EndpointUpstreams? endpoint, TcpCaller caller)
     {
         return endpoint?.MaxRequests is null && caller.Token?.MaxStreams is null ? null : CountInAgain;
@@ -108,11 +108,11 @@ internal sealed partial class TcpAdmission(
         return Admission.Decide(facts, routes.Offline);
     }
 
-    // On success it has counted the connection in.
+    // On success, the result holds a permit.
     private RelayedStream Admit(string endpointId, TcpCaller caller, RequestWatch? watch, out AdmissionVerdict verdict)
     {
         verdict = Judge(endpointId, caller, out var endpoint, out var facts);
-        // A door's client has to name some destination. A user of forward has chosen one, and must not reach another service in its place.
+        // A door's client must always name a destination, so it can be ignored. A user of forward chose one, and must not reach another service instead.
         var hasChosen = caller is { Entrance: TcpEntrance.Forward, Destination: not null };
         if (hasChosen && (verdict.Error == ProxyError.ProtocolMismatch || (verdict.Error == ProxyError.None && endpoint!.IgnoresDestinations)))
             return new(default, default, ProxyError.ProtocolMismatch, $"'{endpointId}' is no proxy:// endpoint, so it takes no destination.", endpoint);
@@ -165,13 +165,13 @@ internal sealed partial class TcpAdmission(
         if (endpoint.MayLogFault(result.Error, time))
             LogNotConnected(endpoint.EndpointId, result.Error, result.Detail);
 
-        // An agent's or a node's words can name addresses of their networks.
+        // An agent's or node's error text can reveal internal addresses.
         var maySeeDetail = caller.Token?.Endpoints.Permit(endpoint.EndpointId) == true;
         var detail = maySeeDetail ? result.Detail : $"{ProxyErrors.Code(result.Error)}: '{endpoint.EndpointId}' took no connection. The server's log says why.";
         return new(result, default, result.Error, detail, endpoint);
     }
 
-    /// <summary>Gives up when the client leaves. A client of <c>forward</c> has no socket here: its stream tells.</summary>
+    /// <summary>Connects, but gives up if the client disconnects. For <c>forward</c>, the client's stream signals that instead of a socket.</summary>
     private async ValueTask<ConnectResult> ConnectWhileWantedAsync(
         Destination destination, StreamClient client, TcpCaller caller, ActivityContext trace, CancellationToken waitOver, CancellationToken cancellationToken)
     {

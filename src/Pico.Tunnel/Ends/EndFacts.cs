@@ -18,7 +18,7 @@ public enum EndWitness
     Agent,
 }
 
-/// <summary>The neighbour from which the break of a connection has reached its <see cref="EndWitness"/>.</summary>
+/// <summary>The neighbour from which the <see cref="EndWitness"/> learned that a connection broke.</summary>
 public enum EndSource
 {
     /// <summary>The witness has reset the connection itself, or nobody has.</summary>
@@ -41,8 +41,8 @@ public enum EndSource
 }
 
 /// <summary>What one program knows of a connection that has ended. <see cref="EndTable"/> judges it.</summary>
-/// <param name="Witness">Which program that is.</param>
-/// <param name="Code">What the connection has broken with; <see cref="StreamError.None"/> if it has not.</param>
+/// <param name="Witness">The observing program.</param>
+/// <param name="Code">The error that broke the connection, or <see cref="StreamError.None"/>.</param>
 /// <param name="Source">Where that break has come from.</param>
 public readonly record struct EndFacts(EndWitness Witness, StreamError Code, EndSource Source)
 {
@@ -58,15 +58,15 @@ public readonly record struct EndFacts(EndWitness Witness, StreamError Code, End
     /// <summary>True if one side had closed in order, by the rule of <see cref="Relaying.Farewell"/>.</summary>
     public bool IsFarewell { get; init; }
 
-    /// <summary>True for a stream of HTTP that a node cancels when it needs it no more.</summary>
+    /// <summary>True for an HTTP stream, which a node normally ends by cancelling it.</summary>
     public bool EndsByCancel { get; init; }
 
-    /// <summary>True if a node has reset the session in the place of its agent, which has stopped or was not heard for too long.</summary>
+    /// <summary>True if a node reset the session on behalf of its agent, which stopped, was silent for too long, or had an expired token.</summary>
     public bool IsAgentGone { get; init; }
 
     /// <summary>In <c>forward</c> and the agent: why the connection's last tunnel has ended, if it has.</summary>
     public TunnelError? TunnelEnd { get; init; }
 
-    /// <summary>In <c>forward</c> and the agent: what the last leg of a session has broken with.</summary>
+    /// <summary>In <c>forward</c> and the agent: the error of the session's last leg.</summary>
     public StreamError LastLeg { get; init; }
 }

@@ -4,7 +4,7 @@ using Pico.Tunnel.Relaying;
 namespace Pico.Tunnel.Ends;
 
 /// <summary>
-/// The one table of how a connection has ended, for <c>forward</c>, node and agent. It is pure, and changes nothing that a socket sees.
+/// Classifies how a connection ended, for <c>forward</c>, node and agent. It is pure, and does not affect how sockets are closed.
 /// <code>
 ///   facts ─1▶ the reason ─2▶ its kind, and its cause in the metrics ─3▶ whether this witness is the one that counts it
 /// </code>
@@ -30,8 +30,8 @@ public static class EndTable
     });
 
     /// <summary>The <see cref="EndFacts.Decision"/> of a forwarder that gives a session up. Null if the loss of its last leg is the cause.</summary>
-    /// <param name="refusal">What its last try for a leg was refused with.</param>
-    /// <param name="dial">Why that try has got no tunnel; null if it had one.</param>
+    /// <param name="refusal">The error of the last resume attempt.</param>
+    /// <param name="dial">Why that attempt got no tunnel; null if it had one.</param>
     /// <param name="hasOtherSubject">The forwarder's token has another subject than the one that opened the session.</param>
     public static EndReason? JudgeLastResume(StreamError refusal, TunnelError? dial, bool hasOtherSubject) => refusal switch
     {
@@ -43,7 +43,7 @@ public static class EndTable
         _ => null,
     };
 
-    /// <summary>Null for a reason without a row, which a test rules out.</summary>
+    /// <summary>Returns null for an unmapped reason. A test ensures that none exists.</summary>
     internal static EndVerdict? Find(EndReason reason) => reason switch
     {
         EndReason.Closed or EndReason.Moved => new(EndKind.InOrder, reason, null),
@@ -52,26 +52,26 @@ public static class EndTable
         EndReason.AccessWithdrawn or EndReason.CustomerSuspended => new(EndKind.Withdrawn, reason, CutCause.Withdrawn),
         EndReason.AgentLost => new(EndKind.Cut, reason, CutCause.AgentLost),
         EndReason.NodeLost => new(EndKind.Cut, reason, CutCause.NodeLost),
-        // Nobody has wanted these to end. They have lost their server, and the token has only kept them from going on.
+        // These are not withdrawals. The session lost its node, and the token only prevented the resume.
         EndReason.OtherSubject or EndReason.TokenExpired => new(EndKind.Cut, reason, CutCause.NodeLost),
         EndReason.NodeStopped => new(EndKind.Cut, reason, CutCause.NodeStopped),
         EndReason.IdleTimeout or EndReason.OutOfMemory or EndReason.Aborted or EndReason.Fault => new(EndKind.Cut, reason, null),
         _ => null,
     };
 
-    /// <summary>What the code of a break means. Null for a code without a row, which a test rules out.</summary>
+    /// <summary>Maps an error code to its reason. Returns null for an unmapped code, which a test rules out.</summary>
     internal static EndReason? FindByCode(in EndFacts facts) => (facts.Code, facts.Source) switch
     {
         (StreamError.None, _) => EndReason.Closed,
         (StreamError.Moved, _) when facts.IsSession => EndReason.Moved,
         // A leg gets this code from the tunnel of a forwarder or an agent only if this node has closed that tunnel.
         (StreamError.PathLost, EndSource.Client or EndSource.Agent) when facts.IsSession => EndReason.NodeStopped,
-        // A client cannot make its own end count as anything else, whatever code it sends.
+        // Any code from a client counts as a client reset, so that clients cannot fake other causes.
         (_, EndSource.Client) => EndReason.ClientReset,
 
         (StreamError.Cancelled, _) when facts.EndsByCancel => EndReason.Closed,
         (StreamError.Cancelled or StreamError.ServiceReset, EndSource.Witness) => EndReason.Aborted,
-        // A node withdraws a stream that is no session with this code, which older forwarders know.
+        // Outside sessions, a node signals withdrawn access with this code, because older forwarders know it.
         (StreamError.Cancelled, _) when facts.Witness == EndWitness.Forwarder => EndReason.AccessWithdrawn,
         (StreamError.Cancelled, _) => EndReason.ClientReset,
         (StreamError.ServiceReset or StreamError.EndLost, EndSource.NodeTowardClient) => EndReason.ClientReset,
@@ -79,7 +79,7 @@ public static class EndTable
 
         (StreamError.AccessWithdrawn, _) => EndReason.AccessWithdrawn,
         (StreamError.CustomerSuspended, _) => EndReason.CustomerSuspended,
-        // The dismissal of a tunnel can overtake the resets of its streams.
+        // The close of an unauthorized tunnel can overtake the resets of its streams.
         (StreamError.TunnelLost, _) when facts.TunnelEnd == TunnelError.Unauthorized => EndReason.AccessWithdrawn,
 
         (StreamError.TunnelLost, EndSource.Witness) => EndReason.Aborted,
@@ -103,7 +103,7 @@ public static class EndTable
 
     private static EndReason FindReason(in EndFacts facts)
     {
-        // This reset also discards bytes that the stream has delivered, and that were still in the kernel.
+        // This comes first, because a reset for memory discards bytes in the kernel even if the stream was complete.
         if (facts.Decision == EndReason.OutOfMemory)
             return EndReason.OutOfMemory;
         if (facts.IsComplete || facts.Code == StreamError.None)
@@ -124,9 +124,9 @@ public static class EndTable
         (EndWitness.Forwarder, true, EndReason.OtherSubject or EndReason.TokenExpired) => true,
         (_, true, _) or (EndWitness.Forwarder or EndWitness.Agent, _, _) => false,
 
-        // The tunnel's node has cut it because this node was late to judge a new rule. Only this node knows whether it has counted a withdrawal.
+        // The tunnel's node cut the stream because this node applied a new rule too late. Only this node knows whether it already counted a withdrawal.
         (EndWitness.ClientsNode, _, EndReason.NodeLost) when facts is { Code: StreamError.PathLost, Source: EndSource.NodeTowardService } => true,
-        // Otherwise the node counts that stops, or that sees the tunnel or link end. The other node sees only a reset.
+        // Otherwise the cut is counted by the node that stops, or that sees the tunnel or link end. The other node sees only a reset.
         (_, _, EndReason.AgentLost or EndReason.NodeLost) => facts.Code == StreamError.TunnelLost,
         _ => reason == EndReason.NodeStopped,
     };

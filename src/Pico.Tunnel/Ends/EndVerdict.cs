@@ -48,7 +48,7 @@ public enum EndReason
     /// <summary>A node or the agent is at a limit.</summary>
     Overloaded,
 
-    /// <summary>No server has taken it.</summary>
+    /// <summary>No server accepted the connection.</summary>
     NoServer,
 
     /// <summary>A token, a record or a rule does not permit it any more.</summary>
@@ -66,10 +66,10 @@ public enum EndReason
     /// <summary>Its agent has stopped, or is lost.</summary>
     AgentLost,
 
-    /// <summary>A node on its way is lost, or has not answered in time.</summary>
+    /// <summary>A node on the route was lost, or did not answer in time.</summary>
     NodeLost,
 
-    /// <summary>A node on its way has stopped.</summary>
+    /// <summary>A node on the route has stopped.</summary>
     NodeStopped,
 
     /// <summary>The endpoint's idle time-out has passed.</summary>
@@ -81,12 +81,12 @@ public enum EndReason
     /// <summary>The agent or the forwarder has reset it for another reason of its own, such as its stop.</summary>
     Aborted,
 
-    /// <summary>A program on its way has broken the protocol, or had an internal error.</summary>
+    /// <summary>A program on the route violated the protocol, or had an internal error.</summary>
     Fault,
 }
 
-/// <summary>What <see cref="EndTable"/> says of a connection. Logs, pages and metrics only put it into their own words.</summary>
+/// <summary>The result of <see cref="EndTable"/> for a connection. Logs, pages and metrics only format it.</summary>
 /// <param name="Kind">How it has ended.</param>
 /// <param name="Reason">Why it has ended.</param>
-/// <param name="CountsAs">The cut that this witness has to count; null if it is none, or if another witness counts it.</param>
+/// <param name="CountsAs">The cause to count in the metrics; null if there is no cut to count, or another program counts it.</param>
 public readonly record struct EndVerdict(EndKind Kind, EndReason Reason, CutCause? CountsAs);

@@ -4,14 +4,14 @@ using System.Buffers.Binary;
 namespace Pico.Tunnel.Relaying;
 
 /// <summary>
-/// Tells whether a reset only follows an orderly close. With TLS, client and service each send a closing alert, and close without reading the other's.
+/// Detects a harmless reset after an orderly close. With TLS, client and service each send a closing alert, and close without reading the other's.
 /// The kernel that has the unread alert then sends a reset, often in the place of its FIN. So that alert counts as a close, like a FIN.
 /// A reset in the middle of an upload or an answer is a failure, also after a close.
-/// Each direction reports from its own thread; a lost update changes only a word in a log.
+/// Each direction reports from its own thread, without a lock. A lost update only changes the logged reason.
 /// </summary>
 public sealed class Farewell
 {
-    /// <summary>Room for a protocol's last message and a TLS alert.</summary>
+    /// <summary>Enough for a protocol's last message and a TLS alert.</summary>
     private const int MaxBytes = 256;
 
     // RFC 8446, section 5. TLS 1.3 sends an alert as application data: two bytes, the true type, and a tag of 16 bytes.
@@ -21,13 +21,13 @@ public sealed class Farewell
     private const byte MajorVersion = 3;
     private const int HiddenAlertLength = 19;
 
-    private long _fromClient;  // in its last turn
-    private long _fromService; // since then
+    private long _fromClient;  // bytes in the client's last uninterrupted burst
+    private long _fromService; // bytes since that burst
     private bool _hasServiceSpoken;
     private volatile bool _hasClientClosed;
     private volatile bool _hasServiceClosed;
 
-    /// <summary>True if one side has closed in order, and the last turn of each side had only a few bytes.</summary>
+    /// <summary>True if one side closed cleanly, the service has sent data, and each side's last burst was short.</summary>
     public bool IsSaid => (_hasClientClosed || _hasServiceClosed) && _hasServiceSpoken && AreTurnsShort;
 
     private bool AreTurnsShort => _fromClient <= MaxBytes && _fromService <= MaxBytes;
@@ -51,7 +51,7 @@ public sealed class Farewell
     {
         _fromService += bytes;
         _hasServiceSpoken |= bytes > 0;
-        // The close behind a long answer does not count, since the client may still be reading that answer.
+        // A close after a long answer does not count, since the client may still be reading that answer.
         if (bytes > 0 || isEnd)
             _hasServiceClosed = isEnd && AreTurnsShort;
     }

@@ -1,6 +1,6 @@
 namespace Pico.Tunnel.Streams;
 
-/// <summary>Shows whether a write that has not completed still moves.</summary>
+/// <summary>Shows whether a pending write is making progress.</summary>
 public static class StreamProgress
 {
     /// <summary>How many bytes the tunnel has taken from <paramref name="stream"/>, including those of a pending write. Any thread.</summary>

@@ -8,20 +8,20 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Cluster.Relaying;
 
 /// <summary>
-/// Makes a changed record or PicoEndpoint of this node hold for the streams that other nodes relay to it, also if those nodes have not read the change.
-/// A relayed stream tells nothing of its client, so the other node gets the rule (<see cref="RelayedRule"/>, one in each line) and judges by it.
-/// Notices are for the streams that are open. For later ones, the rule is part of this node's routes in the gossip.
-/// A node that does not answer keeps no access open: after a narrower rule, this node ends all that the other relays to that endpoint.
+/// Applies a changed record or PicoEndpoint to the streams that other nodes relay to this node, even if they have not read the change.
+/// Only the relaying node knows a stream's client. So it gets a notice with one <see cref="RelayedRule"/> per line, and rechecks its clients.
+/// Notices cover open streams. For new streams, the rule is gossiped with this node's routes.
+/// If a rule became stricter and a node does not answer, this node ends all streams which that node relays to the endpoint.
 /// </summary>
 internal sealed partial class RuleNotices
 {
     /// <summary>The endpoint that a notice's stream names. Nodes before 0.3.0 refuse it.</summary>
     public const string EndpointId = ".rules";
 
-    /// <summary>A withdrawal is promised to act within 2 s.</summary>
+    /// <summary>How long a node has to answer a notice. A withdrawal of access must take effect within 2 s.</summary>
     public static readonly TimeSpan TimeToJudge = TimeSpan.FromSeconds(1.5);
 
-    /// <summary><see cref="TimeToJudge"/> is counted in so many rounds of a timer. A pause of this node then uses up only one of them.</summary>
+    /// <summary><see cref="TimeToJudge"/> is split into this many waits, so that a pause of this process uses up only one.</summary>
     private const int Rounds = 6;
 
     private const int Judged = 200;
@@ -35,7 +35,7 @@ internal sealed partial class RuleNotices
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
 
-    /// <summary>Follows the reviews of <paramref name="streams"/>.</summary>
+    /// <summary>Sends notices whenever <paramref name="streams"/> are rechecked after a change.</summary>
     public RuleNotices(OpenStreams streams, PeerDirectory peers, TimeProvider time, ILogger<RuleNotices> logger)
     {
         (_streams, _peers, _time, _logger) = (streams, peers, time, logger);
@@ -49,7 +49,7 @@ internal sealed partial class RuleNotices
             await PeerQuestion.AnswerAsync(stream, new Receiver(_streams, stream.Tunnel.Remote.Id), _time);
     }
 
-    /// <summary>Gives the other node <see cref="TimeToJudge"/> for its <paramref name="answer"/>. If a link is dialled first, that has as long again.</summary>
+    /// <summary>Waits up to <see cref="TimeToJudge"/> for a link, and then as long again for the <paramref name="answer"/>.</summary>
     internal static async Task WaitForAnswerAsync(Task answer, Func<bool> hasLink, TimeProvider time)
     {
         await WaitUntilAsync(hasLink);
@@ -63,7 +63,7 @@ internal sealed partial class RuleNotices
         }
     }
 
-    /// <summary>Divides <paramref name="rules"/> into groups that each fit one question.</summary>
+    /// <summary>Divides <paramref name="rules"/> into groups that each fit one <c>PeerQuestion</c>.</summary>
     private static IEnumerable<List<RelayedRule>> Notices(IEnumerable<RelayedRule> rules)
     {
         var (notice, length) = (new List<RelayedRule>(), 0);
@@ -87,13 +87,13 @@ internal sealed partial class RuleNotices
 
     private async Task SendAsync(string[] endpointIds, IReadOnlySet<string> narrowed)
     {
-        // Side by side, so that a node that does not answer delays no repetition for the others.
+        // The repeats run concurrently, so that an unresponsive node does not delay them for other nodes.
         await Task.WhenAll(Pauses.Select(async pause =>
         {
             await Task.Delay(pause, _time);
             var nodes = endpointIds.SelectMany(_streams.RulesForRelays).GroupBy(relay => relay.NodeId, relay => relay.Rule);
             await Task.WhenAll(nodes.Select(node => pause == Pauses[0]
-                ? Task.WhenAll(Notices(node).Select(notice => SendOrEndAsync(node.Key, notice, narrowed))) // a late one ends only its own endpoints
+                ? Task.WhenAll(Notices(node).Select(notice => SendOrEndAsync(node.Key, notice, narrowed))) // a time-out affects only that notice
                 : TrySendAsync(node.Key, node, isLast: pause == Pauses[^1])));
         }));
     }
@@ -109,7 +109,7 @@ internal sealed partial class RuleNotices
         await sending;
     }
 
-    /// <summary>True if the node has answered, even if only that it cannot judge.</summary>
+    /// <summary>True if the node answered, even if it cannot apply rules.</summary>
     private async Task<bool> TrySendAsync(string nodeId, IEnumerable<RelayedRule> rules, bool isLast)
     {
         if (_peers.FindNode(nodeId) is not { } peer)
@@ -139,7 +139,7 @@ internal sealed partial class RuleNotices
     {
         public async ValueTask<PeerAnswer> AnswerAsync(string question, CancellationToken cancellationToken)
         {
-            await Task.Yield(); // off the link's reader, which must not wait for thousands of aborts
+            await Task.Yield(); // leave the link's read loop, which must not wait for thousands of aborts
             foreach (var line in question.Split('\n'))
             {
                 if (RelayedRule.TryParse(line, out var rule))

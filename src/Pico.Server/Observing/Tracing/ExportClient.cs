@@ -32,7 +32,7 @@ internal static class ExportClient
         return client;
     }
 
-    // For OpenTelemetry the file adds to the system's authorities. So it is asked second, with what the receiver has sent.
+    // In OpenTelemetry, the CA file adds to the system's authorities. So a chain that the system rejects is checked again against the file.
     private static bool IsTrusted(X509Chain? sent, SslPolicyErrors errors, X509Certificate2Collection anchors)
     {
         if (sent is not { ChainElements: [var receiver, ..] })

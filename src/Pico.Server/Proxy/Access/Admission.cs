@@ -15,8 +15,8 @@ namespace Pico.Server.Proxy.Access;
 /// </code>
 /// The endpoint's rule is <see cref="AdmittedClient.FindRefusal"/>, which also judges the client's stream later.
 /// The token comes first, so that anonymous clients cannot discover endpoints, except those that admit browsers or preflights.
-/// A private endpoint is judged as one that does not exist, unless the token names it in full. A closed one always is.
-/// So is every endpoint that has nothing for a ServiceAccount.
+/// An endpoint is treated as unknown if it is private and the token does not name it in full, if it is closed (as for a suspended customer),
+/// or if the client is a ServiceAccount that none of its agents may serve.
 /// </summary>
 internal static class Admission
 {
@@ -29,10 +29,10 @@ internal static class Admission
         return PortNeedsToken(facts) || anonymous.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate) is AccessRefusal.Private or AccessRefusal.Token;
     }
 
-    /// <summary>Decides whether the client is admitted, and for which endpoint it counts. That may be one that is <paramref name="offline"/>.</summary>
+    /// <summary>Decides whether the client is admitted, and which endpoint's metrics count it. That endpoint may be <paramref name="offline"/>.</summary>
     public static AdmissionVerdict Decide(in AdmissionFacts facts, OfflineEndpoints offline)
     {
-        // Even an open endpoint needs a token at the door. A plain request has a login, and is asked for another.
+        // Even an open endpoint needs a token at the door. A plain proxy request with a bad login is challenged again.
         if (facts.Pass is { } pass && !facts.Token.IsValid)
         {
             var problem = pass.IsPlainRequest ? ProblemCase.RefusesLogin : ProblemCase.Usual;
@@ -45,7 +45,7 @@ internal static class Admission
         var refusal = facts.Admitted.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate);
         if (refusal == AccessRefusal.Private || facts.Policy.IsClosed || (facts.Endpoint is { } endpoint && !facts.Admitted.MayKnow(endpoint)))
         {
-            // The client must not learn that the endpoint exists. Its answer, and what is counted, is that of an unknown endpoint.
+            // The client must not learn that the endpoint exists, so answer and count as for an unknown endpoint.
             var unknown = facts with { Endpoint = null, Policy = EndpointPolicy.None, RoutingError = ProxyError.NoAvailableUpstreams };
             return Decide(unknown, offline) with { IsPrivate = refusal == AccessRefusal.Private };
         }
@@ -79,7 +79,7 @@ internal static class Admission
         return fits ? ProxyError.None : ProxyError.ProtocolMismatch;
     }
 
-    // Whatever else Authorization holds may be the service's own login, also a JWT of the same identity provider.
+    // Any other Authorization value may be the service's own login, even a JWT from the same identity provider.
     private static bool IsForPico(in TokenResult refused) => refused is { Holder: not null, Failure: not (TokenFailure.Issuer or TokenFailure.Audience) };
 
     private static bool PortNeedsToken(in AdmissionFacts facts) =>

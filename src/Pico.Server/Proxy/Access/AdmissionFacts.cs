@@ -14,7 +14,7 @@ internal ref struct AdmissionFacts
     /// <summary>The operator asks for a token at this port, for this name.</summary>
     public bool PortNeedsToken { get; set; }
 
-    /// <summary>The operator lets <c>access=preflight</c> exempt a preflight from that.</summary>
+    /// <summary>The operator lets <c>access=preflight</c> exempt CORS preflights from the port's token.</summary>
     public bool PortAllowsPreflights { get; set; }
 
     /// <summary>The endpoint ID that the client asks for; empty if it gave no valid one.</summary>
@@ -39,12 +39,12 @@ internal ref struct AdmissionFacts
     public bool IsAtOwnPort { get; set; }
 
     /// <summary>
-    /// What the request has passed the door or <c>forward</c> with; null if it has not. <see cref="Name"/> and <see cref="Token"/> are then the pass's.
+    /// The pass of a request through the door or <c>forward</c>; otherwise null. It supplies <see cref="Name"/> and <see cref="Token"/>.
     /// </summary>
     public DoorPass? Pass { get; set; }
 
     /// <summary>
-    /// The client seems to take the port for a proxy: it sends an absolute URL by HTTP/1.1 to a door with keys, and has no header of Pico's.
+    /// The client seems to use the port as a proxy. It sent an absolute URL by HTTP/1.1, without Pico's headers, to a door that checks tokens.
     /// git, Java, .NET and browsers send their login only after a 407.
     /// </summary>
     public bool MayAskForLogin { get; set; }
@@ -55,7 +55,7 @@ internal ref struct AdmissionFacts
     /// <summary>The request is a CORS preflight.</summary>
     public bool IsPreflight { get; set; }
 
-    /// <summary>What became of the client's token. The default means that it has none.</summary>
+    /// <summary>The result of verifying the client's token. The default means no token.</summary>
     public TokenResult Token { get; set; }
 
     /// <summary>The token was taken from an <c>Authorization</c> that holds no password. It may be meant for the service.</summary>

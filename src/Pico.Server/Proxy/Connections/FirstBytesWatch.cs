@@ -1,6 +1,6 @@
 namespace Pico.Server.Proxy.Connections;
 
-/// <summary>A feature of a connection that leads to one HTTP endpoint. It tells whoever has set it if the client does not speak HTTP.</summary>
+/// <summary>A connection feature that reports when the client of an HTTP endpoint does not speak HTTP.</summary>
 internal sealed class FirstBytesWatch
 {
     /// <summary>A client that is silent for this long probably waits for a greeting, as MySQL's does. Its connection stays open.</summary>
@@ -9,7 +9,7 @@ internal sealed class FirstBytesWatch
     private readonly ITimer? _silence;
     private Action? _report;
 
-    /// <summary>Watches from now on. It calls <paramref name="report"/> at most once, for a client that sends other bytes or none.</summary>
+    /// <summary>Starts watching. Calls <paramref name="report"/> at most once, if the client speaks another protocol or stays silent.</summary>
     public FirstBytesWatch(Action? report, TimeProvider time)
     {
         _report = report;

@@ -8,10 +8,10 @@ using Pico.Tunnel.Streams;
 
 namespace Pico.Server.Proxy.Connections;
 
-/// <summary>A stream of a <c>forward</c> client as a connection, so that the node can read HTTP from it. A feature of itself.</summary>
+/// <summary>Adapts a stream from <c>forward</c> to a connection, so that the node can read HTTP from it. It is in its own feature collection.</summary>
 internal sealed class StreamConnection : DefaultConnectionContext, IMemoryPoolFeature
 {
-    /// <summary>A pool does not look at its idle connections, so it would answer the node's close only at its next request.</summary>
+    /// <summary>Limits the wait for the client to close too. A pool would notice the node's close only at its next request.</summary>
     private static readonly TimeSpan TimeToClose = TimeSpan.FromSeconds(5);
 
     private readonly TunnelStream _stream;
@@ -37,7 +37,7 @@ internal sealed class StreamConnection : DefaultConnectionContext, IMemoryPoolFe
     /// <summary>The bytes that the client has sent, and those that it was sent.</summary>
     public (long In, long Out) Bytes => (Volatile.Read(ref _received), _stream.Written);
 
-    /// <summary>Moves bytes until <paramref name="serving"/> has ended, and the last ones are sent or <paramref name="patience"/> is over.</summary>
+    /// <summary>Relays bytes until <paramref name="serving"/> ends, then waits up to <paramref name="patience"/> for the rest to be sent.</summary>
     public async Task RunAsync(Task serving, TimeSpan patience, TimeProvider time)
     {
         var moving = _pipes.RunAsync(bytes => Interlocked.Add(ref _received, bytes), static _ => { });
@@ -56,7 +56,7 @@ internal sealed class StreamConnection : DefaultConnectionContext, IMemoryPoolFe
     /// <inheritdoc/>
     public override void Abort(ConnectionAbortedException? abortReason)
     {
-        // Kestrel gives no reason when it only answers the client's end.
+        // Kestrel passes no reason when it merely reacts to the client's close.
         if (abortReason is not null)
             _stream.Abort(StreamError.ServiceReset);
         _pipes.StopSending();

@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 
 namespace Pico.Server.Proxy.General;
 
-/// <summary>Limits and ends reads of a request's body. Kestrel's reader of HTTP/1.1 is spoilt by a read that its own token cancels.</summary>
+/// <summary>Limits and cancels reads of a request body. Kestrel's HTTP/1.1 reader becomes unusable if a read is cancelled through its token.</summary>
 internal static class BodyReads
 {
     /// <summary>Cancels the pending read of <paramref name="body"/> when the token fires.</summary>
@@ -10,7 +10,7 @@ internal static class BodyReads
         cancellationToken.UnsafeRegister(static reader => Stop((PipeReader)reader!), body);
 
     /// <summary>
-    /// At most so many <paramref name="bytes"/> of a read. Kestrel gives up to a megabyte at once, and a slow service would seem idle until it has taken all.
+    /// Truncates a read to <paramref name="bytes"/>. Kestrel returns up to a megabyte at once, and a slow service would seem idle until it had read all.
     /// </summary>
     public static ReadResult Limit(this ReadResult read, int bytes) =>
         read.Buffer.Length <= bytes ? read : new(read.Buffer.Slice(0, bytes), read.IsCanceled, isCompleted: false);
@@ -23,7 +23,7 @@ internal static class BodyReads
         }
         catch (Exception)
         {
-            // Kestrel throws the reason if the client has left. It ends the read itself then. A callback that throws would fail whoever cancels.
+            // Kestrel throws if the client has left, and ends the read itself. The exception must not reach the code that cancels the token.
         }
     }
 }

@@ -3,7 +3,7 @@ namespace Pico.Server.Proxy.Rewriting;
 /// <summary>Finds the URL in a value of <c>Refresh</c>, such as <c>5; url='https://wiki.corp/'</c>, as the HTML standard does.</summary>
 internal static class RefreshField
 {
-    /// <summary>Gives <paramref name="value"/> with the URL that <paramref name="replace"/> makes of its own. All else stays as it was written.</summary>
+    /// <summary>Applies <paramref name="replace"/> to the URL in <paramref name="value"/>, and leaves the rest unchanged.</summary>
     public static string ReplaceUrl(string value, Func<string, string> replace)
     {
         var rest = value.AsSpan().TrimStart("0123456789.").TrimStart(";, \t");

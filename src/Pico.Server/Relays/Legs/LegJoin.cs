@@ -9,15 +9,15 @@ using Pico.Tunnel.Splicing;
 namespace Pico.Server.Relays.Legs;
 
 /// <summary>How a leg has broken.</summary>
-/// <param name="Code">What both sides are told.</param>
-/// <param name="Cause">The decision of Pico's behind it, if any.</param>
-/// <param name="IsClients">It has come from the forwarder's side.</param>
+/// <param name="Code">The reset code for both sides.</param>
+/// <param name="Cause">Why Pico ended the leg, if deliberately.</param>
+/// <param name="IsClients">True if the break came from the forwarder's side.</param>
 /// <param name="Reason">For the forwarder's log, if the code does not tell it.</param>
 internal sealed record LegBreak(StreamError Code, EndCause Cause = EndCause.None, bool IsClients = false, string? Reason = null);
 
 /// <summary>
-/// The two streams that are one leg of a session at this node. Their bytes pass a <see cref="StreamSplice"/> like any others. This adds what a leg needs:
-/// PROGRESS passes in both directions, and a break gets one code, which tells the session's ends whether to wait for another leg. Any thread.
+/// Joins the two streams that form one leg of a session at this node. A <see cref="StreamSplice"/> relays their bytes as usual. This class forwards
+/// PROGRESS in both directions, and chooses one reset code, which tells forwarder and agent whether to wait for another leg. Thread-safe.
 /// </summary>
 /// <param name="node">All legs of this node.</param>
 /// <param name="client">The stream from the forwarder's side, not answered yet.</param>
@@ -36,7 +36,7 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
     /// <summary>The ticket of the agent's ACCEPT.</summary>
     public SessionTicket Answer => Stream.Leg!.Ticket;
 
-    /// <summary>How it has broken; null while it has not.</summary>
+    /// <summary>How the leg broke; null while it is intact.</summary>
     public LegBreak? Break => Volatile.Read(ref _break);
 
     /// <summary>True if the service has finished a transfer, whose last bytes have not reached the forwarder yet.</summary>
@@ -50,7 +50,7 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
     private LegSide ServiceSide => Upstream.Proximity == Proximity.Here ? LegSide.Agent : LegSide.Peer;
 
     /// <inheritdoc/>
-    /// <remarks>A leg is judged first, so that its forwarder hears a refusal. From its ACCEPT on, PROGRESS passes.</remarks>
+    /// <remarks>The permission is checked before ACCEPT, so that a withdrawal reaches the forwarder as a refusal. PROGRESS is forwarded after ACCEPT.</remarks>
     public override void Accept(OpenStreams streams)
     {
         Watch(streams);
@@ -61,7 +61,7 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
         toClient.LimitWindow(asked.Room, isAgentsTunnel: false);
         toService.LimitWindow(Answer.Room, isAgents);
         if (asked.Taken > 0)
-            Farewell.RecordService(1); // it has spoken on an earlier leg
+            Farewell.RecordService(1); // the service sent data on an earlier leg
         toClient.OnProgress(progress =>
         {
             _hasClientEnded |= progress.End != 0;
@@ -71,7 +71,7 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
         toService.OnProgress(progress =>
         {
             RaiseTo(ref _serviceEnd, progress.End);
-            toClient.Send(isAgents ? progress with { AsksToMove = false } : progress); // only a node may ask
+            toClient.Send(isAgents ? progress with { AsksToMove = false } : progress); // only a node may ask for a move
         });
         _following = node.Add(this);
     }
@@ -87,7 +87,7 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
         return FactsOf(how?.Code ?? StreamError.None, how is { IsClients: true }, decided) with
         {
             IsSession = true,
-            IsAgentGone = how is { Code: StreamError.ServiceReset, IsClients: false, Reason: not null }, // only a node adds words to this code
+            IsAgentGone = how is { Code: StreamError.ServiceReset, IsClients: false, Reason: not null }, // only a node adds a message to this code
         };
     }
 
@@ -97,10 +97,10 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
     /// <summary>Asks the forwarder to go on over another leg.</summary>
     public void AskToMove() => _client.Leg!.Send(new SessionProgress(0, AsksToMove: true));
 
-    /// <summary>Resets both streams with the code of <paramref name="why"/>, or for good if the permission has ended meanwhile.</summary>
+    /// <summary>Resets both streams with <paramref name="why"/>. If access was withdrawn meanwhile, that cause is sent instead.</summary>
     public void EndUnlessWithdrawn(LegBreak why)
     {
-        // The same change can close a tunnel before the watch hears of it.
+        // A withdrawal can close the tunnel before the permission's watch is notified.
         var isOpen = Break is null && EndCauses.Of(why.Code) == EndCause.None;
         End(isOpen && Permission?.FindCause() is { } cause and not EndCause.None ? Withdrawn(cause) : why);
     }
@@ -120,7 +120,7 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
     protected override StreamError ErrorOf(ISpliceEnd side) => side == _client ? BreakOf(_client, ClientSide).Code : BreakOf(Stream, ServiceSide).Code;
 
     /// <inheritdoc/>
-    /// <remarks>If both streams have broken, a move or a withdrawal on the agent's side counts first, and then the forwarder's side.</remarks>
+    /// <remarks>If both streams broke, the forwarder's side decides the code, unless the agent's side reports a move or a withdrawal.</remarks>
     protected override void AbortBoth(StreamError reason)
     {
         var (ofClient, (ofService, words)) = (ErrorOf(_client), BreakOf(Stream, ServiceSide));

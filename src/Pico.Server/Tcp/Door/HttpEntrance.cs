@@ -21,9 +21,9 @@ using Pico.Tunnel.Transports;
 namespace Pico.Server.Tcp.Door;
 
 /// <summary>A client of the door or of <c>forward</c> that may reach an HTTP endpoint. It is a feature of its connection.</summary>
-/// <param name="Caller">Who it is.</param>
+/// <param name="Caller">The client's identity.</param>
 /// <param name="Endpoint">Where its requests go.</param>
-/// <param name="Client">What a later rule judges.</param>
+/// <param name="Client">The facts to recheck when access rules change.</param>
 /// <param name="CountBytes">Reads how many bytes it has sent, and how many it was sent.</param>
 internal sealed record HttpCaller(TcpCaller Caller, EndpointUpstreams Endpoint, AdmittedClient Client, Func<(long In, long Out)>? CountBytes = null);
 
@@ -49,8 +49,8 @@ internal sealed partial class HttpEntrance(
     public HandoverListener Listener { get; } = new() { EndPoint = HandoverEndPoint.Door };
 
     /// <summary>
-    /// Null unless <paramref name="endpointId"/> speaks HTTP, the caller's token names it in full, and its rule admits the caller.
-    /// <see cref="TcpAdmission"/> then serves the caller, or says why not.
+    /// Admits the caller if <paramref name="endpointId"/> speaks HTTP, the token names it in full, and its rule allows the caller.
+    /// Otherwise returns null, and <see cref="TcpAdmission"/> serves or refuses the caller.
     /// </summary>
     public HttpCaller? TryAdmit(string endpointId, TcpCaller caller) // 1
     {
@@ -60,7 +60,7 @@ internal sealed partial class HttpEntrance(
         return client.MayKnow(endpoint) && client.MayReach(endpointId, endpoint.Policy) ? new(caller, endpoint, client) : null;
     }
 
-    /// <summary>Serves a connection of the door, whose request has its answer, to its end.</summary>
+    /// <summary>Serves a door connection until it ends. Its SOCKS5 or CONNECT request is already answered.</summary>
     public Task ServeAsync(ConnectionContext connection, HttpCaller admitted)
     {
         var socket = connection.Features.GetRequiredFeature<IConnectionSocketFeature>().Socket;
@@ -68,8 +68,8 @@ internal sealed partial class HttpEntrance(
         connection.Features.Set(admitted with { CountBytes = Count });
         return Listener.RunAsync(connection); // 2
 
-        // The kernel counts anyway, so requests pay nothing for it. A closed socket tells nothing any more.
-        // Only Linux tells, and its count includes the login and TLS.
+        // The kernel's byte counters cost requests nothing. A closed socket has none, so the last values are kept.
+        // Only Linux provides them, and they include the login and TLS.
         (long, long) Count() =>
             TcpState.TryGetAcknowledged(socket, out var sent, out _) && TcpState.CountBytes(socket) is { } all ? last = (all - sent, sent) : last;
     }
@@ -128,14 +128,14 @@ internal sealed partial class HttpEntrance(
     {
         if (pass.RefusedFrom is not { } end)
             return;
-        // A client that has come this late has no newer token, and would only connect again with the same.
+        // A client that connects this close to expiry has no newer token, so closing early would only make it reconnect.
         var isLate = end - time.GetUtcNow() < 2 * ExpiryNotice;
         await WallClock.WaitUntilAsync(isLate ? end : end - ExpiryNotice, time, over).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!over.IsCancellationRequested)
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
     }
 
-    // Only the tunnel's node knows why an endpoint's agents are gone, and it can end only a running request. An idle connection is simply asked to close.
+    // Asks the connection to close when the endpoint has no agents left. Only the tunnel's node knows why they left, and it can end only running requests.
     private static async Task CloseWhenUnservedAsync(ConnectionContext connection, EndpointUpstreams endpoint, CancellationToken over)
     {
         var changed = endpoint.Changed;

@@ -5,7 +5,7 @@ using Pico.Options.Endpoints;
 
 namespace Pico.Server.Upstreams.Access;
 
-/// <summary>The terms of an endpoint by which only a client's own node can judge it. It is pure.</summary>
+/// <summary>The access conditions of an endpoint that only the client's own node can check.</summary>
 /// <param name="Rule">The access rule of its record or PicoEndpoint.</param>
 /// <param name="IsPublic">Its entry in a customer's record is public.</param>
 /// <param name="Clients">The <c>clients</c> of that record; null if no ServiceAccount can be a client.</param>
@@ -29,7 +29,7 @@ internal sealed record ClientTerms(AccessRule Rule, bool IsPublic, IReadOnlyList
         var outermost = parts.Where(part => !parts.Any(other => other != part && IsWithin(part, other)));
         return outermost.Aggregate(BigInteger.Zero, static (sum, part) => sum + SizeOf(part)) == SizeOf(whole);
 
-        // Only the ratios matter, so IPv4 can count with the bits of IPv6.
+        // Only ratios matter, so IPv4 networks can also be sized with 128 bits.
         static BigInteger SizeOf(IPNetwork network) => BigInteger.One << (128 - network.PrefixLength);
     }
 

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Pico.Server.Proxy.General.Uploads;
 
-/// <summary>The open uploads of one HTTP/2 connection, which share its window. A feature of that connection. Any thread.</summary>
+/// <summary>A connection feature with the open uploads that share one HTTP/2 connection window. Thread-safe.</summary>
 internal sealed class ConnectionUploads(UploadWatcher watcher)
 {
     private const string ForWindow =

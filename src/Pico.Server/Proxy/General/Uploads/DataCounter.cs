@@ -37,7 +37,7 @@ internal sealed class DataCounter(PipeReader input, Action<int, int> onData) : P
         if (_bytesInTurn >= BytesPerTurn)
         {
             _bytesInTurn = 0;
-            // Requests begin, end and are reset on the thread pool. While that is behind, reading on here would fill the memory unchecked.
+            // Requests begin, end and are reset on the thread pool. Yield while it has a backlog, or further reads would fill memory unchecked.
             if (ThreadPool.PendingWorkItemCount > LongQueue)
                 await Task.Yield();
         }

@@ -1,7 +1,7 @@
 namespace Pico.Server.Proxy.General.Uploads;
 
 /// <summary>
-/// Chooses the uploads of HTTP/2 that are reset, because other requests need what their unread bytes hold. It has no clock and no I/O.
+/// Chooses HTTP/2 uploads to reset when their unread bytes hold window or memory that other requests need. It has no clock and no I/O.
 /// <code>
 ///   a connection's window   stalled uploads hold half of it, and a request of another endpoint waits for its bytes
 ///   the node's memory       the uploads of all connections hold more than their budget
@@ -12,7 +12,7 @@ internal static class StallRules
     /// <summary>What one request may have in flight towards a slow service before its client must wait.</summary>
     public const int StreamWindow = 1024 * 1024;
 
-    /// <summary>The same for all requests of a connection. Any client can make the node hold this much, so it is small.</summary>
+    /// <summary>The window that all requests of a connection share. Any client can make the node buffer this much, so it is small.</summary>
     public const int ConnectionWindow = 4 * StreamWindow;
 
     /// <summary>
@@ -20,27 +20,29 @@ internal static class StallRules
     /// </summary>
     private const int ConnectionBudget = (ConnectionWindow / 2) - (StreamWindow / 4);
 
-    /// <summary>A request that holds no more is never reset. A connection's 256 requests cannot close its window with so little.</summary>
+    /// <summary>A request with at most this many unread bytes is never reset. Even 256 such requests cannot exhaust a connection's window.</summary>
     private const int FewBytes = 4 * 1024;
 
-    /// <summary>For so long after a reset, the same endpoint's uploads get only <see cref="ShortPatience"/>.</summary>
+    /// <summary>For this long after a reset, that endpoint's uploads time out after <see cref="ShortPatience"/>.</summary>
     public static readonly TimeSpan RepeatPeriod = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long an upload may stand still while it surely holds up others.</summary>
+    /// <summary>How long an upload may stall while it clearly blocks other requests.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
 
-    /// <summary>The same if that is in doubt: the other request may be idle, or the service reads other uploads and may only be slow.</summary>
+    /// <summary>The stall time-out in unclear cases, where the waiting request may be idle, or the service still reads other uploads.</summary>
     private static readonly TimeSpan LongPatience = TimeSpan.FromSeconds(30);
 
-    /// <summary>An endpoint's further uploads take the freed window, four at a time. Others must not wait the whole time again for each four.</summary>
+    /// <summary>
+    /// The stall time-out just after a reset. The endpoint's next four uploads refill the window, and must not block others for another full time-out.
+    /// </summary>
     private static readonly TimeSpan ShortPatience = TimeSpan.FromMilliseconds(150);
 
-    /// <summary>A shorter wait for a client's bytes can be a round trip.</summary>
+    /// <summary>A shorter wait for a client's bytes may be just network latency.</summary>
     private static readonly TimeSpan LeastWait = TimeSpan.FromSeconds(1);
 
     /// <summary>The indexes of the <paramref name="uploads"/> that keep their connection's window closed.</summary>
     /// <param name="uploads">All uploads of one connection.</param>
-    /// <param name="silence">For how long no bytes of any upload have come. While some come, the window is open.</param>
+    /// <param name="silence">The time since any upload received data. While data arrives, the window is open.</param>
     /// <param name="lastReset">The endpoint whose uploads were last reset for this window, if that was within <see cref="RepeatPeriod"/>.</param>
     public static List<int> ChooseForWindow(UploadSample[] uploads, TimeSpan silence, string? lastReset = null)
     {
@@ -51,8 +53,8 @@ internal static class StallRules
     }
 
     /// <summary>
-    /// The uploads that take too much of the heap's <paramref name="limit"/>, beginning with the endpoint that holds most. Stalled ones may fill
-    /// a quarter of it. Those that move may fill a third. Their connections and requests can need as much again.
+    /// Chooses uploads to reset for memory, beginning with the endpoint that holds most. Stalled uploads may fill a quarter of the heap's
+    /// <paramref name="limit"/>, and all uploads together a third. Their connections and requests can need as much again.
     /// </summary>
     public static List<(int Connection, int Upload)> ChooseForMemory(UploadSample[][] connections, long limit)
     {
@@ -100,7 +102,9 @@ internal static class StallRules
         return [];
     }
 
-    /// <summary>Chooses from the endpoints that hold most, and nothing if <paramref name="waitingEndpoint"/> would still hold itself up.</summary>
+    /// <summary>
+    /// Chooses uploads of the other endpoints, largest endpoint first. Returns none if <paramref name="waitingEndpoint"/> would stay blocked anyway.
+    /// </summary>
     private static List<int> FreeWindow(UploadSample[] uploads, int[] stalled, string waitingEndpoint)
     {
         var held = stalled.Sum(i => uploads[i].Unread);
@@ -113,14 +117,14 @@ internal static class StallRules
                 break;
             var large = endpoint.Where(i => uploads[i].Unread > FewBytes).ToArray();
             held -= large.Sum(i => uploads[i].Unread);
-            // An upload that stays will fill its own window, so there is room for one at most.
+            // A spared upload will fill its stream window, so the budget allows at most one.
             chosen.AddRange(large.SkipLast(held + StreamWindow < ConnectionBudget ? 1 : 0));
         }
 
         return held < ConnectionBudget ? chosen : [];
     }
 
-    // A service that has read on after a pause will probably do so again.
+    // A service that has resumed reading after a pause will probably do so again.
     private static bool IsStalled(UploadSample upload, TimeSpan patience) =>
         upload.Still >= patience && (upload.LongestPause < LeastWait || upload.Still >= 4 * upload.LongestPause);
 

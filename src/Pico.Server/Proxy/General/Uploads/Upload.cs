@@ -16,7 +16,7 @@ namespace Pico.Server.Proxy.General.Uploads;
 /// <param name="body">Kestrel's reader of the body; null for a WebSocket.</param>
 internal sealed class Upload(ConnectionUploads connection, HttpContext context, string endpointId, PipeReader? body) : IDisposable
 {
-    /// <summary>A read that has waited so long after the last frame has surely got all of it, also on a busy node.</summary>
+    /// <summary>If a read is still pending this long after the last frame, no unread data remains, even on a busy node.</summary>
     private static readonly TimeSpan TimeToWake = TimeSpan.FromSeconds(3);
 
     private readonly Lock _lock = new();
@@ -31,7 +31,7 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
     private string? _whyReset;
     private long _sent;
     private TimeSpan _movedAt;
-    private TimeSpan _pause; // in sending, at the last poll
+    private TimeSpan _pause; // how long the service had stalled at the last poll
     private TimeSpan _longestPause;
 
     private enum Step
@@ -49,10 +49,9 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
     /// <summary>The stream that carries only this request, if there is one. It shows progress in smaller steps than the reads do.</summary>
     public TunnelStream? Destination { get; set; }
 
-    /// <summary>The number of its HTTP/2 stream.</summary>
     public int StreamId { get; } = context.Features.GetRequiredFeature<IHttp2StreamIdFeature>().StreamId;
 
-    /// <summary>Records that so many <paramref name="bytes"/> have come from the client.</summary>
+    /// <summary>Records <paramref name="bytes"/> received from the client.</summary>
     public void Receive(int bytes)
     {
         lock (_lock)
@@ -69,7 +68,7 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
             (_step, _hasMoved) = (Step.Reading, true);
     }
 
-    /// <summary>Records a read of so many <paramref name="bytes"/>.</summary>
+    /// <summary>Records a completed read and its length.</summary>
     public void EndRead(long bytes)
     {
         lock (_lock)
@@ -82,14 +81,14 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
         connection.RequestPoll();
     }
 
-    /// <summary>Records that the reader is done with so many <paramref name="bytes"/> of its last read.</summary>
+    /// <summary>Records that the reader has consumed <paramref name="bytes"/> of its last read.</summary>
     public void Advance(long bytes)
     {
         lock (_lock)
             (_step, _hasMoved, _unread) = (Step.Unattended, true, _unread - bytes);
     }
 
-    /// <summary>Its state at the poll of <paramref name="now"/>. Null if it is over, or neither holds bytes nor waits for any.</summary>
+    /// <summary>Returns the upload's state at <paramref name="now"/>. Null if it has ended, or neither holds nor awaits bytes.</summary>
     public UploadSample? Sample(TimeSpan now)
     {
         var sent = Destination?.CountSent() ?? 0;
@@ -101,7 +100,7 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
             if (!_hasMoved && _step == Step.Unattended && !_hasBegun)
                 _unread = Math.Max(_unread, Peek());
             else if (!_hasMoved && _step == Step.Reading && now - _movedAt > TimeToWake)
-                _unread = 0; // what is left was padding
+                _unread = 0; // the remaining count was frame padding
             if (_hasMoved || sent != _sent)
             {
                 (_hasMoved, _sent, _movedAt) = (false, sent, now);
@@ -130,7 +129,7 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
         }
     }
 
-    /// <summary>Keeps it from being reset from now on. Gives the reason if it was reset before.</summary>
+    /// <summary>Prevents any later reset. Returns the reason if the upload was already reset.</summary>
     public string? End()
     {
         lock (_lock)
@@ -156,7 +155,7 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
                 return 0;
             var length = read.Buffer.Length;
             body.AdvanceTo(read.Buffer.Start);
-            if (read.IsCanceled) // that was meant for the reader
+            if (read.IsCanceled) // pass the cancellation on to the real reader
                 body.CancelPendingRead();
             return length;
         }

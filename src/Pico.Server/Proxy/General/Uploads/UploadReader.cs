@@ -10,7 +10,6 @@ internal sealed class UploadReader(PipeReader body, Upload upload) : PipeReader,
 {
     private ReadOnlySequence<byte> _buffer;
 
-    /// <summary>The upload that it reads.</summary>
     public Upload Upload => upload;
 
     /// <inheritdoc/>

@@ -18,7 +18,7 @@ internal sealed class UploadWatcher(TimeProvider time, ILogger<UploadWatcher> lo
     /// <summary>This is short because clients can send a hundred megabytes between two polls.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The most that one interval counts for. If the whole process stood still, that is no service's fault.</summary>
+    /// <summary>Caps the time counted for one interval, so that a pause of this process is not blamed on a service.</summary>
     private static readonly TimeSpan LongestInterval = TimeSpan.FromSeconds(1);
 
     private readonly MemoryReserve _reserve = new(time);
@@ -36,7 +36,7 @@ internal sealed class UploadWatcher(TimeProvider time, ILogger<UploadWatcher> lo
         return next(connection);
     }
 
-    /// <summary>Polls <paramref name="connection"/> once.</summary>
+    /// <summary>Queues <paramref name="connection"/> for the next poll.</summary>
     public void Add(ConnectionUploads connection)
     {
         lock (_lock)
