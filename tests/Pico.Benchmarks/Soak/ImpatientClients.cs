@@ -5,7 +5,7 @@ namespace Pico.Benchmarks.Soak;
 /// <summary>Clients that greet a database which hangs, give up, and close in order. They come through the sidecar and through the door.</summary>
 internal sealed class ImpatientClients(SoakContext context, SoakCluster cluster, SoakSidecar sidecar, ProxyClients proxyClients)
 {
-    private const int OfSidecar = 80, OfDoor = 20;
+    private const int OfSidecar = 240, OfDoor = 60;
 
     /// <summary>Only a failed keep-alive shows that such a client is gone.</summary>
     private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(200);
@@ -51,7 +51,8 @@ internal sealed class ImpatientClients(SoakContext context, SoakCluster cluster,
 
         async Task<string?> FindProblemAsync()
         {
-            var count = (int)JsonNode.Parse(await cluster.Oldest.ReadAsync($"/status/connections?endpoint={endpoint}&limit=1"))!["matching"]!;
+            var page = await cluster.Oldest.ReadAsync($"/status/connections?scope=cluster&endpoint={endpoint}&limit=1");
+            var count = (int)JsonNode.Parse(page)!["matching"]!;
             return count == clients ? null : $"The status lists {count} connections to {endpoint}, which hangs and has {clients} clients.";
         }
     }

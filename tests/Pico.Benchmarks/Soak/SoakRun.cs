@@ -7,7 +7,7 @@ namespace Pico.Benchmarks.Soak;
 /// <code>
 ///   pool, transaction ─▶ sidecar ═▶ HAProxy ═▶ three nodes ◀═ HAProxy ◀═ agents ─▶ PostgreSQL, nginx, an echo, a database that hangs
 /// </code>
-/// Each period has the same steps. (1) Clients give up on databases that hang, and customers are invited.
+/// Each period has the same steps. (1) Customers are invited. At the start of each half, clients give up on databases that hang.
 /// (2) Tokens, jobs, customers and restarts come all at once, while nodes roll and crash.
 /// (3) Certificates are renewed, and more tokens come without a roll. So each period leaves the sidecar with as many former tunnels as it keeps.
 /// (4) The pool and the status are checked, and the processes are measured at rest.
@@ -112,8 +112,9 @@ internal sealed class SoakRun : IDisposable
                 RepeatDuringAsync(events, _status.CheckSteadyAgentsAsync));
             Say("Its events are over.");
             await _pool.CheckAsync(); // 4
-            await _tokensExpired;
-            await _impatient.WaitUntilReleasedAsync();
+            // Only the measurement after each half is judged, so the others need not wait.
+            if ((period + 1) % (_plan.Periods / 2) == 0)
+                await _context.RunTogetherAsync(_tokensExpired, _impatient.WaitUntilReleasedAsync());
             await _context.PollAsync(_status.FindFalseWarningAsync);
             measured.Add(await _holdings.ReadAsync());
             Say(string.Join("\n       ", measured[^1]));

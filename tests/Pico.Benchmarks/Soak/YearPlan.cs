@@ -49,8 +49,8 @@ internal sealed record YearPlan
     /// <summary>Restarts of one agent.</summary>
     public int AgentRestarts { get; private init; } = 365;
 
-    /// <summary>How often clients give up on databases that hang.</summary>
-    public int Hangs { get; private init; } = 6;
+    /// <summary>How often clients give up on databases that hang: at most once in each half, at whose end they must be gone.</summary>
+    public int Hangs { get; private init; } = 2;
 
     /// <summary>True if the run waits until a node has dropped the jobs' tokens, and the series of deleted customers.</summary>
     public bool WaitsForExpiries { get; private init; } = true;
