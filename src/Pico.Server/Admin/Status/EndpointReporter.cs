@@ -8,7 +8,7 @@ using Pico.Server.Upstreams;
 namespace Pico.Server.Admin.Status;
 
 /// <summary>Tells of endpoints. Each look reads what is there and holds nothing up.</summary>
-internal sealed class EndpointReporter(NodeIdentity node, TimeProvider time)
+internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycle, TimeProvider time)
 {
     /// <summary>How many upstreams of each endpoint a list names.</summary>
     public const int UpstreamsInList = 16;
@@ -31,8 +31,9 @@ internal sealed class EndpointReporter(NodeIdentity node, TimeProvider time)
         foreach (var upstream in endpoint.Upstreams)
         {
             // In a roll tunnels close and nodes drain, and nothing fails. A draining node still serves when no other does.
-            var isDraining = upstream is RemoteUpstream { Peer.IsDraining: true };
-            var isUsable = upstream.IsOpen && !(isDraining ? upstream.IsSilent : upstream.IsEjected);
+            // The others close their links to a node that leaves, and a new node's links take time to open. Neither is a fault of the endpoint.
+            var isDraining = upstream is RemoteUpstream remote && (remote.Peer.IsDraining || lifecycle.IsDraining);
+            var isUsable = upstream.IsOpen && !(isDraining ? upstream.IsSilent : upstream.IsFailing);
             open += isUsable ? 1 : 0;
             all += isUsable || (upstream.IsOpen && !isDraining) ? 1 : 0;
         }

@@ -18,7 +18,7 @@ public sealed class EndpointListTests
     public EndpointListTests()
     {
         var node = new ServerOptions { NodeId = "node-1" }.CreateIdentity();
-        _list = new EndpointList(_routes, new EndpointReporter(node, _time), node);
+        _list = new EndpointList(_routes, new EndpointReporter(node, new(_time), _time), node);
     }
 
     [Fact]

@@ -1,0 +1,58 @@
+using System.Net;
+using System.Net.Sockets;
+using Pico.Model;
+using Pico.Server.Admin.Status;
+using Pico.Server.Cluster.Links;
+using Pico.Server.Cluster.Members;
+using Pico.Server.Node;
+using Pico.Tests.Server.Cluster;
+
+namespace Pico.Tests.Server.Admin;
+
+/// <summary>The cluster's view shows an endpoint's worst state at any node. So no node may blame an endpoint for what a roll does to its links.</summary>
+public sealed class StateInRollsTests
+{
+    [Theory]
+    [InlineData(false, EndpointState.Unavailable)]
+    [InlineData(true, EndpointState.Healthy)]
+    public async Task Endpoint_BehindAClosedLink_HasTroubleUnlessThisNodeDrains(bool isDraining, EndpointState expected)
+    {
+        await using var here = new LinkedNode("here");
+        await using var other = new LinkedNode("other");
+        var link = AddRoute(here, other);
+        if (isDraining)
+            here.Get<NodeLifecycle>().BeginDraining();
+
+        link.Leave();
+
+        Assert.Equal(expected, StateAt(here));
+    }
+
+    [Fact]
+    public async Task Endpoint_BehindALinkWithASlowHandshake_IsHealthy()
+    {
+        var time = new TestClock();
+        using var slow = new TcpListener(IPAddress.Loopback, 0);
+        slow.Start();
+        await using var here = new LinkedNode("here", time: time);
+        await using var other = new LinkedNode("other", advertised: (IPEndPoint)slow.LocalEndpoint);
+        var link = AddRoute(here, other);
+        _ = here.ConnectAsync("db");
+        using var dialed = await slow.AcceptSocketAsync(TestContext.Current.CancellationToken);
+
+        time.Advance(LinkOptions.UsualHandshake * 2);
+
+        Assert.True(link.IsHesitating);
+        Assert.Equal(EndpointState.Healthy, StateAt(here));
+    }
+
+    private static PeerLink AddRoute(LinkedNode here, LinkedNode other)
+    {
+        here.MeetEachOther(other);
+        here.Hear(other, "db");
+        return here.Get<PeerDirectory>().All.Single().Link;
+    }
+
+    private static EndpointState StateAt(LinkedNode node) =>
+        new EndpointReporter(node.Get<NodeIdentity>(), node.Get<NodeLifecycle>(), node.Get<TimeProvider>()).Look(node.Routes.Endpoints.Single()).State;
+}
