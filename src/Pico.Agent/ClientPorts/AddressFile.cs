@@ -131,7 +131,7 @@ internal sealed class AddressFile(string path, int port)
         (_length, _reserved) = (length, reserved);
     }
 
-    // A move would also replace a file that is write-protected, or a device such as /dev/null. Only a regular file lets its length be set.
+    // File.Move would also replace a write-protected file, or a device such as /dev/null. Only a regular file lets its length be set.
     private void RequireReplaceable()
     {
         using var stream = Open(FileAccess.ReadWrite);

@@ -7,7 +7,7 @@ using Pico.Options.Addresses;
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>What a <c>ports-file</c> holds.</summary>
-/// <param name="Counter">The counter, whose used values are never reused; null if its line is lost.</param>
+/// <param name="Counter">The counter from which addresses are generated; null if the file has no intact counter line.</param>
 /// <param name="Addresses">The addresses by their targets.</param>
 /// <param name="DamagedLines">The 1-based numbers of the invalid lines.</param>
 internal sealed record StoredAddresses(AddressCounter? Counter, IReadOnlyDictionary<string, IPAddress> Addresses, IReadOnlyList<int> DamagedLines);

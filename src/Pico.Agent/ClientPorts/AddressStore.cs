@@ -44,7 +44,7 @@ internal sealed partial class AddressStore
             WarnOfUnwritable(e);
         }
 
-        // The skip is saved only with the next new target, so restarts alone use up no counter values.
+        // The skip is not written to the file here, so restarts alone use up no counter values. A later rewrite of the file saves it.
         Table.Skip(random.Next(LongestJump));
     }
 
@@ -96,7 +96,7 @@ internal sealed partial class AddressStore
         if (damage is null)
             return;
         LogDamaged(_file!.Path, damage, stored.Addresses.Count);
-        // It may be another program's file, named by mistake.
+        // Keep a copy before the file is overwritten, because it may be another program's file, named by mistake.
         if (stored.DamagedLines.Count > 0 && _file.KeepCopy() is var copy)
             LogCopied(copy);
     }

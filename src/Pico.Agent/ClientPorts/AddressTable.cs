@@ -22,7 +22,7 @@ internal sealed class AddressTable
     private readonly Dictionary<string, IPAddress> _addresses;
     private readonly HashSet<IPAddress> _taken;
 
-    /// <summary>Goes on from <paramref name="counter"/>, with the <paramref name="known"/> targets.</summary>
+    /// <summary>Creates a table that continues from <paramref name="counter"/>, with the <paramref name="known"/> targets.</summary>
     public AddressTable(AddressCounter counter, IReadOnlyDictionary<string, IPAddress> known)
     {
         _permutation = new(counter.Seed);
@@ -41,7 +41,7 @@ internal sealed class AddressTable
     {
         for (; Counter.Used < AddressPermutation.Size; Skip())
         {
-            // The address may already be assigned if the file has lost its counter.
+            // The address may already be assigned if the file has lost its counter, so check _taken too.
             var address = _permutation.Map(Counter.First + Counter.Used);
             if (AddressPermutation.IsUsable(address) && !_taken.Contains(address))
                 return address;

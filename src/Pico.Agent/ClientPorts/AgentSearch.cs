@@ -5,17 +5,20 @@ using Pico.Tunnel.Sessions;
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>
-/// State shared by the sessions that try to resume at one agent: their retry turns, and how long only another agent has served their endpoint. Thread-safe.
+/// State shared by the sessions that try to resume at one agent. Thread-safe.
+/// It holds their back-off, and tracks how long nodes have reported that only a different agent serves their endpoint.
 /// </summary>
 internal sealed class AgentSearch(TimeProvider time)
 {
     private readonly Lock _lock = new();
     private long? _otherAgentSince; // under _lock
 
-    /// <summary>The sessions take turns, because an attempt that fails for one would fail for all.</summary>
+    /// <summary>The shared back-off. The sessions take turns retrying, because an attempt that fails for one session would fail for all.</summary>
     public DialTurns Turns { get; } = new(DialRule.Default, Random.Shared.NextDouble, time);
 
-    /// <summary>True once the agent has stayed away for <see cref="SessionWait.BesideOtherAgent"/> while another has served.</summary>
+    /// <summary>
+    /// True once nodes have reported for <see cref="SessionWait.BesideOtherAgent"/> that the sessions' agent is absent and a different agent serves.
+    /// </summary>
     public bool IsAgentReplaced
     {
         get
@@ -32,7 +35,7 @@ internal sealed class AgentSearch(TimeProvider time)
         {
             if (answer == StreamError.OtherAgent)
                 _otherAgentSince ??= time.GetTimestamp();
-            else if (answer != StreamError.TooManyStreams) // an overloaded node has not looked for the agent
+            else if (answer != StreamError.TooManyStreams) // an overloaded node has not looked for the agent, so its answer proves nothing
                 _otherAgentSince = null;
         }
     }

@@ -9,7 +9,7 @@ namespace Pico.Agent.ClientPorts;
 /// </summary>
 internal sealed partial class CutReport : IDisposable
 {
-    /// <summary>Further servers and reasons are combined in one extra line.</summary>
+    /// <summary>How many pairs of server and reason get their own log line. Further pairs share one extra line.</summary>
     private const int MaxLines = 4;
 
     private const int MaxTargets = 3;

@@ -2,7 +2,7 @@ namespace Pico.Agent.ClientPorts;
 
 /// <summary>
 /// Keeps one endpoint of <c>PORT=*</c> from using all connection capacity, as connection pools would if its service hangs.
-/// An endpoint gets three quarters of the capacity that the others leave. Thread-safe.
+/// An endpoint gets three quarters of the capacity that all other endpoints leave. Thread-safe.
 /// </summary>
 internal sealed class EndpointShares
 {

@@ -15,7 +15,7 @@ namespace Pico.Agent.ClientPorts;
 /// <param name="logger">Receives the warning.</param>
 internal sealed partial class ExpiryWarning(Func<Task<Credential?>> read, Func<int> count, TimeProvider time, ILogger logger)
 {
-    /// <summary>A timer cannot wait for months.</summary>
+    /// <summary>Caps each delay, because a token may last for months and a timer cannot wait that long.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromDays(1);
 
     private volatile Credential? _warned;

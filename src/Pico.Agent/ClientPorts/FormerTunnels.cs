@@ -13,7 +13,7 @@ namespace Pico.Agent.ClientPorts;
 ///   2 When there are many, the oldest tunnels' sessions move to the newest tunnel, and empty tunnels close.
 ///   3 When memory or descriptors run short, the longest-idle tunnel is closed.
 /// </code>
-/// A renewal alone moves nothing, because a move restarts a connection's idle time-out, and puts it under the new token too. Thread-safe.
+/// A token renewal alone moves no session, because changing tunnels restarts its idle time-out, and makes it depend on the new token too. Thread-safe.
 /// </summary>
 /// <param name="memory">Where the tunnels are counted.</param>
 /// <param name="sessions">The forwarder's sessions.</param>
@@ -22,10 +22,12 @@ namespace Pico.Agent.ClientPorts;
 /// <param name="logger">Gets the warning of step 3.</param>
 internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKeeper sessions, Func<long> countFree, TimeProvider time, ILogger logger)
 {
-    /// <summary>How many former tunnels may keep their sessions. At the kubelet's rate of token renewal, this covers at least two days.</summary>
+    /// <summary>
+    /// How many replaced tunnels may keep their sessions. Each token renewal replaces a tunnel, so at the kubelet's rate this covers at least two days.
+    /// </summary>
     private const int MaxUnmoved = 64;
 
-    /// <summary>Tunnels that cannot be emptied must leave capacity for this many new connections.</summary>
+    /// <summary>If fewer new connections than this still fit, resources count as short, and a replaced tunnel may be closed to free some.</summary>
     private const int LeastFree = 16;
 
     private readonly Lock _lock = new();
@@ -36,9 +38,10 @@ internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKe
     public void Add(TunnelConnection tunnel)
     {
         if (tunnel.StreamCount == 0)
-            return; // it is closing
+            return; // a replaced tunnel without streams is already closing
         var former = new Former(tunnel, time.GetTimestamp());
-        // Only a third of the tunnels that fit may keep their sessions. So even with little memory, sessions move long before a tunnel must be closed.
+        // Only a third of the replaced tunnels that fit in memory may keep their sessions.
+        // So even with little memory, sessions move to the newest tunnel long before their old tunnel must be closed.
         var (unmoved, isShort) = (Math.Min(MaxUnmoved, memory.Capacity / 3), countFree() < LeastFree);
         HashSet<TunnelConnection> oldest;
         Former? idlest = null;
@@ -46,7 +49,7 @@ internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKe
         {
             _tunnels.ForEach(known => known.RecordTraffic(former.UsedAt));
             if (isShort || _tunnels.Count >= memory.Capacity)
-                idlest = _tunnels.SkipLast(unmoved).MinBy(static known => known.UsedAt); // only tunnels whose sessions were already asked to move
+                idlest = _tunnels.SkipLast(unmoved).MinBy(static known => known.UsedAt); // only tunnels whose sessions were already asked to leave them
             _tunnels.RemoveAll(known => known == idlest);
             _tunnels.Add(former);
             oldest = [.. _tunnels.SkipLast(unmoved).Select(static known => known.Tunnel)];
@@ -70,7 +73,7 @@ internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKe
     {
         if (_warning.ShouldSay(""))
             LogClosed(memory.Count, tunnel.StreamCount);
-        // This code is not final for sessions, so those that have not moved yet can still resume.
+        // TooManyTunnels does not end sessions, so those still on this tunnel can resume on the newest tunnel.
         _ = tunnel.CloseAsync(TunnelError.TooManyTunnels, "the forwarder has no memory for more tunnels of former tokens").AsTask();
     }
 

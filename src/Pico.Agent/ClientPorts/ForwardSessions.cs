@@ -94,7 +94,7 @@ internal sealed partial class ForwardSessions : IDisposable
             LogLost(printable);
     }
 
-    /// <summary>Reports a cut to a node, since no node can observe it. The report waits for a tunnel instead of dialling one.</summary>
+    /// <summary>Tells a node that a session was cut, which no node can observe itself. The report waits for a tunnel instead of dialling one.</summary>
     public void RecordCut(string endpointId, CutCause cause) => _cuts.Add(new(endpointId, cause, 1));
 
     /// <summary>Resets the sessions that are left, so that their agents need not wait for them.</summary>
@@ -122,7 +122,7 @@ internal sealed partial class ForwardSessions : IDisposable
 
     private void WarnOfOtherSubject(Credential? now)
     {
-        // A tunnel may still connect with an earlier token.
+        // Ignore a replaced token. A tunnel may still connect with it, which would look like a change of subject.
         if (now is not { Replaced.IsCompleted: false } && _lastCredential is not null)
             return;
         if (now is null || Interlocked.Exchange(ref _lastCredential, now) is not { } former || former.Subject == now.Subject)
@@ -140,6 +140,9 @@ internal sealed partial class ForwardSessions : IDisposable
     [LoggerMessage(3626, LogLevel.Information, "Open connections wait for another way to their agent: {Reason}")]
     private partial void LogLost(string reason);
 
-    /// <summary>The route that a new leg needs. Moves are kept apart, because a draining node refuses them but accepts a session without a leg.</summary>
+    /// <summary>
+    /// The key under which sessions share retry state. <c>IsMove</c> means that the session still has a leg, and wants to replace it.
+    /// Such sessions retry separately, because a draining node refuses them but accepts a session without a leg.
+    /// </summary>
     internal readonly record struct Way(string Agent, string EndpointId, bool IsMove);
 }

@@ -28,7 +28,7 @@ internal sealed class ListeningPort(ForwardedPort port, TimeProvider time, ILogg
     /// <summary>Suppresses repeated failure messages. It is per port, so that one port's results do not hide another's.</summary>
     public RepeatedMessage Failure { get; init; } = new(time);
 
-    /// <summary>Warns if its first clients wait for a greeting in vain.</summary>
+    /// <summary>Warns if the port's first clients seem to wait for a server greeting, such as MySQL's, that never comes.</summary>
     public SilentClients Silence { get; } = new(port.Target, time, logger);
 
     /// <summary>The outcome of the last connection; null for a fixed port, which cannot be queried.</summary>

@@ -11,7 +11,7 @@ internal sealed class PortOutcome
     /// <summary>The longest wait for a broken connection to finish. It takes longer only if its client reads the last bytes slowly.</summary>
     private static readonly TimeSpan LongestEnd = TimeSpan.FromSeconds(2);
 
-    /// <summary>During a rolling update, sessions resume well within this time.</summary>
+    /// <summary>A session without a route to its agent is reported as hanging after this long. In a rolling update, sessions resume much sooner.</summary>
     private static readonly TimeSpan UsualSearch = TimeSpan.FromSeconds(5);
 
     private readonly Lock _lock = new();
@@ -52,7 +52,7 @@ internal sealed class PortOutcome
     /// <summary>Why the last connection was refused or cut, or why open ones hang; null if all is well.</summary>
     public async Task<string?> FindFailureAsync(TimeProvider time, CancellationToken cancellationToken)
     {
-        // A client learns of a cut before its reason is recorded, and may ask at once.
+        // A client learns of a cut before its reason is recorded, and may ask at once. So wait for broken connections to finish first.
         IByteStream[] broken;
         lock (_lock)
             broken = [.. _open.Where(stream => stream.Error != StreamError.None)];

@@ -25,10 +25,15 @@ namespace Pico.Agent.ClientPorts;
 /// <param name="logger">Where attempts are logged.</param>
 internal sealed partial class SessionResumer(ForwardSessions sessions, Session session, StreamOpen open, SessionTicket name, UInt128 proof, ILogger logger)
 {
-    /// <summary>The longest random delay before a move, in milliseconds. A draining node asks all of its sessions to move at once.</summary>
+    /// <summary>
+    /// The longest random delay before a working leg is replaced, in milliseconds.
+    /// It spreads the load, because a draining node asks all of its sessions to leave at once.
+    /// </summary>
     private const int LongestSpread = 2000;
 
-    /// <summary>The time-out of a move. Meanwhile the session's replay log drops no bytes, so other transfers may have to wait for memory.</summary>
+    /// <summary>
+    /// The time-out for replacing a leg that still exists. Meanwhile the session's replay log frees no bytes, so other transfers may have to wait for memory.
+    /// </summary>
     private static readonly TimeSpan LongestMove = TimeSpan.FromSeconds(10);
 
     /// <summary>After this many short-lived legs in a row, resumes back off, so that an agent cannot cause a busy loop.</summary>
@@ -106,7 +111,9 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
             await Task.Delay(GrowingPause(_briefLegs - MaxBriefLegs), sessions.Time, over);
     }
 
-    /// <summary>Retries until the session gets a leg, needs none, or loses its current leg during a move. Returns false if retrying cannot help.</summary>
+    /// <summary>
+    /// Retries until the session gets a leg, needs none, or loses the leg that it was trying to replace. Returns false if retrying cannot help.
+    /// </summary>
     private async Task<bool> TryInTurnsAsync(AgentSearch search, bool isMove, CancellationToken over)
     {
         var turns = search.Turns;
@@ -119,7 +126,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
             var failure = await TryAsync(over);
             var code = failure is null ? StreamError.None : (failure as StreamException)?.Error ?? StreamError.TunnelLost;
             search.Record(code);
-            // A move can fail while the current leg works. Only these codes mean that no node could reach the agent.
+            // Replacing a leg (isMove) can fail while that leg still works. Then only these two codes mean that no node could reach the agent.
             var hasNoWay = failure is not null && (!isMove || code is StreamError.UnknownEndpoint or StreamError.Cancelled);
             session.NoWaySince = hasNoWay ? noWaySince : null;
             if (failure is null)
@@ -131,11 +138,12 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
             var cause = Cause.Of(failure).TrimEnd('.');
             LogFailed(name.Number, open.EndpointId, cause);
             var isBehind = code == StreamError.SessionBehind;
-            // Treat the agent as replaced only if its own connection was closed. After a node's loss, it may just reconnect later than the other agent.
+            // If a different agent now serves the endpoint, give up only if the session's own agent has lost its tunnel to a live node (EndLost).
+            // After a node's loss, the session's agent may just be slower to reconnect.
             var isVerdict = SessionRules.Of(code).IsVerdict || (search.IsAgentReplaced && _legs.Current.Error == StreamError.EndLost);
             if (isBehind || isVerdict)
-                turns.Restart(); // a route exists, and each session needs its own answer
-            // If the credential is refused, a move keeps retrying slowly, because the token may be renewed before the current leg ends.
+                turns.Restart(); // a route exists, so wake the waiting sessions to get their own answers
+            // If the credential is refused, a session that still has a leg retries slowly, because the token may be renewed before that leg ends.
             var isShutOut = failure is TunnelException { Error: var end } && SessionRules.IsVerdict(end);
             if (isVerdict || (isShutOut && !isMove)) // 2
             {
@@ -147,12 +155,12 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
             if (!isBehind) // 3
                 turns.RecordFailure();
             if (!_legs.NeedsLeg)
-                return true; // an optional move (OfferMove) gets only one attempt
+                return true; // an optional change of tunnel (OfferMove) gets only one attempt
             using var paused = CancellationTokenSource.CreateLinkedTokenSource(over);
             var pausing = isBehind
                 ? Task.Delay(GrowingPause(count), sessions.Time, paused.Token)
                 : turns.Plan(isHurried: () => !isShutOut).WaitAsync(paused.Token);
-            // Stop pausing if the current leg is lost, so that the session does not queue behind other moves.
+            // Stop pausing if the current leg is lost, so that the session does not queue behind sessions that still have a leg.
             for (var changed = _legs.Changed; !pausing.IsCompleted && _legs.IsWaiting != isMove; changed = _legs.Changed)
                 await Task.WhenAny(pausing, changed);
             await paused.CancelAsync();
@@ -175,7 +183,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
     {
         try
         {
-            // A silent tunnel may recover while another is dialled, so check NeedsLeg again afterwards.
+            // A silent tunnel may recover while GetAsync dials its replacement, so check NeedsLeg again afterwards.
             await sessions.Tunnel.GetAsync(TimeSpan.MaxValue, isResume: true, over);
             if (!_legs.NeedsLeg)
                 return null;

@@ -14,7 +14,7 @@ internal sealed class SidecarPages(ForwardTunnel tunnel, RunningStreams running,
     /// <summary>In a terminating pod, the application counts as finished after this long without a connection.</summary>
     public static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(10);
 
-    // During a rolling update, a failed dial is followed by a successful one within this time.
+    // How long the readiness check tolerates failed dials. During a rolling update, a dial succeeds within this time.
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(2);
 
     // The extra wait for a hanging dial. Together with Settling, it exceeds the dial's time-out (5 s), but not the probe's (10 s).
@@ -25,7 +25,7 @@ internal sealed class SidecarPages(ForwardTunnel tunnel, RunningStreams running,
     /// <summary>The page of <c>PORT=*</c>; null if no such port is configured.</summary>
     public TargetPage? Targets { get; init; }
 
-    /// <summary>Null if there is no such page.</summary>
+    /// <summary>Returns the response, or null if there is no such page.</summary>
     public async Task<LocalResponse?> AnswerAsync(LocalRequest request, CancellationToken cancellationToken)
     {
         switch (request)

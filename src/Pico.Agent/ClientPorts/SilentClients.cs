@@ -19,7 +19,8 @@ internal sealed partial class SilentClients(string target, TimeProvider time, IL
     private bool _isDecided;
 
     /// <summary>
-    /// Watches a connection until the result is disposed. Returns null once the port is judged, or for a session, whose endpoint is always TCP.
+    /// Watches a connection until the result is disposed. Returns null if the port has already carried data or caused the warning.
+    /// Also returns null for a session, whose endpoint is always TCP.
     /// </summary>
     public IDisposable? Watch(IByteStream stream) => stream is TunnelStream plain && !Volatile.Read(ref _isDecided) ? new Connection(this, plain, time) : null;
 

@@ -22,7 +22,9 @@ internal sealed partial class TargetPorts : IDisposable
     /// <summary>How many addresses to try. A few suffice, since only another forwarder on the same port occupies individual addresses.</summary>
     private const int MaxTries = 4;
 
-    /// <summary>No target gets this address, so it is free unless a program has bound the port on all addresses.</summary>
+    /// <summary>
+    /// The address for testing whether the port is free. No target gets it, so it is in use only if a program has bound the port on all addresses.
+    /// </summary>
     private static readonly IPAddress TrialAddress = new([127, 0, 83, 1]);
 
     private static readonly TimeSpan LongestTurn = TimeSpan.FromSeconds(10);
@@ -30,7 +32,7 @@ internal sealed partial class TargetPorts : IDisposable
     [SuppressMessage("Usage", "CA2213", Justification = "A turn may still run when the forwarder stops. The semaphore has no handle.")]
     private readonly SemaphoreSlim _turn = new(1);
     private readonly ConcurrentDictionary<string, Listener> _listeners = new(StringComparer.Ordinal);
-    private readonly AddressStore _store; // guarded by _turn, as is _room
+    private readonly AddressStore _store; // guarded by the semaphore _turn, as is _room
     private readonly ListenerRoom _room;
     private readonly IDisposable? _fileLock;
     private readonly RepeatedMessage _refused;

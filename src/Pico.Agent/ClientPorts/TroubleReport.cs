@@ -1,8 +1,9 @@
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>
-/// Decides which of the kubelet's probes fails while a sidecar cannot connect. The kubelet makes an Event of each failed probe, also where a mesh or a
-/// NetworkPolicy keeps the controller out. But failures in a row would hold back the application or restart the sidecar, so no two are in a row.
+/// Decides which of the kubelet's probes fail while a sidecar cannot connect. Each failed probe becomes a Kubernetes Event,
+/// which shows the problem even where a mesh or NetworkPolicy keeps Pico's controller from reaching the pod.
+/// Two probes never fail in a row, because that could hold back the application or restart the sidecar.
 /// </summary>
 /// <param name="time">The clock.</param>
 internal sealed class TroubleReport(TimeProvider time)

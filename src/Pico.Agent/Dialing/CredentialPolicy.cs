@@ -5,7 +5,7 @@ namespace Pico.Agent.Dialing;
 /// <summary>
 /// Decides how the agent and <c>forward</c> treat a refused or changed credential. Callers pass in the time.
 /// <code>
-///   a dial gets 401 or 403                   final after 5 s of only refusals, since one node may lack a key that the others have
+///   a dial gets 401 or 403                   final after 5 s of only refusals, since one node may lack a key that its peers have
 ///   a node withdraws or suspends access      final at once
 ///   the new token is refused or malformed    open connections keep the last accepted token, until it expires or is refused
 ///   the file is empty or deleted             no new tunnel is opened
@@ -14,14 +14,14 @@ namespace Pico.Agent.Dialing;
 /// </summary>
 internal static class CredentialPolicy
 {
-    /// <summary>How long refusals are treated as a possible mistake of one node.</summary>
+    /// <summary>How long a refused credential is retried before the refusal is final, since a single node may refuse it by mistake.</summary>
     public static readonly TimeSpan DoubtFor = TimeSpan.FromSeconds(5);
 
     /// <summary>True if <paramref name="refusal"/> counts as the cluster's final decision on <paramref name="credential"/>.</summary>
     /// <param name="refusal">A dial's 401 or 403.</param>
     /// <param name="credential">The credential that the dial presented.</param>
     /// <param name="refusedFor">How long every dial with this credential has been refused.</param>
-    /// <param name="hasWorked">A server has accepted some credential of this program. Before that, nothing is at stake.</param>
+    /// <param name="hasWorked">A server has accepted some credential of this program. Until then, any refusal is final at once.</param>
     public static bool Believes(TunnelException refusal, Credential credential, TimeSpan refusedFor, bool hasWorked) =>
         !hasWorked || credential.IsRefused || refusedFor >= DoubtFor || DialRefusalException.Of(refusal) == DialCause.Suspended;
 

@@ -7,13 +7,15 @@ namespace Pico.Agent.Dialing;
 /// <summary>How a dial treats an address that accepts the TCP connection, but does not answer.</summary>
 internal enum DialMode
 {
-    /// <summary>Gives up on the address after the connect time-out, because a caller is waiting.</summary>
+    /// <summary>
+    /// Gives up on the address after the connect time-out. Used, for example, for the first dial and for background searches for a better node.
+    /// </summary>
     Brief,
 
     /// <summary>Keeps waiting, so as to stay in a busy node's queue. A parallel attempt starts after the connect time-out.</summary>
     Patient,
 
-    /// <summary>Like <see cref="Patient"/>, but the parallel attempt starts after 1 s, since the node may keep the tunnel for only 5 s.</summary>
+    /// <summary>Like <see cref="Patient"/>, but the parallel attempt starts after 1 s, since the node may keep a disconnected tunnel for only 5 s.</summary>
     Resume,
 
     /// <summary>Like <see cref="Resume"/>, but a refusal does not speed up the next attempt. For tunnels without streams or undelivered data.</summary>
@@ -28,7 +30,7 @@ internal enum DialMode
 /// <code>
 ///   attempt ─1▶ is upgraded: it wins, and the others are closed
 ///           ├─2▶ is refused, as by a node that drains: the next attempt has the addresses that are left
-///           └─3▶ makes no progress: it goes on, and another starts beside it
+///           └─3▶ makes no progress: it goes on, and a parallel attempt starts
 /// </code>
 /// A hanging balancer and a node's handshake queue look the same from here. So no attempt is dropped for a newer one,
 /// and attempts at the same addresses become rarer. Thus a storm of handshakes does not feed itself.
@@ -45,7 +47,7 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
     private static readonly TimeSpan DelayAfterRefusal = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LongestDelay = TimeSpan.FromSeconds(10);
 
-    /// <summary>Longer than a node keeps a handshake in its queue.</summary>
+    /// <summary>The answer time-out of the modes that wait for a busy node. It is longer than a node keeps a handshake in its queue.</summary>
     private static readonly TimeSpan PatientTimeout = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<Task, Attempt> _running = [];
@@ -85,7 +87,7 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
             {
                 return await ended; // 1
             }
-            catch (TunnelException e) when (!e.IsRejection) // every address would reject the credential
+            catch (TunnelException e) when (!e.IsRejection) // a rejected credential ends the round, since every address would reject it
             {
                 var isSilence = e.InnerException is TimeoutException;
                 // An error from an address that answered is more informative than a time-out or a failed connect.
@@ -131,7 +133,7 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
     /// <summary>Returns how long to wait without progress before starting another attempt, or null if none would help now.</summary>
     private TimeSpan? Delay()
     {
-        // A new source port may get past a balancer's dead backend, which a repeated SYN does not.
+        // Start a parallel attempt even while a connect is pending. Its new source port may get past a balancer's dead backend, unlike a repeated SYN.
         if (IsHurried(mode))
             return _repeatDelay;
         if (!_running.Values.All(static attempt => attempt.IsConnected))

@@ -16,24 +16,30 @@ internal enum Setback
     NotTaken,
 
     /// <summary>
-    /// A server other than the tunnel's own does not know the tunnel. It may belong to another cluster, and each attempt costs it a handshake.
-    /// Also used when a session cannot move yet.
+    /// A resume reached a different server than the one that opened the tunnel, and that server does not know the tunnel.
+    /// It may belong to a different cluster, and each attempt costs it a handshake.
+    /// Also used when a session cannot switch to a new leg yet.
     /// </summary>
     NotKnown,
 
-    /// <summary>The dial is not urgent, because another tunnel serves and no streams depend on it.</summary>
+    /// <summary>The dial is not urgent, because no streams depend on it and the agent has a working tunnel.</summary>
     Spare,
 
-    /// <summary>The tunnel works, but is not at its home server, or shares its node with another tunnel.</summary>
+    /// <summary>The tunnel works, but is not at its preferred server, or shares its node with another of the agent's tunnels.</summary>
     Misplaced,
 
-    /// <summary>A duplicate tunnel's node has found its first peer. All its agents learn this at once, so their dials must be spread out.</summary>
+    /// <summary>
+    /// The tunnel shares its node with another of the agent's tunnels, and that node has just found its first peer, which could take the tunnel.
+    /// All the node's agents learn this at once, so their dials must be spread out.
+    /// </summary>
     NodeJoined,
 
     /// <summary>The token is rejected. It may be rotated, but hammering does not help.</summary>
     TokenRejected,
 
-    /// <summary>A customer's secret is rejected. Its record can change at any time, and the agent cannot see that.</summary>
+    /// <summary>
+    /// A customer's secret is rejected. Its record can change at any time, and the agent cannot see that, so it retries sooner than for a token.
+    /// </summary>
     SecretRejected,
 }
 
@@ -43,7 +49,7 @@ internal enum Setback
 /// </summary>
 /// <remarks>The agent cannot tell an active request from a node's idle keep-alive connection, so both cause quick retries.</remarks>
 /// <param name="MinDelay">The configured initial bound.</param>
-/// <param name="MaxDelay">The configured bound on the pauses after a failure. A rejected credential and a misplaced tunnel wait longer.</param>
+/// <param name="MaxDelay">The configured bound on the pauses after a failure. Rejections and searches for a better node wait longer.</param>
 internal sealed record DialRule(TimeSpan MinDelay, TimeSpan MaxDelay)
 {
     /// <summary>The rule with the options' defaults.</summary>

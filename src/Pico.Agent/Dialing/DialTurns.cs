@@ -4,7 +4,7 @@ namespace Pico.Agent.Dialing;
 
 /// <summary>
 /// Makes callers whose attempts would all fail alike take turns, paced by <see cref="DialPace"/>. The first success releases all waiters.
-/// A turn is not a lock, so a hanging attempt delays the others for only one pause. Thread-safe.
+/// Attempts may overlap, so a hanging attempt delays the waiting callers for only one pause. Thread-safe.
 /// </summary>
 internal sealed class DialTurns(DialRule rule, Func<double> random, TimeProvider time)
 {
@@ -37,7 +37,7 @@ internal sealed class DialTurns(DialRule rule, Func<double> random, TimeProvider
             _pace.RecordFailure(Now);
     }
 
-    /// <summary>The pause until the caller's turn.</summary>
+    /// <summary>Returns the pause until the shared back-off lets the caller make its next attempt.</summary>
     /// <param name="isHurried">Returns whether streams or clients wait for the attempt.</param>
     public DialPause Plan(Func<bool> isHurried)
     {
@@ -45,7 +45,7 @@ internal sealed class DialTurns(DialRule rule, Func<double> random, TimeProvider
             return new(_pace.Pause(Now, isHurried()), token => WaitAsync(isHurried, token));
     }
 
-    /// <summary>Waits until this caller wins a turn, or the back-off is reset.</summary>
+    /// <summary>Waits until the shared back-off lets this caller dial, or the back-off is reset.</summary>
     private async Task WaitAsync(Func<bool> isHurried, CancellationToken cancellationToken)
     {
         // Take the signal before reading the state, so that no reset is missed.
@@ -59,7 +59,7 @@ internal sealed class DialTurns(DialRule rule, Func<double> random, TimeProvider
         }
     }
 
-    /// <summary>Zero if the turn is the caller's; else the time until the next one.</summary>
+    /// <summary>Claims the next dial and returns zero if the back-off has elapsed. Otherwise returns the time left.</summary>
     private TimeSpan TakeTurn(bool isHurried)
     {
         lock (_lock)

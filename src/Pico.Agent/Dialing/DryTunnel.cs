@@ -37,7 +37,7 @@ internal static class DryTunnel
 
         public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message)
         {
-            // The check ends by itself in a moment.
+            // GO_AWAY is ignored, because a dry run ends in a moment anyway.
         }
     }
 }

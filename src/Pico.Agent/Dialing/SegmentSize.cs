@@ -14,7 +14,7 @@ internal sealed class SegmentSize(TimeProvider time)
     private const int TcpLevel = 6;
     private const int TcpMaxSegment = 2;
 
-    /// <summary>After this time full segments get another chance, since the suspicion may have been wrong.</summary>
+    /// <summary>How long small segments are used. Then full segments are tried again, since the path may not drop large packets after all.</summary>
     private static readonly TimeSpan SmallFor = TimeSpan.FromHours(1);
 
     /// <summary>Two stalls count as consecutive only if the second connection was made within this time after the first stall.</summary>
@@ -37,12 +37,13 @@ internal sealed class SegmentSize(TimeProvider time)
         }
         catch (SocketException)
         {
-            // A sandbox lacks the option.
+            // A sandbox may lack the option. The socket then keeps the default size.
         }
     }
 
     /// <summary>
-    /// True if a dial should use small segments. That holds for an hour after <c>Reduce</c>, and from then on only for a dial that starts while another hangs.
+    /// True if a dial should use small segments. That holds for an hour after <c>Reduce</c>, and from then on only for a dial that starts while
+    /// an earlier dial hangs.
     /// </summary>
     public bool IsSmall(bool isBesideAnother)
     {

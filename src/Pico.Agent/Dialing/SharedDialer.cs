@@ -4,14 +4,14 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Agent.Dialing;
 
 /// <summary>The pause before a dial.</summary>
-/// <param name="Length">How long it is, unless another tunnel takes the turn or reaches a node.</param>
+/// <param name="Length">The expected length. It changes if a tunnel that shares the back-off dials first or reaches a node.</param>
 /// <param name="WaitAsync">Completes when the caller may dial.</param>
 internal readonly record struct DialPause(TimeSpan Length, Func<CancellationToken, Task> WaitAsync);
 
 /// <summary>
 /// Dials for all tunnels of an agent or of <c>forward</c>, and plans each of their pauses by <see cref="DialRule"/>.
 /// While no node is reachable, the tunnels take turns (<see cref="DialTurns"/>).
-/// Callers can treat each rejection as final, because a rejection that <see cref="CredentialPolicy"/> still doubts is thrown as a transient failure.
+/// Callers can treat each rejection as final, because a rejection that <see cref="CredentialPolicy"/> has not made final is thrown as a transient failure.
 /// Thread-safe.
 /// </summary>
 internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<double> random, TimeProvider time)
@@ -26,7 +26,7 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
     /// <summary>Why the last dial reached no node; null once the back-off is reset.</summary>
     public string? Problem => _problem;
 
-    /// <summary>True while dials reach no node, so that the tunnels take turns.</summary>
+    /// <summary>True while dials reach no node, so that the tunnels share one back-off.</summary>
     public bool IsFailing => _problem is not null;
 
     /// <inheritdoc cref="ITunnelDialer.ReadCredentialAsync"/>
@@ -93,7 +93,8 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
 
             _turns.RecordFailure();
             _problem = e.Message.TrimEnd('.');
-            // A gateway such as Traefik answers 404 while no server is ready.
+            // Report as transient a rejection that is not final yet, and a 404 after earlier success.
+            // Gateways such as Traefik answer 404 while no server is ready.
             if (e.IsRejection || (_hasWorked && DialRefusalException.Of(e) == DialCause.NoRoute))
                 throw new TunnelException(TunnelError.TransportLost, e.Message, e);
             throw;

@@ -29,7 +29,7 @@ internal sealed class TokenExaminer(ITunnelDialer dialer, string name, Func<Endp
         if (!tunnel.Remote.KnowsDry)
             return null;
 
-        // No time-out is needed, because the node ends a dry tunnel after a minute, and keep-alive detects a dead connection.
+        // No time-out is needed, because the node ends a dry-run tunnel after a minute, and keep-alive detects a dead connection.
         var refusals = await DryTunnel.AskAsync(tunnel, endpoints, cancellationToken);
         return Array.Exists(refusals, static refusal => refusal is null)
             ? null

@@ -6,7 +6,7 @@ namespace Pico.Agent.Dialing;
 
 /// <summary>
 /// Retries a changed token until it passes <see cref="TokenExaminer"/>. Each attempt uses its own connection, which carries no traffic.
-/// So the agent's tunnels move and resume as usual, even if the token is refused for weeks.
+/// So the agent's tunnels change nodes and resume as usual, even if the token is refused for weeks.
 /// </summary>
 /// <param name="candidate">The changed token.</param>
 /// <param name="file">The token file's path.</param>
@@ -26,7 +26,7 @@ internal sealed partial class TokenTrial(Credential candidate, string file, Toke
     /// <summary>The changed token.</summary>
     public Credential Candidate => candidate;
 
-    /// <summary>True once the token may take over. <see cref="Credential.IsAccepted"/> says only that it is valid.</summary>
+    /// <summary>True once the token may replace the current token. <see cref="Credential.IsAccepted"/> says only that it is valid.</summary>
     public bool HasPassed => _hasPassed;
 
     /// <summary>Why a server refused the token; null if none has.</summary>
@@ -53,7 +53,7 @@ internal sealed partial class TokenTrial(Credential candidate, string file, Toke
         _hasPassed = true;
     }
 
-    /// <summary>Null if the token passes.</summary>
+    /// <summary>Tests the token once. Returns null if it is suitable, or else the kind of failure, which selects the back-off.</summary>
     private async Task<Setback?> TryAsync(CancellationToken over)
     {
         try
@@ -61,7 +61,7 @@ internal sealed partial class TokenTrial(Credential candidate, string file, Toke
             if (await examiner.FindObjectionAsync(candidate, over) is not { } objection)
                 return null;
             Report(objection);
-            return Setback.SecretRejected; // as with a secret, the answer can change at any time
+            return Setback.SecretRejected; // retry as often as for a rejected secret, since the answer can change at any time
         }
         catch (Exception failure) when (!over.IsCancellationRequested)
         {

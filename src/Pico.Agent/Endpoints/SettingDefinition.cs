@@ -3,7 +3,10 @@ using Pico.Options.Endpoints;
 
 namespace Pico.Agent.Endpoints;
 
-/// <summary>One setting of an endpoint. <see cref="EndpointBuilder"/> takes only those of <see cref="All"/>, so each has declared its effect.</summary>
+/// <summary>
+/// One setting of an endpoint. <see cref="EndpointBuilder"/> accepts only the settings in <see cref="All"/>,
+/// so every setting declares how changing it affects the vendor's access.
+/// </summary>
 /// <param name="Name">Its name in a flag's query and in a file.</param>
 /// <param name="Rule">How a change of the setting affects the vendor's access.</param>
 /// <param name="Value">Selects the value that <paramref name="Rule"/> compares. For a file setting, this is the path.</param>
@@ -13,13 +16,14 @@ internal sealed record SettingDefinition(string Name, ChangeRule Rule, Func<Endp
     public static IReadOnlyList<SettingDefinition> All { get; } =
     [
         new("ca", ChangeRule.Widens.Naming(FileUse.Read), spec => spec.Tls?.CaFile),
-        // One address may have several services, which the name tells apart.
+        // Changing the TLS server name widens access, because it can select a different service at the same address.
         new("server-name", ChangeRule.Widens, spec => spec.Tls?.ServerName),
         new("insecure", ChangeRule.Opens<bool>(isOn => !isOn), spec => spec.Tls is { Insecure: true }),
         new("ciphers", ChangeRule.Opens<bool>(isLegacy => !isLegacy), spec => spec.Tls is { OffersLegacyCiphers: true }),
         new("client-certificate", ChangeRule.OfFile(FileUse.Login), spec => spec.Tls?.CertificateFile),
         new("client-key", ChangeRule.OfFile(FileUse.Login), spec => spec.Tls?.KeyFile),
-        // A health path causes requests that the connection log omits. Removing the check serves the endpoint even while its service is unhealthy.
+        // Setting a health path widens access, because it causes requests that the connection log omits.
+        // So does removing the check, because the endpoint is then served even while its service is unhealthy.
         new("health", ChangeRule.By<string?>("a first check that only connects sends no request", JudgeHealth), spec => spec.Health?.Path),
         // Any change widens access. A shorter interval sends more unlogged requests, and a longer one can amount to no check.
         new("health-interval", ChangeRule.Widens, spec => spec.Health?.Interval),

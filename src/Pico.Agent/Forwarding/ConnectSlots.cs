@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 namespace Pico.Agent.Forwarding;
 
 /// <summary>
-/// Bounds the connects that are under way. An endpoint gets half of them, so that a service that hangs holds up no other.
+/// Bounds the connects that are under way. An endpoint gets half of them, so that a service that hangs holds up no other endpoint.
 /// For the same reason, one destination of a proxy endpoint gets a sixteenth.
 /// </summary>
 /// <param name="max">How many connects the whole agent may have under way.</param>
@@ -12,7 +12,7 @@ internal sealed class ConnectSlots(int max) : IDisposable
     private readonly SemaphoreSlim _all = new(max);
     private readonly ConditionalWeakTable<object, SemaphoreSlim> _shares = [];
 
-    /// <summary>Waits for a slot. The caller disposes of it when its connect is over.</summary>
+    /// <summary>Waits for a permit to connect. The caller disposes of it when its connect is over.</summary>
     /// <param name="endpoint">The endpoint.</param>
     /// <param name="destination">The same object for all connects to one destination; null for an endpoint's service.</param>
     /// <param name="cancellationToken">Ends the wait.</param>

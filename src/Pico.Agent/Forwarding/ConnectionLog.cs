@@ -82,7 +82,7 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
 
     private TimeSpan Now => _time.GetElapsedTime(0);
 
-    /// <summary>Begins the line of a connection; null if too many lines wait, or the log is closed.</summary>
+    /// <summary>Returns a new log entry for a connection; null if too many log lines are queued, or the log is closed.</summary>
     public ConnectionEntry? Begin(EndpointSpec endpoint, IPEndPoint? caller, string? destination = null, string? subject = null)
     {
         if (Unwritten > MaxWaiting)
@@ -93,7 +93,7 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
             return !_isClosed && _open.Add(entry) ? entry : null;
     }
 
-    /// <summary>Writes the line of <paramref name="entry"/>, once. Without an outcome nothing was attempted, and there is no line.</summary>
+    /// <summary>Writes the log line of <paramref name="entry"/>, once. Without an outcome nothing was attempted, and there is no line.</summary>
     public void End(ConnectionEntry entry, Outcome? outcome)
     {
         lock (_lock)
@@ -170,7 +170,7 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
 
     private void Queue(ConnectionEntry entry, Outcome outcome) => _lines.Writer.TryWrite((entry.ToLine(outcome), _time.GetTimestamp()));
 
-    /// <summary>Queues the lines of failed attempts that are due, and sets the timer for the next.</summary>
+    /// <summary>Queues the log lines of failed attempts that are due, and sets the timer for the next.</summary>
     private void QueueDue(TimeSpan now)
     {
         lock (_lock)
@@ -182,7 +182,7 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
         }
     }
 
-    /// <summary>Queues the next <c>open</c> line, or sets the timer for it. The caller holds the lock.</summary>
+    /// <summary>Queues the next log line for a connection that is still open, or sets the timer for it. The caller holds the lock.</summary>
     private void QueueLasting()
     {
         if (_lastingLine is not null || _lastingTimer is not null || _lasting.Due is not { } due)

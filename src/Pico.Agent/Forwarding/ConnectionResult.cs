@@ -27,7 +27,7 @@ internal enum ConnectionResult
     /// <summary>The client of a proxy endpoint sent no request that the agent serves.</summary>
     Invalid,
 
-    /// <summary>The connection is still open after a minute. Another line follows when it ends.</summary>
+    /// <summary>The connection is still open after a minute. A second log line follows when it ends.</summary>
     Open,
 }
 

@@ -10,7 +10,7 @@ internal static class EndWords
 {
     private const string OutOfMemory = "it stalled while the process was near its memory limit";
 
-    /// <summary>The line of the agent's connection log.</summary>
+    /// <summary>Returns the result and reason for the agent's connection log.</summary>
     /// <param name="verdict">How the connection has ended.</param>
     /// <param name="end">The outcome of the splice.</param>
     public static Outcome ForAgent(EndVerdict verdict, in SpliceOutcome end) =>

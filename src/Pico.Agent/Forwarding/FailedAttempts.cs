@@ -7,22 +7,22 @@ namespace Pico.Agent.Forwarding;
 /// </summary>
 internal sealed class FailedAttempts
 {
-    /// <summary>A line waits this long for another attempt. That is longer than a node waits for a restart by default.</summary>
+    /// <summary>How long a log line is held in case the node retries. By default, a node stops waiting for a restart sooner.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromSeconds(6);
 
-    /// <summary>If attempts keep coming, their line is written after this long, and a new line begins.</summary>
+    /// <summary>If attempts keep coming, their shared log line is written after this long, and a new line begins.</summary>
     public static readonly TimeSpan Longest = TimeSpan.FromMinutes(1);
 
-    /// <summary>Above this many held lines, the oldest is due at once.</summary>
+    /// <summary>Above this many held log lines, the oldest is due at once.</summary>
     public const int MaxHeld = 1024;
 
     private readonly Dictionary<Key, LinkedListNode<Held>> _byKey = [];
     private readonly LinkedList<Held> _held = []; // ordered by due time
 
-    /// <summary>When <see cref="TakeDue"/> will return the next line; null if none is held.</summary>
+    /// <summary>When <see cref="TakeDue"/> will return the next log line; null if none is held.</summary>
     public TimeSpan? Due => _held.Count > MaxHeld ? TimeSpan.Zero : _held.First?.Value.Due;
 
-    /// <summary>Holds the line of <paramref name="entry"/>, and merges earlier attempts into it.</summary>
+    /// <summary>Holds the log line of <paramref name="entry"/>, and merges earlier attempts into it.</summary>
     public void Add(ConnectionEntry entry, Outcome outcome, TimeSpan now)
     {
         var key = KeyOf(entry, outcome);
@@ -39,7 +39,7 @@ internal sealed class FailedAttempts
             TakeOver(KeyOf(entry, default), entry);
     }
 
-    /// <summary>Removes and returns a line that is due, or returns null.</summary>
+    /// <summary>Removes and returns a log line that is due, or returns null.</summary>
     public (ConnectionEntry Entry, Outcome Outcome)? TakeDue(TimeSpan now)
     {
         if (Due is not { } due || now < due)

@@ -6,13 +6,13 @@ namespace Pico.Agent.Forwarding;
 /// </summary>
 internal sealed class LastingConnections
 {
-    /// <summary>A connection that has been open for this long is due for a line.</summary>
+    /// <summary>A connection that has been open for this long is due for a line in the connection log.</summary>
     public static readonly TimeSpan Age = TimeSpan.FromMinutes(1);
 
     private readonly LinkedList<(ConnectionEntry Entry, TimeSpan Due)> _waiting = [];
     private readonly Dictionary<ConnectionEntry, LinkedListNode<(ConnectionEntry, TimeSpan)>> _places = [];
 
-    /// <summary>When the oldest is due; null if there is none.</summary>
+    /// <summary>When the oldest connection is due for its log line; null if there is none.</summary>
     public TimeSpan? Due => _waiting.First?.Value.Due;
 
     /// <summary>Starts tracking <paramref name="entry"/>, which has just connected.</summary>

@@ -40,7 +40,7 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
     /// <summary>The program's code and stacks, and the sockets of its tunnels.</summary>
     private const long OutsideHeap = 8 * MiB;
 
-    /// <summary>What the three budgets can hold at their full sizes. Windows count twice, since their blocks can be half empty.</summary>
+    /// <summary>The memory for the window, replay and read budgets at full size. Windows count twice, since their blocks can be half empty.</summary>
     private const long FullBudgets = (2 * FullWindows) + FullReplay + FullReads;
 
     // One stream may use nearly the whole budget, which allows 1 Gbit/s at a 100 ms round trip.
@@ -73,7 +73,7 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
     /// <summary>The limit of the whole process, of which the runtime gives the heap three quarters.</summary>
     public long Limit => Heap / 3 * 4;
 
-    /// <summary>The heap and kernel memory that connections may use outside the budgets.</summary>
+    /// <summary>The heap and kernel memory that connections may use outside the window, replay and read budgets.</summary>
     public long Sockets => Math.Max(Limit - OutsideHeap - ProgramBytes - Budgets, Streams);
 
     /// <summary>The part of <see cref="Sockets"/> from which receive buffers grow.</summary>

@@ -77,12 +77,12 @@ internal sealed class SessionTable(string agentId, SessionKeeper keeper) : IDisp
             _entries.Remove(session.Legs.Current.Leg!.Ticket.Number);
     }
 
-    /// <summary>Resets the sessions that still wait.</summary>
+    /// <summary>Resets the sessions that still wait for a new leg.</summary>
     public void Dispose() => keeper.Dispose();
 
     /// <param name="Session">The agent's end of the session.</param>
     /// <param name="Name">The ticket that identifies the session in each ACCEPT.</param>
-    /// <param name="Client">The client's hash from the first leg's ticket. A resume must match it.</param>
+    /// <param name="Client">The hash of the forwarder's secret and identity, from the first leg's ticket. A resume must match it.</param>
     /// <param name="Running">Counts the session in its current leg's tunnel.</param>
     private sealed record Entry(Session Session, SessionTicket Name, UInt128 Client, RunningStream Running);
 }

@@ -23,7 +23,9 @@ namespace Pico.Agent.Forwarding;
 internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream, ReceiveBuffers buffers, ForwardingStatistics statistics, TimeProvider time)
     : ISpliceEnd
 {
-    /// <summary>Larger than one read of a tunnel, because splitting a read would cost an extra send and wake the service for few bytes.</summary>
+    /// <summary>
+    /// The most bytes per send. It exceeds one read of a tunnel, because splitting a read would cost an extra send and wake the service for few bytes.
+    /// </summary>
     private const int MaxSend = 160 * 1024;
 
     private Task _halfClosing = Task.CompletedTask;
@@ -224,7 +226,7 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
         }
         catch (Exception)
         {
-            // The reader finds out whether the peer has closed or reset the connection.
+            // Ignored, because the read loop finds out whether the peer has closed or reset the connection.
         }
     }
 

@@ -6,7 +6,7 @@ namespace Pico.Agent.Forwarding;
 /// <summary>Creates the socket memory budget of an agent or <c>forward</c>, and logs when the budget resets stalled transfers.</summary>
 internal static partial class SocketMemory
 {
-    /// <summary>Null without a memory limit.</summary>
+    /// <summary>Returns the budget, or null if the process has no memory limit.</summary>
     public static SocketBudget? CreateBudget(MemoryPlan plan, TimeProvider time, ILogger logger)
     {
         var (warning, total) = (new RepeatedMessage(time), 0L);

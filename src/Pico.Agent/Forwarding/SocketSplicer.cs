@@ -10,7 +10,7 @@ using Pico.Tunnel.Transports;
 namespace Pico.Agent.Forwarding;
 
 /// <summary>How the splice of a TCP connection has ended.</summary>
-/// <param name="Facts">What <see cref="EndTable"/> judges.</param>
+/// <param name="Facts">The facts from which <see cref="EndTable"/> determines why the connection ended.</param>
 /// <param name="Failure">The TCP connection's own failure, if that has ended it. It is only for messages.</param>
 /// <param name="PeerReason">The stream's <see cref="IByteStream.PeerReason"/>. It is only for messages.</param>
 /// <param name="HasServiceEnded">The service has ended its direction in order.</param>
@@ -98,7 +98,8 @@ internal sealed class SocketSplicer(
             Decision = connection.Share is { WasResetForMemory: true } ? EndReason.OutOfMemory : session?.GivenUpFor,
             IsComplete = session is { HasEndedInOrder: true },
             IsFarewell = pair.Farewell.IsSaid,
-            IsAgentGone = session?.Legs.Current is { Error: StreamError.ServiceReset, PeerWords: not null }, // only a node adds a message to this code
+            // Only a node adds a message to ServiceReset, so such a reset did not come from the agent.
+            IsAgentGone = session?.Legs.Current is { Error: StreamError.ServiceReset, PeerWords: not null },
             TunnelEnd = stream.Tunnel.End?.Error,
             LastLeg = session?.Legs.Current.Error ?? StreamError.None,
         };

@@ -14,7 +14,7 @@ internal sealed partial class StreamForwarder
     /// <summary>How long the client of a proxy endpoint may take for its request, and again for the answer. A tunnel may have to resume meanwhile.</summary>
     private static readonly TimeSpan ProxyTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The refusal carries no message, because a message could reveal this network's names and addresses.</summary>
+    /// <summary>Refuses the stream without a message, which could reveal this network's names and addresses. Returns the outcome to log.</summary>
     private static Outcome RefuseDestination(TunnelStream stream, Outcome failure)
     {
         stream.Refuse(CodesOf(failure).ForNode, "");
@@ -23,7 +23,8 @@ internal sealed partial class StreamForwarder
     }
 
     /// <summary>
-    /// Serves a stream or session that was accepted without a destination: (1) read the request, (2) judge and connect, (3) answer, (4) move the bytes.
+    /// Serves a stream or session that was accepted without a destination: (1) read the request, (2) check the allow list and connect,
+    /// (3) answer, (4) relay the bytes.
     /// Failures are reported in the client's protocol. The server sees no refusal, so one dead destination never ejects the endpoint.
     /// Returns null if the client sent nothing, as a port probe does.
     /// </summary>

@@ -24,7 +24,7 @@ internal sealed partial class FirstContact(EndpointTable table, ICredentialSourc
     // The ID and address of each endpoint that has answered. Only FollowAsync's loop uses this set.
     private readonly HashSet<string> _reached = [];
 
-    /// <summary>Follows the table until <paramref name="stop"/>.</summary>
+    /// <summary>Probes the services of new and changed endpoints until <paramref name="stop"/>.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         try
@@ -78,7 +78,7 @@ internal sealed partial class FirstContact(EndpointTable table, ICredentialSourc
         return Array.FindAll(endpoints, endpoint => !_reached.Contains(KeyOf(endpoint)));
     }
 
-    // The service would see a TLS handshake, so only its port is tried.
+    // Probe without TLS, because the service must not notice the probe, and would see a handshake.
     private Task<string?> TryAsync(Endpoint endpoint, CancellationToken stop) =>
         HealthCheck.RunAsync(new Endpoint(endpoint.Spec with { Tls = null }, wasHealthy: true, time), Connect, time, stop);
 

@@ -51,7 +51,7 @@ internal static class StatusSocket
         }
     }
 
-    // An agent that was killed leaves its socket behind. Any other file is somebody else's.
+    // An agent that was killed leaves its socket behind. Any other file is somebody else's, and must not be deleted.
     private static bool IsLeftOver(string path, UnixDomainSocketEndPoint address)
     {
         if (!FileKind.IsSocket(Path.GetFullPath(path)))

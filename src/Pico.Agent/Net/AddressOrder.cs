@@ -6,8 +6,8 @@ namespace Pico.Agent.Net;
 internal static class AddressOrder
 {
     /// <summary>
-    /// Begins at <paramref name="first"/> if that is among <paramref name="addresses"/>, and goes round from there.
-    /// IPv4 and IPv6 take turns, so a family that is broken costs one delay.
+    /// Returns the addresses in dial order. Begins at <paramref name="first"/> if that is among <paramref name="addresses"/>, and goes round from there.
+    /// IPv4 and IPv6 alternate, so a family that is broken costs one delay.
     /// </summary>
     public static IPAddress[] Of(IPAddress[] addresses, IPAddress? first)
     {

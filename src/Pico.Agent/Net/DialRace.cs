@@ -2,7 +2,7 @@ namespace Pico.Agent.Net;
 
 /// <summary>
 /// Runs dials in parallel, so that the owner can take the winner.
-/// Disposal cancels the others at once, since services such as MySQL and VNC penalize connections that send nothing. Not thread-safe.
+/// Disposal cancels the remaining dials at once, since services such as MySQL and VNC penalize connections that send nothing. Not thread-safe.
 /// </summary>
 /// <typeparam name="T">A connection.</typeparam>
 /// <param name="discard">Closes a connection that came too late.</param>
@@ -16,7 +16,7 @@ internal sealed class DialRace<T>(Func<T, ValueTask> discard, TimeProvider time,
     /// <summary>How many dials <see cref="NextAsync"/> has not returned yet.</summary>
     public int Count => _running.Count;
 
-    /// <summary>Starts a dial beside the others, and returns it.</summary>
+    /// <summary>Starts a dial in parallel with the running dials, and returns its task.</summary>
     public Task<T> Start(Func<CancellationToken, Task<T>> dial)
     {
         _running.Add(dial(_over.Token));

@@ -21,7 +21,7 @@ internal sealed class HandshakeTrace
     /// <summary>True if the large unanswered message is the ClientHello. Pico's bundled OpenSSL sends a large one only if configured to.</summary>
     public bool IsFirstLarge => IsLarge && _writes == 1;
 
-    /// <summary>Words to follow "no answer"; empty unless the handshake is under way.</summary>
+    /// <summary>The text that follows "no answer" in an error message; empty unless the handshake is under way.</summary>
     public string ToWhat => !IsUnderWay ? "" : _writes == 1 ? " to the first TLS message" : " in the middle of the TLS handshake";
 
     /// <summary>The likely cause and remedy if <see cref="IsFirstLarge"/>; otherwise null.</summary>

@@ -6,7 +6,7 @@ namespace Pico.Agent.Net;
 /// <typeparam name="T">The result, which its users share and must not change.</typeparam>
 internal sealed class ParsedFiles<T>
 {
-    // More than an endpoints file can name at once.
+    // The cache is cleared at this size, which is more files than an endpoints file can name at once.
     private const int MaxCount = 1024;
 
     private readonly ConcurrentDictionary<string, (byte[] Content, T Value)> _known = new();

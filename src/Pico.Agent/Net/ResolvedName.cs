@@ -64,7 +64,7 @@ internal sealed class ResolvedName(string host, TimeSpan lifetime, TimeProvider 
         long? failingSince = null;
         try
         {
-            // The system's resolver has time-outs of its own.
+            // No cancellation is needed, because the system's resolver has its own time-outs.
             addresses = resolve is null ? await TcpConnector.ResolveAsync(host, CancellationToken.None) : await resolve(host);
         }
         catch (SocketException e) when (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData)

@@ -15,7 +15,7 @@ namespace Pico.Agent.Net;
 [SupportedOSPlatform("windows")]
 internal static class SchannelKeys
 {
-    // Each renewal adds an entry. Earlier certificates stay, since connections may still use them.
+    // Each renewal adds a certificate. Earlier certificates stay, since connections may still use them.
     private static readonly Dictionary<string, X509Certificate2> Stored = CreateStore();
 
     /// <summary>The same certificate with a key that Schannel can use. It disposes of <paramref name="certificate"/>.</summary>
@@ -39,7 +39,7 @@ internal static class SchannelKeys
         }
         catch (CryptographicException) when (Environment.IsPrivilegedProcess)
         {
-            // A logon without a password, as by WinRM or an ssh key, cannot open its account's store.
+            // A logon without a password, as by WinRM or an ssh key, cannot open its account's store. So use the machine's store.
             return X509CertificateLoader.LoadPkcs12(withKey, null, X509KeyStorageFlags.MachineKeySet);
         }
     }

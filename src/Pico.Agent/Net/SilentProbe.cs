@@ -46,7 +46,7 @@ internal static class SilentProbe
         }
         catch (SocketException)
         {
-            // A sandbox lacks the option.
+            // A sandbox may lack the option. The probe is then an ordinary connect.
         }
     }
 }

@@ -7,7 +7,7 @@ using Pico.Options.Files;
 namespace Pico.Agent.Net;
 
 /// <summary>
-/// The system's authorities on Linux. .NET parses all of them before it checks any certificate, even against a CA file, and again after five minutes.
+/// The system's root CAs on Linux. .NET parses all of them before it checks any certificate, even against a CA file, and again after five minutes.
 /// That is most of what an agent's start or reconnect costs. So an agent with a CA file hides them from .NET, which cannot be undone.
 /// If a peer needs them after all, they are read here from the same files, and given to .NET as the roots for that peer.
 /// </summary>
@@ -24,26 +24,29 @@ internal static class SystemAuthorities
 
     private static readonly Lock Gate = new();
     private static string[]? _places; // files and folders; null while .NET reads them itself
-    private static (string Version, long At, X509Certificate2Collection Authorities)? _read; // under Gate
+    private static (string Version, long At, X509Certificate2Collection Authorities)? _read; // guarded by the lock Gate
 
-    /// <summary>Call this before the process checks a certificate or starts threads that read environment variables. A library must not call it.</summary>
+    /// <summary>
+    /// Hides the system's root CAs from .NET, to save the time for parsing them.
+    /// Call this before the process checks a certificate or starts threads that read environment variables. A library must not call it.
+    /// </summary>
     public static void Hide()
     {
         if (!OperatingSystem.IsLinux())
             return;
         var folders = Environment.GetEnvironmentVariable(FolderVariable) ?? UsualFolder;
         _places = $"{Environment.GetEnvironmentVariable(FileVariable) ?? UsualFile}:{folders}".Split(':', StringSplitOptions.RemoveEmptyEntries);
-        // .NET gets these paths from OpenSSL, which does not see variables set through Environment.
+        // .NET gets these paths from OpenSSL, which does not see variables set through Environment. So call libc's setenv.
         foreach (var variable in (string[])[FileVariable, FolderVariable])
             _ = SetVariable(Encoding.ASCII.GetBytes(variable + '\0'), "/dev/null\0"u8.ToArray(), overwrite: 1);
     }
 
-    /// <summary>The authorities as they are now, if they are hidden from .NET; else null. The caller must not change them.</summary>
+    /// <summary>Returns the system's current root CAs if they are hidden from .NET; else null. The caller must not change them.</summary>
     public static X509Certificate2Collection? Find()
     {
         if (_places is null)
             return null;
-        // Tools replace the bundle and the links by renaming, which changes their folder's time.
+        // The timestamps serve as the cache's version. Tools replace the CA bundle and symlinks by renaming, which changes their folder's timestamp.
         var version = string.Join(' ', _places.Select(place => TimeOf(place).Ticks));
         lock (Gate)
         {
@@ -71,7 +74,7 @@ internal static class SystemAuthorities
     {
         using var ofUser = new X509Store(StoreName.Root, StoreLocation.CurrentUser, OpenFlags.ReadOnly);
         var authorities = ofUser.Certificates;
-        // A folder has each authority up to three times: in the bundle, by its name and by its hash.
+        // Skip duplicates. A folder has each authority up to three times: in the bundle, by its name and by its hash.
         var seen = new HashSet<string>(StringComparer.Ordinal);
         foreach (var file in places.SelectMany(place => OrNothing(() => Directory.GetFiles(place)) ?? [place]))
         {

@@ -23,12 +23,15 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
     private readonly DestinationNames _names = new(time, resolve ?? Dns.GetHostAddresses);
     private readonly Dictionary<Destination, Known> _known = []; // under its own lock
 
-    /// <summary>Throws <see cref="ForbiddenDestinationException"/>, or what <see cref="TcpConnector"/> throws.</summary>
+    /// <summary>
+    /// Returns a connection to an allowed address of the destination.
+    /// Throws <see cref="ForbiddenDestinationException"/>, or what <see cref="TcpConnector"/> throws.
+    /// </summary>
     /// <param name="allow">The endpoint's list.</param>
     /// <param name="destination">What the client has asked for.</param>
     /// <param name="timeout">The time for each address; the caller bounds the whole time.</param>
     /// <param name="cancellationToken">Ends the look-up's wait, and the connect.</param>
-    /// <param name="takeSlot">Waits for a connect slot, given a key for the destination. It is called after the DNS look-up.</param>
+    /// <param name="takeSlot">Waits for a permit to connect, given a key for the destination. It is called after the DNS look-up.</param>
     /// <param name="budget">The budget for the connection's buffers, under a memory limit.</param>
     public async Task<ServiceConnection> ConnectAsync(
         AllowList allow, Destination destination, TimeSpan timeout, CancellationToken cancellationToken,

@@ -20,7 +20,7 @@ internal sealed class DestinationNames(TimeProvider time, Func<string, IPAddress
 
     private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a look-up waits for its turn. That bounds the queue behind a silent resolver.</summary>
+    /// <summary>How long a look-up may queue while <c>MaxLookUps</c> are running. That bounds the queue behind a silent resolver.</summary>
     private static readonly TimeSpan MaxQueueTime = TimeSpan.FromSeconds(5);
 
     private readonly SemaphoreSlim _lookUps = new(MaxLookUps);
@@ -61,7 +61,7 @@ internal sealed class DestinationNames(TimeProvider time, Func<string, IPAddress
         }
     }
 
-    // Evict never-allowed names first, so that a client that guesses names cannot push out the addresses that others use.
+    // Evict never-allowed names first, so that guessed names go before names in use. If that frees too little, clear the whole cache.
     private void MakeRoom()
     {
         foreach (var (name, entry) in _names)
@@ -80,7 +80,7 @@ internal sealed class DestinationNames(TimeProvider time, Func<string, IPAddress
             throw new SocketException((int)SocketError.TryAgain);
         try
         {
-            // On the thread pool, slow look-ups would hold up the streams of all endpoints.
+            // Use a dedicated thread. On the thread pool, slow look-ups would hold up the streams of all endpoints.
             var found = await Task.Factory.StartNew(() => resolve(name), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
             return found.Length > 0 ? Array.ConvertAll(found, Destination.Unmap) : throw new SocketException((int)SocketError.HostNotFound);
         }

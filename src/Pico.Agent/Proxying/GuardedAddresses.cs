@@ -3,7 +3,7 @@ using System.Net;
 namespace Pico.Agent.Proxying;
 
 /// <summary>
-/// The addresses that lead to the agent's own machine or link, where services trust whoever reaches them.
+/// The addresses that lead to the agent's own machine or link-local network, where services trust whoever reaches them.
 /// Whoever controls a name could point it there, so only a rule that names such an address allows it.
 /// </summary>
 internal static class GuardedAddresses

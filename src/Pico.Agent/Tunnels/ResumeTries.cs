@@ -6,7 +6,7 @@ namespace Pico.Agent.Tunnels;
 /// <summary>What to do after a failed resume attempt.</summary>
 internal enum ResumeVerdict
 {
-    /// <summary>No node has answered, so a new tunnel would fare no better.</summary>
+    /// <summary>Retry the resume. No node has answered, so a new tunnel would fare no better.</summary>
     TryAgain,
 
     /// <summary>A node answered, but did not resume the tunnel. Attempts continue, while a new tunnel takes new streams.</summary>
@@ -18,25 +18,33 @@ internal enum ResumeVerdict
 
 /// <summary>
 /// The retry policy for resuming a tunnel after one connection loss. It has no clock or log, and gives up only on a node's answer.
-/// A node that reports the tunnel's node missing may just be partitioned from it, so the agent first keeps trying for a while.
+/// If a node reports that the tunnel's node is missing, the two may just be partitioned, so the agent first keeps trying for a while.
 /// A closed or refused connection may come from a proxy, and so does not show how long the node keeps the tunnel.
 /// </summary>
 /// <param name="random">Returns numbers from 0 to 1.</param>
 internal sealed class ResumeTries(Func<double> random)
 {
-    /// <summary>How long a node that is still joining its cluster may delay answering a HELLO with <c>CanWait</c>.</summary>
+    /// <summary>
+    /// Extra time to wait for the answer when the agent's HELLO sets <c>TunnelHello.CanWait</c>.
+    /// That flag lets a node that is still joining its cluster delay its answer until it is ready.
+    /// </summary>
     public static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(2);
 
     /// <summary>If HELLOs still go unanswered this long after the connection loss, the tunnel is replaced.</summary>
     private static readonly TimeSpan LongestUnanswered = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long attempts continue after <c>NodeMissing</c>. This gives a load balancer about twenty chances to pick the tunnel's node.</summary>
+    /// <summary>
+    /// How long attempts continue after a node reports that the tunnel's node is missing.
+    /// This gives a load balancer about twenty chances to pick the tunnel's node.
+    /// </summary>
     private static readonly TimeSpan SearchFor = TimeSpan.FromSeconds(8);
 
-    /// <summary>How long attempts continue after <c>NodeIsolated</c>, if no node with peers answers.</summary>
+    /// <summary>How long attempts continue after a node reports that it reaches no peer (<c>NodeIsolated</c>), if no node with peers answers.</summary>
     private static readonly TimeSpan DoubtLoneNodeFor = TimeSpan.FromSeconds(15);
 
-    /// <summary>Exceeds the 2 s within which a relaying node reports that it cannot forward the HELLO.</summary>
+    /// <summary>
+    /// The initial time-out for the answer to HELLO. It exceeds the 2 s within which a relaying node reports that it cannot forward the HELLO.
+    /// </summary>
     private static readonly TimeSpan FirstHelloTimeout = TimeSpan.FromSeconds(2.5);
 
     /// <summary>Caps the outage duration that <c>ReplaceAfter</c> uses.</summary>
@@ -47,7 +55,7 @@ internal sealed class ResumeTries(Func<double> random)
     private bool _isUnknown;
     private TimeSpan? _missingSince; // time of the first NodeMissing
     private TimeSpan? _isolatedSince; // time of the first NodeIsolated
-    private TimeSpan _reportedAt; // time of the latest of these reports
+    private TimeSpan _reportedAt; // time of the latest NodeMissing or NodeIsolated
 
     /// <summary>How many addresses the next dial skips. Every second dial starts at the tunnel's own address, which most likely leads to its node.</summary>
     public int Skipped => _failures % 2 == 0 ? 0 : (_failures / 2) + 1;
@@ -55,8 +63,8 @@ internal sealed class ResumeTries(Func<double> random)
     public int Failures => _failures;
 
     /// <summary>
-    /// How long a tunnel that was resumed through another node takes new streams before it is replaced: two to six times as long as its break.
-    /// After an outage, the handshakes for replacements would otherwise delay the tunnels that still wait.
+    /// Returns how long a resumed tunnel that a second node relays takes new streams before it is replaced: two to six times its outage (capped).
+    /// After an outage, the handshakes for replacements would otherwise delay the tunnels that still wait to resume.
     /// </summary>
     public TimeSpan ReplaceAfter(TimeSpan elapsed) => (elapsed < LongBreak ? elapsed : LongBreak) * (2 + (4 * random()));
 
@@ -66,7 +74,7 @@ internal sealed class ResumeTries(Func<double> random)
     /// <summary>Decides what follows a failed attempt.</summary>
     /// <param name="error">How it failed.</param>
     /// <param name="isAtOwnServer">Whether its HELLO went to the server that the tunnel was opened at; null if the dial failed.</param>
-    /// <param name="elapsed">The time since the break.</param>
+    /// <param name="elapsed">The time since the connection loss.</param>
     /// <param name="isWorthSaving">True if the tunnel has streams or undelivered data.</param>
     /// <param name="hearsNode">True if the tunnel's node still answers another tunnel of this agent.</param>
     public ResumeVerdict Judge(TunnelError error, bool? isAtOwnServer, TimeSpan elapsed, bool isWorthSaving = true, bool hearsNode = false)
@@ -78,7 +86,7 @@ internal sealed class ResumeTries(Func<double> random)
             _isolatedSince = null;
         switch (error)
         {
-            case var _ when _isUnknown: // another server may belong to another cluster
+            case var _ when _isUnknown: // give up only if the tunnel's own server does not know it, since other servers may be in a different cluster
                 return isAtOwnServer == true ? ResumeVerdict.GiveUp : ResumeVerdict.Replace;
             case var _ when isReport:
                 return !isWorthSaving || WeighReport(error, elapsed, hearsNode) ? ResumeVerdict.GiveUp : ResumeVerdict.Replace;
@@ -100,7 +108,7 @@ internal sealed class ResumeTries(Func<double> random)
     /// <summary>Returns how long the quick retries have run: since the tunnel's node was first reported missing, or else since the connection loss.</summary>
     public TimeSpan MeasureHurry(TimeSpan elapsed) => elapsed - (_missingSince ?? _isolatedSince ?? TimeSpan.Zero);
 
-    /// <summary>True if the tunnel's node counts as gone.</summary>
+    /// <summary>Records a report that the tunnel's node cannot be reached. Returns true once such reports have lasted long enough to give up.</summary>
     private bool WeighReport(TunnelError report, TimeSpan elapsed, bool hearsNode)
     {
         // Start over if the node is alive, or after a long gap between reports, in which the agent may have been offline.

@@ -5,8 +5,8 @@ namespace Pico.Agent.Tunnels;
 
 /// <summary>
 /// Hands over the new tunnel that a node opened instead of resuming the old one.
-/// <c>TunnelResumer</c> offers it, and <c>TunnelSlot</c> takes it on leaving the old tunnel. Later offers are dismissed, so a slot never gets two tunnels.
-/// Thread-safe.
+/// <c>TunnelResumer</c> offers it, and <c>TunnelSlot</c> takes it on leaving the old tunnel.
+/// Later offers are closed, because a <c>TunnelSlot</c> maintains one tunnel at a time. Thread-safe.
 /// </summary>
 /// <param name="introduce">Returns an up-to-date HELLO for a new tunnel.</param>
 /// <param name="create">Creates an unstarted tunnel from a connection and the node's HELLO.</param>
@@ -16,10 +16,10 @@ internal sealed class Succession(Func<TunnelHello> introduce, Func<DialedTranspo
     private TunnelSession? _offered; // under _lock
     private bool _isClosed; // under _lock
 
-    /// <summary>Returns whether the slot would take a new tunnel now, without a back-off.</summary>
+    /// <summary>Returns whether the owning <c>TunnelSlot</c> (one tunnel's reconnect loop) would take a new tunnel now, without a back-off.</summary>
     public Func<bool> IsWanted { get; set; } = static () => true;
 
-    /// <summary>Creates the HELLO for the next resume attempt. It requests a new tunnel as a fallback, if the slot would take one.</summary>
+    /// <summary>Creates the HELLO for the next resume attempt. It requests a new tunnel as a fallback, if one is still wanted.</summary>
     public TunnelHello CreateHello()
     {
         var hello = introduce() with { WeighsReports = true };
@@ -31,7 +31,7 @@ internal sealed class Succession(Func<TunnelHello> introduce, Func<DialedTranspo
     /// <summary>True if <paramref name="node"/> still answers another tunnel of this agent.</summary>
     public bool Hears(string node) => introduce().HeldNodes.Contains(node, StringComparer.Ordinal);
 
-    /// <summary>Keeps the new tunnel for the slot, or closes it if the slot no longer accepts offers.</summary>
+    /// <summary>Keeps the new tunnel until <c>Take</c> is called. Closes it instead if a tunnel was already offered, or <c>Take</c> has already run.</summary>
     public Task OfferAsync(DialedTransport dialed, TunnelHello answer)
     {
         var session = create(dialed, answer);
@@ -47,7 +47,7 @@ internal sealed class Succession(Func<TunnelHello> introduce, Func<DialedTranspo
         return session.DismissAsync();
     }
 
-    /// <summary>Returns the offered tunnel, if any, which the caller then owns. Later offers are dismissed.</summary>
+    /// <summary>Returns the offered tunnel, if any, which the caller then owns. Tunnels offered later are closed.</summary>
     public TunnelSession? Take()
     {
         lock (_lock)
@@ -57,6 +57,6 @@ internal sealed class Succession(Func<TunnelHello> introduce, Func<DialedTranspo
         }
     }
 
-    /// <summary>Dismisses the offered tunnel, if any, and all later offers.</summary>
+    /// <summary>Closes the offered tunnel, if any, and every tunnel offered later.</summary>
     public Task DeclineAsync() => Take()?.DismissAsync() ?? Task.CompletedTask;
 }
