@@ -40,7 +40,7 @@ internal static class OwnPort
         {
             var answer = await ExchangeWhenStartedAsync(address, request, startTime, either.Token);
             var head = answer.Length >= StatusLineStart ? answer[..StatusLineStart] : "nothing";
-            // The kubelet makes an Event of what a failed probe prints.
+            // The kubelet makes an Event of what a failed probe prints, so include the reason from the response body.
             var why = answer.Split("\r\n\r\n", 2) is [_, [_, ..] body] ? $": {PrintableText.Of(body.Trim())}" : "";
             return head.EndsWith(" 200", StringComparison.Ordinal) ? ExitCode.Clean : context.Fail($"the agent at {address} answered {head}{why}");
         }

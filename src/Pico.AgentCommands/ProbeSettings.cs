@@ -6,7 +6,7 @@ namespace Pico.AgentCommands;
 /// <summary>Everything that can be set on <c>pico-agent probe</c>.</summary>
 public sealed class ProbeSettings
 {
-    /// <summary>The options of the verb.</summary>
+    /// <summary>The options of the command.</summary>
     public static OptionSet<ProbeSettings> Definitions { get; } = new OptionSet<ProbeSettings>()
         .Add(
             "bind-addr", OptionTypes.Address, s => s.BindAddress, (s, v) => s.BindAddress = v,

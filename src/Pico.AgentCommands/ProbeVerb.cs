@@ -8,9 +8,10 @@ public static class ProbeVerb
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     // The kubelet runs a postStart hook as soon as it has started the container, and kills the container if the hook fails.
+    // So the probe gives a starting agent this long to open its port.
     private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(3);
 
-    /// <summary>Makes the verb for <paramref name="program"/>.</summary>
+    /// <summary>Creates the <c>probe</c> command for <paramref name="program"/>.</summary>
     public static Verb Create(string program) => new Verb<ProbeSettings>(
         new VerbText
         {

@@ -9,11 +9,12 @@ namespace Pico.Agent.Tunnels;
 internal readonly record struct ReplacedTunnel(string Node, int Server, bool IsMoving);
 
 /// <summary>
-/// Chooses the server for a slot's next tunnel, and the conditions in its HELLO. Dials begin at the home server, and each refusal advances to the next server.
+/// Chooses the server for the next tunnel of a slot (one of the agent's parallel tunnels), and the conditions in its HELLO.
+/// Dials begin at the slot's home (preferred server), and each refusal advances to the next server.
 /// The conditions relax as refusals add up. Has no clock, lock or log.
 /// </summary>
-/// <param name="homes">The homes of all slots.</param>
-/// <param name="home">This slot's home server.</param>
+/// <param name="homes">The preferred servers of all slots.</param>
+/// <param name="home">This slot's preferred server.</param>
 internal sealed class TunnelPlacement(TunnelHomes homes, int home)
 {
     /// <summary>After this many <c>Duplicate</c> refusals, a second tunnel to the same node is accepted.</summary>
@@ -34,7 +35,8 @@ internal sealed class TunnelPlacement(TunnelHomes homes, int home)
     public int Home => home;
 
     /// <summary>
-    /// True if a tunnel at <paramref name="server"/> should return to its home. A rebalanced tunnel should not, since its cluster would move it again.
+    /// True if a tunnel at <paramref name="server"/> should return to its home (preferred server).
+    /// A rebalanced tunnel should not, since its cluster would move it again.
     /// </summary>
     public bool IsAway(int server) => server != home && !_wasMoved;
 
@@ -56,12 +58,12 @@ internal sealed class TunnelPlacement(TunnelHomes homes, int home)
         _refusals++;
         _duplicates += error == TunnelError.Duplicate ? 1 : 0;
         _full += error == TunnelError.Rebalance ? 1 : 0;
-        // The replaced tunnel's own server is never marked foreign, because a node that is still joining sends this error too.
+        // The replaced tunnel's own server is never marked as belonging to another cluster, because a node that is still joining sends this error too.
         if (error == TunnelError.NodeUnreachable && server is { } other && other != replaced?.Server)
             _foreign.Add(other);
     }
 
-    /// <summary>Records that the slot has a new tunnel, and resets the refusal counts.</summary>
+    /// <summary>Records that a new tunnel has opened, and resets the refusal counts.</summary>
     public void RecordTunnel(ReplacedTunnel? replaced)
     {
         _wasMoved = replaced is { IsMoving: true } moved && !IsAway(moved.Server);
@@ -73,8 +75,8 @@ internal sealed class TunnelPlacement(TunnelHomes homes, int home)
     public void RecordBriefTunnel(int server) => _refusals = homes.From(home, skipped: 0).TakeWhile(other => other != server).Count() + 1;
 
     /// <summary>
-    /// Returns the servers where a duplicate tunnel at <paramref name="server"/> may find a separate node.
-    /// A tunnel at its home never moves to another tunnel's home.
+    /// Returns the servers where a tunnel at <paramref name="server"/>, which shares its node with another of the agent's tunnels, may find its own node.
+    /// A tunnel at its home (preferred server) never moves to another tunnel's home.
     /// </summary>
     public int[] ChooseServersForDuplicate(int server) =>
         server == home ? [home, .. homes.Spares] : [.. homes.From(server, skipped: 1).Where(other => other != home)];

@@ -29,7 +29,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
     /// <summary>Shorter connection losses are not reported as outages. This is also how long a stopping agent waits for a dial.</summary>
     private static readonly TimeSpan BriefBreak = TimeSpan.FromSeconds(5);
 
-    /// <summary>A connection that falls silent this soon after a resume has probably stalled on the large packets of the replay.</summary>
+    /// <summary>A connection that falls silent this soon after a resume has probably stalled on the large packets of resent data (an MTU problem).</summary>
     private static readonly TimeSpan FruitlessWithin = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource<TunnelEnd> _displaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -130,7 +130,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
             if (isGone || (_stopping.Task.IsCompleted && tunnel.IsSilent))
             {
                 var reason = isGone ? "it cannot be resumed" : "the agent stops, and it cannot be resumed";
-                // After TransportLost, sessions wait for another tunnel. A rejected credential must end them, so its error code is kept.
+                // After TransportLost, sessions wait for another tunnel. A rejected credential must end them, so close with the rejection's own error code.
                 var end = isGone && error.IsRejection() ? error : tunnel.IsResuming ? TunnelError.TransportLost : TunnelError.None;
                 await tunnel.CloseAsync(end, $"{reason}: {failure.Message}");
                 return;
@@ -207,7 +207,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
             _displaced.TrySetResult(new TunnelEnd(TunnelError.None, "it was resumed through another node"));
     }
 
-    /// <summary>Null if the old connection has come back meanwhile.</summary>
+    /// <summary>Dials and returns a new connection, or null if the old connection has recovered meanwhile.</summary>
     private async Task<DialedTransport?> DialAsync(int skipped, CancellationToken over)
     {
         using var abandon = CancellationTokenSource.CreateLinkedTokenSource(over);
@@ -232,7 +232,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
         return isNeeded && _stopping.Task.IsCompleted ? throw new TunnelException(TunnelError.TransportLost, "no server has answered") : null;
     }
 
-    /// <summary>Returns the node's answer.</summary>
+    /// <summary>Sends the resume HELLO on the new connection, and returns the node's answer.</summary>
     private async Task<TunnelHello> SendHelloAsync(TunnelTransport transport, TimeSpan answerTimeout, CancellationToken over)
     {
         var hello = succession.CreateHello();

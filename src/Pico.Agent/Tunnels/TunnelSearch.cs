@@ -5,11 +5,12 @@ using Pico.Tunnel;
 namespace Pico.Agent.Tunnels;
 
 /// <summary>
-/// Searches for a better node for a slot's tunnel: (1) at its home server, if it is elsewhere, or (2) a separate node, if it shares one.
+/// Searches for a better node for a tunnel: (1) at its home (preferred server), if it is connected elsewhere,
+/// or (2) a separate node, if it shares its node with another of the agent's tunnels.
 /// The first searches come soon and dial several times, since a load balancer may pick the same node again. Later searches dial once a minute.
 /// </summary>
 /// <param name="set">The agent's tunnels.</param>
-/// <param name="placement">The slot's home.</param>
+/// <param name="placement">Knows the tunnel's preferred server.</param>
 /// <param name="logger">The logger.</param>
 internal sealed partial class TunnelSearch(TunnelSet set, TunnelPlacement placement, ILogger logger)
 {
@@ -20,7 +21,7 @@ internal sealed partial class TunnelSearch(TunnelSet set, TunnelPlacement placem
     private bool _hasMissedHome;
 
     /// <summary>
-    /// Resets the search's back-off. Do not call this after a short-lived tunnel, or a faulty home server would get a new tunnel every few seconds.
+    /// Resets the search's back-off. Do not call this after a short-lived tunnel, or a faulty preferred server would get a new tunnel every few seconds.
     /// </summary>
     public void Restart() => _looks = 0;
 
@@ -53,7 +54,7 @@ internal sealed partial class TunnelSearch(TunnelSet set, TunnelPlacement placem
                 await session.WhenNodeHasPeers.WaitAsync(over);
             await set.Dialer.Plan(waitsForPeers ? Setback.NodeJoined : Setback.Misplaced, ++_looks).WaitAsync(over);
 
-            // Returning home is unnecessary if other slots' tunnels already give the home server its share.
+            // This tunnel need not return to its home (preferred server) if that server already has its share of the agent's tunnels.
             var isMissed = isAway && set.CountAt(home) < set.Homes.ShareOf(home);
             if (isMissed && failures == set.Homes.FailuresAt(home) && await LookAsync([home], isForHome: true, over) is { } atHome) // 1
                 return atHome;

@@ -42,7 +42,7 @@ internal static class AgentCheck
         return report;
     }
 
-    /// <summary>False if the agent would not start.</summary>
+    /// <summary>Reports problems with <c>openssl.cnf</c>. Returns false if they would keep the agent from starting.</summary>
     private static bool CheckOpenSsl(CheckReport report)
     {
         var openSsl = OpenSslConfiguration.OfProcess;
@@ -75,7 +75,7 @@ internal static class AgentCheck
         }
     }
 
-    // Any name may resolve to loopback, as a machine's host name often does.
+    // The notice about loopback services needs the addresses, because any name may resolve to loopback, as a machine's host name often does.
     private static async Task<IPAddress[]> ResolveAsync(string host, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
     {
         try
@@ -96,12 +96,12 @@ internal static class AgentCheck
             report.Pass(CheckStep.Service, $"{spec.Id}: {spec.Target} answers");
         else
             report.Fail(CheckStep.Service, $"{spec.Id}: {spec.Target}: {failure.Text}", Remedies.OfService(failure.Tls));
-        // Some services refuse a certificate only at the first request, or without a TLS alert.
+        // Some services refuse a client certificate only at the first request, or without a TLS alert. So also inspect the certificate locally.
         if (failure?.Tls is null && spec.Tls is { } tls && ClientCertificate.FindFlaw(tls, now) is { } flaw)
             report.Note(CheckStep.Service, $"{spec.Id}: {flaw}");
     }
 
-    // The file lists the algorithms that an unprivileged process may choose.
+    // The file lists the congestion control algorithms that an unprivileged process may choose.
     private static async Task<bool> LacksBbrAsync(CancellationToken cancellationToken)
     {
         try

@@ -18,7 +18,7 @@ internal static class CheckConsent
         "this file is not in force, and there is no terminal to ask at, so the check does what its first lines say. "
         + "For a file that you have not read, use: install FILE --if-wider refuse";
 
-    /// <summary>False if the administrator does not want the check.</summary>
+    /// <summary>Lists the files and health requests that the check would use, and asks if needed. Returns false if the administrator declines.</summary>
     /// <param name="config">The file that is to be checked.</param>
     /// <param name="context">The command's context.</param>
     /// <param name="findInstalled">Returns the installed agents.</param>
@@ -54,7 +54,8 @@ internal static class CheckConsent
 
     private static (string, string?, string?, string?) RequestOf(EndpointSpec spec) => (spec.Target, spec.Tls?.ServerName, spec.Policy.Host, spec.Health?.Path);
 
-    // Only a connected agent counts. A disconnected agent may be unable to read a file that this process would read and use.
+    // True if a connected agent already runs with this configuration, so the check needs no consent.
+    // A disconnected agent may be unable to read a file that this process would read and use.
     private static async Task<bool> IsRunningAsync(AgentSettings settings, VerbContext context) =>
         await AgentState.TryAskAsync(settings.Agent.StatusSocket, context.Stopping) is { IsConnected: true, Config.Digest: var digest }
         && digest == ConfigDigest.Of(context.ConfigContent.Span);

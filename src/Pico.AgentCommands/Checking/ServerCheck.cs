@@ -22,7 +22,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
 {
     private const int ProbeKilobytes = 16;
 
-    // Windows asks Windows Update for its lists of authorities during a handshake, and waits 15 s if a firewall drops that.
+    // Windows asks Windows Update for its lists of authorities during a handshake, and waits 15 s if a firewall drops that. This time-out outlasts that wait.
     private static readonly TimeSpan WindowsTlsTimeout = TimeSpan.FromSeconds(20);
 
     private readonly ServerConnector _connector = new(options.ServerTls, options.HttpProxy, options.ServerConnectTimeout, time);
@@ -143,7 +143,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
 
     private async Task AskPermissionsAsync(TunnelConnection tunnel, EndpointSpec[] endpoints)
     {
-        // An older node would send requests to this process.
+        // An older node does not support dry-run registration, and would send real requests to this process. So skip the step.
         if (!tunnel.Remote.KnowsDry)
         {
             report.Note(CheckStep.Permission, "not checked: the server's version cannot tell without sending traffic here");

@@ -14,7 +14,7 @@ internal static class AllEndpoints
 {
     private static readonly ConditionalWeakTable<AgentSettings, Lazy<IReadOnlyList<EndpointSpec>>> AsFirstRead = [];
 
-    /// <summary>Throws <see cref="AgentConfigurationException"/> if the endpoints file is wrong.</summary>
+    /// <summary>Returns all configured endpoints. Throws <see cref="AgentConfigurationException"/> if the endpoints file is wrong.</summary>
     public static IReadOnlyList<EndpointSpec> Read(AgentSettings settings) => AsFirstRead.GetValue(settings, static same => new(() => ReadNow(same))).Value;
 
     /// <summary>Like <c>Read</c>, but skips an endpoints file that is invalid or on a network path. The check reports that error later.</summary>

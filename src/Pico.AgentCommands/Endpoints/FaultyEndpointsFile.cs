@@ -4,9 +4,9 @@ namespace Pico.AgentCommands.Endpoints;
 
 /// <summary>
 /// Applies an invalid endpoints file to a running agent. Changes that narrow access take effect, so that a typo cannot block a withdrawal.
-/// Nothing is added, moved or relaxed, since the mistake may be a misplaced restriction. Does no I/O.
+/// Nothing is added, given a new address or relaxed, since the mistake may be a misplaced restriction. Does no I/O.
 /// </summary>
-/// <remarks>An entry with a mistake stays as it was. It is withdrawn if its address has changed, or if one of its limits cannot be read.</remarks>
+/// <remarks>An entry with a mistake stays as it was. It is withdrawn if its address has changed, or if one of its access restrictions cannot be read.</remarks>
 internal static class FaultyEndpointsFile
 {
     /// <summary>Returns the <paramref name="served"/> endpoints that remain, narrowed by <paramref name="text"/>.</summary>
@@ -14,7 +14,7 @@ internal static class FaultyEndpointsFile
     {
         var whole = EndpointFileParser.ParseEntries(text);
         var written = WrittenEndpoint.MendHyphens(whole ?? ReadItemsAlone(text));
-        // Removals can be inferred only from a list that is empty or has at least one valid ID.
+        // Without any valid ID, the file does not show which endpoints were removed, so keep all. Only a well-formed empty list means "remove all".
         if (whole is not [] && written.TrueForAll(entry => entry.Id is null))
             return served;
 

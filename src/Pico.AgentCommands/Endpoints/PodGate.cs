@@ -5,11 +5,11 @@ namespace Pico.AgentCommands.Endpoints;
 
 /// <summary>
 /// Lets an injected agent register only while a Service would send requests to its pod. The controller writes that verdict into an annotation,
-/// and the injector puts the annotation into the file <c>pico-ready</c> beside the pod's labels. Where there is no such file, there is no gate.
+/// and the injector puts the annotation into the file <c>pico-ready</c> beside the pod's labels. Without that file, nothing is withheld.
 /// </summary>
 internal sealed partial class PodGate : IDisposable
 {
-    /// <summary>How long the agent waits for its first verdict. The controllers may be down.</summary>
+    /// <summary>How long the agent waits for the pod's readiness annotation. Then it registers anyway, since Pico's controllers may be down.</summary>
     public static readonly TimeSpan VerdictTimeout = TimeSpan.FromSeconds(30);
 
     private const string ReadyFile = "pico-ready";
@@ -43,7 +43,7 @@ internal sealed partial class PodGate : IDisposable
         Copy,
     }
 
-    /// <summary>Starts to follow the pod; returns null if the agent was not injected.</summary>
+    /// <summary>Starts to watch the pod's readiness. Returns null if the agent is not an injected sidecar.</summary>
     /// <param name="labelsPath">The file with the pod's labels; empty if there is none.</param>
     /// <param name="withhold">Called with whether to withhold the endpoints, once before this method returns and then at each change.</param>
     /// <param name="time">The clock.</param>

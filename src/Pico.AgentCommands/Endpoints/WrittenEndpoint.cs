@@ -62,7 +62,7 @@ internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> 
     public bool IsFor(string id) => Id is null ? values.Any(pair => Mentions($"{pair.Key} {pair.Value}", id)) : Id == id;
 
     /// <summary>
-    /// Returns <paramref name="spec"/> restricted by this entry's limits.
+    /// Returns <paramref name="spec"/> restricted by this entry's limits (<c>until</c>, <c>allow</c> and <c>access</c>).
     /// Returns null, which withdraws the endpoint, if a limit is unreadable or the address differs. Other mistakes change nothing.
     /// </summary>
     public EndpointSpec? Narrow(EndpointSpec spec) =>
@@ -84,7 +84,7 @@ internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> 
         _ => !AgentSettings.EndpointKeys.Contains(key) && Limits.Contains(Spelling.Nearest(key, AgentSettings.EndpointKeys)) ? null : spec,
     };
 
-    // Returns the rules of each list that the other list covers, or null if there are none.
+    // Intersects two allow lists. Returns the rules that both lists cover, or null if there are none.
     private static AllowList? Common(AllowList known, AllowList list)
     {
         return known.IsNarrowedBy(list) ? AllowList.Parse(string.Join('+', Covered(known, list).Union(Covered(list, known))), out _) : known;

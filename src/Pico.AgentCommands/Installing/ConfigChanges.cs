@@ -17,12 +17,13 @@ internal readonly record struct Change(Effect Effect, string Text)
 }
 
 /// <summary>
-/// Puts a configuration, or its differences from another, into words. It shows no secret. Each option and endpoint setting declares the
+/// Puts a configuration, or its differences from an earlier configuration, into words. It shows no secret.
+/// Each option and endpoint setting declares the
 /// effect of its change (<see cref="ChangeRule"/>), and <see cref="KnownFiles"/> judges the files that they name.
 /// </summary>
 internal static class ConfigChanges
 {
-    /// <summary>The change of a secret, which each new invitation brings.</summary>
+    /// <summary>The difference that is reported for a replaced token, as in a new file from <c>pico invite</c>.</summary>
     public static Change NewToken { get; } = new(Effect.Changes, "token is replaced");
 
     /// <summary>All differences, also of the endpoints in an endpoints file.</summary>
@@ -74,7 +75,7 @@ internal static class ConfigChanges
     /// <summary>Formats an endpoint's address with its host in Punycode.</summary>
     public static string AddressOf(EndpointSpec spec) => (spec with { Host = HostName.ToAscii(spec.Host) }).Target;
 
-    // The option http-proxy is a secret because of its password. The administrator must see its host.
+    // The option http-proxy is redacted because of its password. The administrator must see its host, so show the address without the login.
     private static IEnumerable<OptionChange> CompareOptions(AgentSettings before, AgentSettings after) =>
         from option in OptionsFile.Compare(AgentSettings.Definitions, before, after)
         where option.Name != "endpoints"

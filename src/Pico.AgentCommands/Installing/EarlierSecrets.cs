@@ -6,7 +6,7 @@ namespace Pico.AgentCommands.Installing;
 
 /// <summary>
 /// The hashes of the tokens that <c>install</c> has replaced, to detect an outdated file from the vendor.
-/// Its old secret would pass the check during the rotation's overlap, and then lock the agent out.
+/// That file's old secret would pass the check while the server accepts both secrets, and lock the agent out when it expires.
 /// </summary>
 internal sealed class EarlierSecrets
 {

@@ -16,7 +16,7 @@ internal interface IServiceSetup
     {
     }
 
-    /// <summary>Returns a message for each configured file that the administrator's check can use, but the service cannot.</summary>
+    /// <summary>Returns a message for each configured file that the administrator can use, but the less privileged service cannot.</summary>
     List<string> FindProblems(AgentSettings settings);
 
     /// <summary>Returns a warning if the service works on this machine, but with weaker guarantees; otherwise null.</summary>
@@ -32,12 +32,12 @@ internal interface IServiceSetup
     /// <summary>Stores the secret that this machine has made, where no other user can read it.</summary>
     Task WriteSecretAsync(string path, byte[] secret);
 
-    /// <summary>Writes only the configuration, and keeps the <paramref name="previous"/> one, if there is one.</summary>
+    /// <summary>Writes only the configuration, and backs up the <paramref name="previous"/> one, if there is one.</summary>
     Task WriteConfigAsync(byte[] config, byte[]? previous);
 
     /// <summary>
     /// Writes the files and a copy of this program, starts the agent anew, and waits until <paramref name="isStarted"/> holds.
-    /// It keeps the <paramref name="previous"/> configuration, if there is one. If anything fails, it puts back what was there before.
+    /// It backs up the <paramref name="previous"/> configuration, if there is one. If anything fails, it puts back what was there before.
     /// </summary>
     Task<AgentState> InstallAsync(AgentSettings settings, byte[] config, byte[]? previous, Predicate<AgentState> isStarted);
 

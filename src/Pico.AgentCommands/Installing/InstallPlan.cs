@@ -18,7 +18,7 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
     /// <summary>What else the administrator should know before answering.</summary>
     public IReadOnlyList<string> Notes { get; private init; } = [];
 
-    /// <summary>True if the administrator is to be asked.</summary>
+    /// <summary>True if any change widens the vendor's access, which calls for the administrator's consent.</summary>
     public bool Widens => Changes.Any(change => change.Effect == Effect.Widens);
 
     /// <summary>Compares <paramref name="config"/> with what is installed.</summary>
@@ -58,7 +58,7 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
         return onlyNarrows || (leavesServicesAlone && report.Failed.All(step => step == CheckStep.Service));
     }
 
-    /// <summary>Prints the plan. False if access would widen, and that is not wanted.</summary>
+    /// <summary>Prints the plan. Returns false if access would widen, and the administrator or <c>--if-wider</c> refuses that.</summary>
     public async Task<bool> ConfirmAsync(InstalledAgent agent, IfWider ifWider, VerbContext context)
     {
         List<string> lines = [.. Overview];
@@ -67,7 +67,7 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
         else if (Overview.Count == 0)
             lines.Add($"The settings of {agent.Service} stay the same.");
         lines.AddRange(Changes.OrderByDescending(change => change.Effect).Select(change => $"  {change}"));
-        // The notes are printed here because the check, which also prints them, runs only after the prompt.
+        // The notices about loopback services may affect the answer, so print them now. The connectivity check prints them only after the prompt.
         var mayAsk = Widens && ifWider != IfWider.Install;
         lines.AddRange(mayAsk ? Notes.Select(note => $"  {"note",-9}{note}") : []);
         foreach (var line in lines.Append(""))

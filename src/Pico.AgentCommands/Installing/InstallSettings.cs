@@ -3,7 +3,7 @@ using Pico.Options.Types;
 
 namespace Pico.AgentCommands.Installing;
 
-/// <summary>What <c>install</c> does if access would widen.</summary>
+/// <summary>What <c>install</c> does if the new file would give the vendor more access.</summary>
 internal enum IfWider
 {
     /// <summary>Asks at a terminal. Without one it warns, and installs.</summary>
@@ -19,7 +19,7 @@ internal enum IfWider
 /// <summary>Everything that can be set on <c>pico-agent install</c>.</summary>
 internal sealed class InstallSettings
 {
-    /// <summary>The options of the verb.</summary>
+    /// <summary>The options of the command.</summary>
     public static OptionSet<InstallSettings> Definitions { get; } = new OptionSet<InstallSettings>()
         .Add(
             "force", OptionTypes.Switch, s => s.IsForced, (s, v) => s.IsForced = v,

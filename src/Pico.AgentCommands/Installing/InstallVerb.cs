@@ -21,10 +21,10 @@ namespace Pico.AgentCommands.Installing;
 /// </summary>
 internal static class InstallVerb
 {
-    /// <summary>Makes the verb for <paramref name="program"/>.</summary>
+    /// <summary>Creates the <c>install</c> command for <paramref name="program"/>.</summary>
     public static Verb Create(string program) => Create(program, agent => agent.CreateSetup(TimeProvider.System));
 
-    /// <summary>Makes the verb with a custom service setup from <paramref name="createSetup"/>.</summary>
+    /// <summary>Creates the <c>install</c> command with a custom service setup from <paramref name="createSetup"/>.</summary>
     public static Verb Create(string program, Func<InstalledAgent, IServiceSetup> createSetup) => new Verb<InstallSettings>(
         new VerbText
         {
@@ -62,7 +62,7 @@ internal static class InstallVerb
         var secret = NewSecret.Find(config);
         if (secret is not null && !agent.IsInstalled)
             return context.Fail($"{install.File} is only a secret, for the agent of that name, and {InstalledAgent.Missing(agent.Name)}", ExitCode.Usage);
-        // The bytes that are shown are those that are installed, whatever happens to the file meanwhile.
+        // Parse and install the same bytes, so that the administrator gets what was shown, whatever happens to the file meanwhile.
         var path = secret is null ? install.File : agent.Config;
         config = secret is null ? config : InputFile.ReadBytes(path, YamlText.MaxSize);
         var settings = OptionsFile.Read(AgentSettings.Definitions, path, out var mistakes, config);
@@ -128,7 +128,7 @@ internal static class InstallVerb
         var secret = settings.HasCredential ? null : File.Exists(secretFile) ? new TokenSource(secretFile).Read() : CustomerSecret.Create(); // (3)
         options.Token = secret ?? options.Token;
 
-        // The service will not have this shell's variables.
+        // The service will not have this shell's proxy variables, so the check must ignore them too.
         var ignoresProxy = options.HttpProxy.Url.Length == 0 && options.Servers.Any(HasProxyInEnvironment);
         if (OperatingSystem.IsWindows())
             ProxyChoice.ForgetVariables(); // the service will use the system's proxy
@@ -170,7 +170,7 @@ internal static class InstallVerb
         return ExitCode.Clean;
     }
 
-    // The service gets a copy of this one file, and systemd's unit forbids it to make code at run time.
+    // Returns why this build cannot be installed, or null. Only the executable is copied, and the systemd unit forbids JIT compilation.
     // RuntimeFeature cannot tell whether there is a JIT compiler, because PublishAot turns its switches off in managed builds too.
     private static string? FindProgramProblem()
     {

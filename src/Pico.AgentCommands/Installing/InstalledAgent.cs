@@ -40,7 +40,7 @@ internal abstract class InstalledAgent(string name)
     /// <summary>The configuration file's path.</summary>
     public abstract string Config { get; }
 
-    /// <summary>The configuration that the last change has replaced. It has the same name, so that it can be installed again.</summary>
+    /// <summary>The backup of the configuration that <c>install</c> last replaced. It keeps its file name, so that it can be installed again.</summary>
     public abstract string PreviousConfig { get; }
 
     /// <summary>The file with the hashes of the agent's former tokens (<see cref="EarlierSecrets"/>).</summary>
@@ -90,7 +90,8 @@ internal abstract class InstalledAgent(string name)
 
     /// <summary>
     /// Returns the path of the locally generated secret for <paramref name="servers"/>.
-    /// The path includes their hash, because every vendor names its file after the customer. With the name alone, one vendor's secret could be sent to another.
+    /// The path includes their hash, because every vendor names its file after the customer.
+    /// With the name alone, one vendor's secret could be sent to another vendor.
     /// </summary>
     public string SecretFor(IEnumerable<Uri> servers)
     {

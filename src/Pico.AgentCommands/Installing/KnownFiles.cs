@@ -7,13 +7,13 @@ using Pico.Options.Files;
 namespace Pico.AgentCommands.Installing;
 
 /// <summary>
-/// Decides which files named by a configuration widen access.
-/// The vendor writes and names the configuration, so every file does, unless it is (1) in use for the same purpose and servers, (2) the secret that
+/// Decides which local files named by a configuration widen the vendor's access, and so need consent.
+/// The vendor writes and names the configuration, so every file needs consent, unless it is (1) in use for the same purpose and servers, (2) the secret that
 /// <c>install</c> generated for this name and these servers, or (3) the customer's own NAME.secret.
 /// </summary>
 internal static class KnownFiles
 {
-    /// <summary>Returns the files of <paramref name="config"/> that widen access.</summary>
+    /// <summary>Returns the local files named by <paramref name="config"/> that give the vendor new access.</summary>
     /// <param name="config">What is to be installed or checked.</param>
     /// <param name="earlier">The configurations in force whose files count as already approved.</param>
     /// <param name="installed">The configurations in force of all installed agents.</param>
@@ -30,7 +30,7 @@ internal static class KnownFiles
         var known = earlier.Files.FirstOrDefault(other => other.Option == file.Option && other.IsAt(file.Path) && ServiceOf(other) == ServiceOf(file));
         if (known is null || file.Use is FileUse.Written or FileUse.Read)
             return known is not null;
-        // A file that was edited in place, or an endpoints file, may name a key that the service has never got.
+        // A configuration edited in place, or an endpoints file, may name a key that the service never received. Such a key does not count as in use.
         var isAtService = file.Use == FileUse.Obeyed || earlier.Agent?.HandsOver(known.Path) == true;
         return isAtService && ReachesNobodyNew(earlier.Settings.Agent, config.Settings.Agent);
     }
@@ -51,7 +51,8 @@ internal static class KnownFiles
 
     private static (string?, string?) ServiceOf(NamedFile file) => (file.Endpoint?.Target, file.Endpoint?.Tls?.ServerName);
 
-    // The same URL leads to somebody else under another TLS name, or through a proxy that can read the connection.
+    // True if the new options expose the connection to no new party.
+    // Equal URLs are not enough, because a different TLS name, or a new proxy that can read the connection, adds a party.
     private static bool ReachesNobodyNew(AgentOptions before, AgentOptions after)
     {
         var (was, tls) = (before.ServerTls, after.ServerTls);

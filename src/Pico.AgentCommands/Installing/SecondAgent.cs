@@ -3,7 +3,10 @@ using Pico.Options.Definitions;
 
 namespace Pico.AgentCommands.Installing;
 
-/// <summary>A vendor's file under a new name starts a second agent, which has none of the first one's limits, and outlives its <c>stop</c>.</summary>
+/// <summary>
+/// Detects a vendor's file that is installed under a new name. It would start a second agent, which lacks the first agent's restrictions,
+/// and keeps running when the first agent is stopped.
+/// </summary>
 internal static class SecondAgent
 {
     /// <summary>

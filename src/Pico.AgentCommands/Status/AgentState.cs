@@ -86,7 +86,7 @@ internal sealed class AgentState
         }
     }
 
-    /// <summary>Notes something that is wrong with the agent.</summary>
+    /// <summary>Adds a problem to the printed report, which makes <c>IsWell</c> false.</summary>
     public void AddProblem(string problem)
     {
         _problems.Add(problem);

@@ -6,7 +6,7 @@ namespace Pico.AgentCommands.Status;
 /// <summary>Everything that can be set on <c>pico-agent status</c>.</summary>
 internal sealed class AgentStatusSettings
 {
-    /// <summary>The options of the verb.</summary>
+    /// <summary>The options of the command.</summary>
     public static OptionSet<AgentStatusSettings> Definitions { get; } = new OptionSet<AgentStatusSettings>()
         .Add(
             "bind-addr", OptionTypes.OptionalAddress, s => s.BindAddress, (s, v) => s.BindAddress = v,

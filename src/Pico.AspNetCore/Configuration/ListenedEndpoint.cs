@@ -14,10 +14,10 @@ namespace Pico.AspNetCore.Configuration;
 /// <param name="Options">Its options.</param>
 internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
 {
-    // The excluded settings hide the host that the client asked for, but the application always gets that host.
+    // Three settings are not offered, because they hide the host that the client asked for. An in-process application always gets that host.
     private static readonly string[] SettingNames = [.. EndpointPolicy.Names.Except(["host", "origin", "forwarded"])];
 
-    /// <summary>Is equal for endpoints that can share their tunnels.</summary>
+    /// <summary>A key made of the connection options. Endpoints with equal keys share one agent and its tunnels.</summary>
     public object SharingKey => (
         string.Join(' ', Options.Servers), Options.Token ?? "", Options.TokenFile ?? "", Options.TokenProvider,
         Tls, Proxy, Options.Name ?? "", Options.Connections, Options.CongestionControl);

@@ -6,7 +6,7 @@ namespace Pico.AspNetCore.Configuration;
 
 /// <summary>
 /// Reads <see cref="PicoOptions"/> from the configuration, without reflection. Unlike the framework's binder, it reports all wrong values at once, and also
-/// unknown keys: a mistyped <c>PathPrefixes</c> would open every path.
+/// unknown keys: a mistyped <c>PathPrefixes</c> would expose every path through the tunnel.
 /// </summary>
 internal static class OptionsBinder
 {
@@ -99,7 +99,7 @@ internal static class OptionsBinder
         options.PathPrefixes.Clear();
         foreach (var prefix in ListOf(key))
             options.PathPrefixes.Add(prefix);
-        // A variable that a template has left empty must not open every path.
+        // An empty list would expose every path, so reject it. A deployment template may have left a variable empty by mistake.
         return options.PathPrefixes.Count == 0 ? "The list is empty: give paths such as /api, or / for all paths." : null;
     }
 

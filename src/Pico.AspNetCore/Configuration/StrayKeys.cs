@@ -10,7 +10,7 @@ internal static class StrayKeys
 {
     private static readonly string[] Restrictions = ["pathprefix", "openports", "settingsaccess", "settingsmaxstreams"];
 
-    /// <summary>The top-level keys of <paramref name="configuration"/> that have such a restriction.</summary>
+    /// <summary>Returns the top-level keys of <paramref name="configuration"/> that hold an access restriction misplaced outside <c>Pico</c>.</summary>
     public static IEnumerable<string> Find(IConfiguration configuration) =>
         from section in configuration.GetChildren()
         let name = Fold(section.Key)

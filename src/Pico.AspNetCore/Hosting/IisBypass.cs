@@ -66,7 +66,7 @@ internal sealed class IisBypass(IStartupFilter iis) : IStartupFilter
         return afterIis(context);
     };
 
-    // An application behind IIS may trust these headers in its own code too.
+    // An application behind IIS may trust IIS's headers in its own code too, so a tunnel client must not be able to forge them.
     private static void RemoveIisHeaders(IHeaderDictionary headers)
     {
         foreach (var name in headers.Keys.Where(name => name.StartsWith(HeaderPrefix, StringComparison.OrdinalIgnoreCase)).ToArray())

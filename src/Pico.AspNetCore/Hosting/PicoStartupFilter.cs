@@ -34,7 +34,7 @@ internal sealed class PicoStartupFilter(IServer server, ILoggerFactory loggers) 
         return Task.CompletedTask;
     }
 
-    // The server that is registered last wins, and ListenOnPico cannot see a later one.
+    // The server that is registered last wins, and ListenOnPico cannot see a later registration. So check at startup that PicoServer was not replaced.
     private void RequirePicoServer()
     {
         if (server is PicoServer)

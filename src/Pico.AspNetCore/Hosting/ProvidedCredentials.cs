@@ -85,7 +85,7 @@ internal sealed class ProvidedCredentials(Func<CancellationToken, ValueTask<stri
         string? token;
         try
         {
-            // The application's code may block, or ignore the deadline.
+            // The application's provider may block or ignore cancellation, so run it on the thread pool, and stop waiting at the deadline.
             token = await Task.Run(() => provider(deadline).AsTask(), deadline).WaitAsync(deadline);
         }
         catch (Exception e)

@@ -9,7 +9,7 @@ internal static class ServiceFiles
 {
     private const string Remedy = $"put it into {SystemdAgent.Folder}, and give its whole path";
 
-    // The unit hides these from the service.
+    // The systemd unit hides these folders from the service.
     private static readonly string[] Hidden = ["/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"];
 
     /// <summary>Returns a message for each unusable file.</summary>
@@ -21,7 +21,7 @@ internal static class ServiceFiles
             problems.Add("connection-log: the service can write no file; give stdout, which the journal keeps");
 
         Add("token-file", options.TokenFile, FindInUnit);
-        // systemd gives the agent copies of these two files, but the agent also checks that the configured paths exist.
+        // systemd gives the agent copies of these two files, but the agent also checks that the configured paths exist. So the paths must not be hidden.
         Add("server-tls.key-file", options.ServerTls.KeyFile, path => FindInUnit(path) ?? FindHidden(path));
         Add("server-tls.certificate-file", options.ServerTls.CertificateFile, path => FindInUnit(path) ?? FindHidden(path));
         Add("server-tls.ca-file", options.ServerTls.CaFile, FindUnreadable);

@@ -31,7 +31,7 @@ internal static class ServiceUnit
             ("config", agent.Config),
             ("token-file", settings.Agent.TokenFile),
             ("server-tls.key-file", settings.Agent.ServerTls.KeyFile),
-            ("server-tls.certificate-file", settings.Agent.ServerTls.CertificateFile), // a renewed certificate would not match the copied key
+            ("server-tls.certificate-file", settings.Agent.ServerTls.CertificateFile), // copied too, or after a renewal it would not match the copied key
         ];
         var folder = systemd.HasCredentials ? "${CREDENTIALS_DIRECTORY}" : agent.Copies;
         var (flags, credentials) = (new StringBuilder(), new StringBuilder());

@@ -38,7 +38,7 @@ internal sealed class SystemdAgent(string name) : InstalledAgent(name)
     /// <summary>Where the unit copies secret files if systemd lacks <c>LoadCredential</c>. Only the service's user can enter the parent folder.</summary>
     public string Copies => $"/run/{Service}/credentials";
 
-    /// <summary>The copy that the agent has read, which is there while the service runs.</summary>
+    /// <summary>The copy of the configuration that the agent has read, which is there while the service runs.</summary>
     public override string ConfigInForce =>
         $"/run/credentials/{Service}.service/config" is var credential && File.Exists(credential) ? credential : $"{Copies}/config";
 
@@ -55,7 +55,7 @@ internal sealed class SystemdAgent(string name) : InstalledAgent(name)
     public static string[] FindNames() => Array.ConvertAll(
         Directory.Exists(Units) ? Directory.GetFiles(Units, $"{Prefix}*.service") : [], unit => Path.GetFileNameWithoutExtension(unit)[Prefix.Length..]);
 
-    // RHEL's sudo does not search /usr/local/bin.
+    // Uses the full path, because RHEL's sudo does not search /usr/local/bin.
     public override string CommandLine(string arguments) => $"sudo {Command} {arguments}";
 
     public override bool HandsOver(string path)

@@ -9,7 +9,7 @@ namespace Pico.AgentCommands.Installing.Systemd;
 [SupportedOSPlatform("linux")]
 internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : IServiceSetup
 {
-    // An agent that takes longer to exit is considered hung.
+    // After a halt (a stop that skips the drain), an agent that takes longer than this to exit is killed.
     private static readonly TimeSpan HaltTimeout = AgentVerb.HaltTimeout + TimeSpan.FromSeconds(3);
 
     // This limit is generous because the running agent's grace period is unknown here. The installed unit enforces the real time-out.
@@ -72,7 +72,7 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // An agent that the administrator has stopped must not come back with its earlier file.
+            // Restore the disabled or stopped state too, so that the rollback does not start an agent that the administrator had stopped.
             if (!wasEnabled)
                 await Machine.TrySystemctlAsync($"disable {agent.Service}");
             if (isRestarted && !wasActive)

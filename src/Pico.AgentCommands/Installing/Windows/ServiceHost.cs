@@ -9,7 +9,7 @@ using Pico.Options.Net;
 namespace Pico.AgentCommands.Installing.Windows;
 
 /// <summary>
-/// The entry point for Windows's service manager, <c>pico-agent.exe service NAME</c>. It runs the verb <c>agent</c> with the installed configuration.
+/// The entry point for Windows's service manager, <c>pico-agent.exe service NAME</c>. It runs the <c>agent</c> command with the installed configuration.
 /// The stop control replaces SIGTERM, and log files replace the journal.
 /// </summary>
 /// <remarks>
@@ -69,7 +69,7 @@ public sealed class ServiceHost : IDisposable
     {
         _handle = ServiceApi.RegisterHandler(_agent.Service, _handler, 0);
         Report(ServiceState.Running);
-        // On a halt, the verb exits the process without returning, so the stop must be reported here.
+        // On a halt (a stop that skips the drain), the process exits before RunAgentAsync returns. So report Stopped from ProcessExit.
         AppDomain.CurrentDomain.ProcessExit += (_, _) =>
         {
             if (_halt.IsCancellationRequested)
@@ -100,13 +100,13 @@ public sealed class ServiceHost : IDisposable
         return await program.RunAsync(arguments, new Dictionary<string, string>(), messages, messages, TimeProvider.System);
     }
 
-    // Windows waits for this handler, so CancelAsync runs the verb's callbacks on another thread.
+    // Windows waits for this handler, so CancelAsync runs the agent's shutdown callbacks on another thread.
     private int Obey(ServiceControl control)
     {
         if (control is not (ServiceControl.Stop or ServiceControl.Shutdown or ServiceControl.Halt))
             return control == ServiceControl.Interrogate ? 0 : NotImplemented;
-        // Any user may send custom control codes.
-        // So Halt requires a disabled service, which only an administrator can arrange. The stop verb disables it first.
+        // Any user may send custom control codes such as Halt, which stops the agent without a drain.
+        // So Halt requires a disabled service, which only an administrator can arrange. "pico-agent stop" disables the service first.
         if (control == ServiceControl.Halt && !IsDisabled())
             return AccessDenied;
         Report(ServiceState.Stopping);

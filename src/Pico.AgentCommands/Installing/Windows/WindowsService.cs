@@ -70,7 +70,7 @@ internal sealed class WindowsService(string name, TimeProvider time)
         var onFailure = new ServiceApi.FailureActions(0, 0, 0, Count: 1, Marshal.UnsafeAddrOfPinnedArrayElement(actions, 0));
         Require(ServiceApi.Change(service, OnFailure, onFailure), "changed");
         GC.KeepAlive(actions);
-        // A service manager that lacks these settings still runs the agent.
+        // A service manager that lacks these settings still runs the agent, so UnknownSetting is ignored.
         Require(ServiceApi.Change(service, OnReportedFailure, flag: 1) || Marshal.GetLastPInvokeError() == UnknownSetting, "changed");
         var privileges = new ServiceApi.RequiredPrivileges("SeChangeNotifyPrivilege\0");
         Require(ServiceApi.Change(service, Privileges, privileges) || Marshal.GetLastPInvokeError() == UnknownSetting, "changed");

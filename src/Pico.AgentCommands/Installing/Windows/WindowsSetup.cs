@@ -8,7 +8,7 @@ namespace Pico.AgentCommands.Installing.Windows;
 /// <summary>Sets up one agent's Windows service. Nothing is written into the agent's folder until its ACL has been verified.</summary>
 /// <remarks>
 /// If the installed program uninstalls itself, that one file stays until the next boot. Windows may keep a profile for the virtual account.
-/// A service that is already stopping rejects control codes. So <c>stop</c> kills it, and its open connections get no line in the log.
+/// A service that is already stopping rejects control codes. So <c>stop</c> kills it, and its open connections get no line in the connection log.
 /// </remarks>
 /// <param name="agent">The agent.</param>
 /// <param name="rights">Sets and verifies the folder's ACL.</param>
@@ -17,7 +17,7 @@ namespace Pico.AgentCommands.Installing.Windows;
 [SupportedOSPlatform("windows")]
 internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, string program, TimeProvider time) : IServiceSetup
 {
-    // An agent that takes longer to exit is considered hung.
+    // After a halt (a stop that skips the drain), an agent that takes longer than this to exit is killed.
     private static readonly TimeSpan HaltTimeout = AgentVerb.HaltTimeout + TimeSpan.FromSeconds(3);
 
     // This limit is generous because the running agent's grace period is unknown here. The agent enforces the real time-out.
@@ -220,7 +220,8 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
         }
     }
 
-    // A program that runs can be moved, but not deleted. The new name is unique, so the next boot cannot delete a later installation's program.
+    // A program that runs can be moved, but not deleted. So move it aside, and let the next boot delete it.
+    // The new name is unique, so the next boot cannot delete a later installation's program.
     private void DeleteOwnProgram()
     {
         const int AtNextBoot = 4;
