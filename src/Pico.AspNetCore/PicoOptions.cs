@@ -45,7 +45,7 @@ public sealed class PicoOptions
     /// <summary>The name that the server's certificate must have. Default: the host of the server's URL.</summary>
     public string? ServerName { get; set; }
 
-    /// <summary>The URL of an HTTP proxy on the way to the servers, or <c>none</c>. Default: what <c>HTTPS_PROXY</c> and the related variables say.</summary>
+    /// <summary>The URL of an HTTP proxy for reaching the servers, or <c>none</c>. Default: from <c>HTTPS_PROXY</c> and the related variables.</summary>
     public string? HttpProxy { get; set; }
 
     /// <summary>A PEM file with the authorities that are trusted for an <c>https://</c> proxy. Default: the system's.</summary>

@@ -10,7 +10,8 @@ public static class AgentWarnings
     public static IReadOnlyList<HealthFinding> Of(CustomerPresence presence) =>
         [.. new[] { FindClones(presence), FindToken(presence), FindOldest(presence) }.OfType<HealthFinding>()];
 
-    // An agent that is being replaced gives up its endpoints, and an agent whose machine has moved falls silent. Neither counts as a clone.
+    // Clones are agents with the same credential and name at different addresses.
+    // Skip agents without endpoints (being replaced) and silent agents (whose machine may have changed its address).
     private static HealthFinding? FindClones(CustomerPresence presence)
     {
         if (presence.Agents.Count < 2)

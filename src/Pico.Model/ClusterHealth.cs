@@ -4,7 +4,7 @@ namespace Pico.Model;
 
 /// <summary>Something that is wrong with the cluster, and not with one customer.</summary>
 /// <param name="Cause">What is wrong.</param>
-/// <param name="Subject">The list or the certificate.</param>
+/// <param name="Subject">The affected certificate or shared list, such as the revoked tokens.</param>
 /// <param name="Reason">A human-readable explanation that names the affected nodes.</param>
 /// <param name="Since">When the problem began; null if unknown.</param>
 public sealed record ClusterFinding(HealthCause Cause, string Subject, string Reason, DateTimeOffset? Since = null);
@@ -15,7 +15,7 @@ public static class ClusterHealth
     /// <summary>What the status calls the certificate that agents see in front of the nodes.</summary>
     public const string Ingress = "ingress";
 
-    /// <summary>How long a change of a list may take to reach every node.</summary>
+    /// <summary>How long a change to a shared list, such as the revoked tokens, may take to reach every node.</summary>
     public static readonly TimeSpan TimeToAgree = TimeSpan.FromMinutes(1);
 
     /// <summary>How long before its expiry a certificate is reported as a problem.</summary>
@@ -42,7 +42,7 @@ public static class ClusterHealth
 
     /// <summary>
     /// Returns the expiry of the ingress certificate; null if there is none.
-    /// The certificate with the most witnesses is chosen, since a customer's proxy may present its own.
+    /// The certificate that most agents saw (counted by credential) is chosen, since a customer's proxy may present its own.
     /// Old tunnels still report a replaced certificate, so its successor wins once any agent has seen the renewal.
     /// </summary>
     public static DateTimeOffset? IngressEnd(IEnumerable<SeenCertificate> sightings)
@@ -53,7 +53,7 @@ public static class ClusterHealth
         if (common is not { Witnesses: > 0 } || all.Any(seen => seen.EndsAt == SeenCertificate.Own && seen.Witnesses == common.Witnesses))
             return null;
 
-        // A tunnel can outlast several renewals, so a successor's successor counts too.
+        // Follow the whole chain of renewals from the most reported certificate, because a tunnel can outlast several renewals.
         var predecessors = reported.ToLookup(static seen => seen.EndsAt, static seen => seen.Replaces);
         List<SeenCertificate> chain = [common];
         foreach (var later in all.Where(seen => seen.EndsAt > common.EndsAt && seen.EndsAt != SeenCertificate.Own).OrderBy(static seen => seen.EndsAt))
@@ -65,7 +65,7 @@ public static class ClusterHealth
         return chain[^1].EndsAt;
     }
 
-    /// <summary>Joins the sightings of each certificate.</summary>
+    /// <summary>Merges the agents' reports into one per certificate, which is identified by its expiry.</summary>
     public static IReadOnlyList<SeenCertificate> Join(IEnumerable<SeenCertificate> sightings) =>
     [
         .. sightings.GroupBy(static seen => seen.EndsAt)
@@ -111,7 +111,7 @@ public static class ClusterHealth
         return reason.Length == 0 ? null : new(HealthCause.ListBroken, list.Key, reason);
     }
 
-    // Changes reach nodes at different times.
+    // A change to a shared list reaches the nodes at different times.
     // So report a difference only if one node has the same digest as a minute ago, and another node had that digest neither then nor now.
     private static ClusterFinding? FindDifference(IGrouping<string, (string Node, ListState List)> list)
     {

@@ -33,7 +33,7 @@ internal static class ForwardedFields
         else
             headers[For] = addresses[..comma];
 
-        // The node writes its own scheme, or keeps a trusted proxy's. The first entry is then the client's.
+        // The node writes its own scheme, or keeps a trusted proxy's header. Either way, the first value is the client's scheme.
         var schemes = headers[Proto].ToString().AsSpan();
         ApplyScheme(request, schemes.IndexOf(',') is >= 0 and var end ? schemes[..end].Trim() : schemes);
     }

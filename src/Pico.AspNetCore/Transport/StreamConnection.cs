@@ -27,7 +27,7 @@ internal sealed class StreamConnection : ConnectionContext, IConnectionItemsFeat
         ConnectionClosed = closed.Token;
         Features.Set<IMemoryPoolFeature>(this);
         // Negotiate authentication stores the login in the connection items. That is safe only if the client has a dedicated stream,
-        // which every node with KnowsPolicies ensures.
+        // which a node ensures if its handshake has the KnowsPolicies flag.
         if (stream.Tunnel.Remote.KnowsPolicies)
             Features.Set<IConnectionItemsFeature>(this);
     }

@@ -19,7 +19,7 @@ internal sealed class DemoCustomer : ICustomerSource, IDisposable
 {
     public const string Name = "acme";
 
-    /// <summary>The ID of its endpoint.</summary>
+    /// <summary>The ID of the customer's endpoint.</summary>
     public const string EndpointId = $"{Name}-{Entry}";
 
     private const string Entry = "db";
@@ -41,7 +41,8 @@ internal sealed class DemoCustomer : ICustomerSource, IDisposable
     /// <inheritdoc/>
     public Task RunAsync(Action<IReadOnlyCollection<CustomerRecord>> apply, CancellationToken stop)
     {
-        // The endpoint is public because forward has no ServiceAccount here. Configuring token keys would make the proxy port reject the user's own requests.
+        // The endpoint is public because the demo's forward has no ServiceAccount token.
+        // Issuing a token would need keys on the server, and the proxy port would then reject the user's own requests.
         var spec = $$"""{ "credentials": [{ "sha256": "{{CustomerSecret.Hash(_secret)}}" }], "endpoints": [{ "name": "{{Entry}}", "public": true }] }""";
         apply([CustomerRules.Read(Name, JsonElement.Parse(spec))]);
         return Task.CompletedTask;

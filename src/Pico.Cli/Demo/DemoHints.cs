@@ -21,7 +21,7 @@ internal static class DemoHints
         Ctrl-C ends it.
         """;
 
-    /// <summary>Where this machine reaches a port that listens on <paramref name="bound"/>.</summary>
+    /// <summary>Returns the address at which this machine reaches <paramref name="bound"/>. A wildcard address becomes loopback.</summary>
     public static IPEndPoint Reachable(IPEndPoint bound) =>
         bound.Address.Equals(IPAddress.Any) || bound.Address.Equals(IPAddress.IPv6Any) ? new(Loopback.Address, bound.Port) : bound;
 
@@ -32,7 +32,7 @@ internal static class DemoHints
 
     private static string Shown(IPEndPoint bound) => Reachable(bound).Address.Equals(IPAddress.Loopback) ? $"localhost:{bound.Port}" : $"{Reachable(bound)}";
 
-    // `make run` starts the assembly by dotnet, and puts no pico on the PATH.
+    // Returns the command that starts this program. `make run` starts it through dotnet, and puts no pico on the PATH.
     private static string Program() =>
         Path.GetFileNameWithoutExtension(Environment.ProcessPath) == "dotnet" ? $"dotnet \"{Environment.GetCommandLineArgs()[0]}\"" : "pico";
 }

@@ -14,7 +14,7 @@ internal static class ComposeInvitation
             ["PICO_SERVER"] = Literal(invitation.ServerList),
             ["PICO_ENDPOINTS"] = Literal(string.Join(',', invitation.Endpoints)),
             ["PICO_CONNECTION_LOG"] = "stdout",
-            // The container shares the host's ports, so the status is on a socket that only the container sees.
+            // The container shares the host's ports, so the agent serves its status on a Unix socket that only the container sees.
             ["PICO_STATUS_SOCKET"] = "/tmp/status.sock",
         };
         if (invitation.Connections is { } connections)

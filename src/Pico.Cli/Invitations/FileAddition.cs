@@ -4,7 +4,7 @@ using Pico.Agent.Endpoints;
 namespace Pico.Cli.Invitations;
 
 /// <summary>
-/// Text for a customer to add to its existing file. Unlike a new file, this preserves the customer's secret, limits and certificate authority.
+/// Text for a customer to add to its agent's file. Unlike a new file, this preserves the customer's secret, limits and certificate authority.
 /// </summary>
 /// <param name="Place">Describes where to insert the text.</param>
 /// <param name="Text">Whole lines, indented as in an invitation of the same form.</param>

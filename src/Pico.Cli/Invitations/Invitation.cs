@@ -19,12 +19,12 @@ internal enum InvitationForm
     Kubernetes,
 }
 
-/// <summary>What a customer's file holds, in whichever form.</summary>
+/// <summary>The content of the file with which a customer runs its agent, in any <c>InvitationForm</c>.</summary>
 /// <param name="Customer">The customer.</param>
 /// <param name="Servers">Where the agent connects to.</param>
-/// <param name="Endpoints">What it serves, under the full IDs.</param>
+/// <param name="Endpoints">The agent's endpoints, with full IDs (<c>CUSTOMER-ENTRY</c>).</param>
 /// <param name="Secret">The secret; null if the customer makes one.</param>
-/// <param name="OutPath">Where it is written.</param>
+/// <param name="OutPath">Where the file is written.</param>
 /// <param name="Image">The agent's image.</param>
 internal sealed record Invitation(
     string Customer, IReadOnlyList<Uri> Servers, IReadOnlyList<EndpointSpec> Endpoints, string? Secret, string OutPath, string Image)
@@ -90,13 +90,13 @@ internal sealed record Invitation(
             configuration["token"] = Secret;
         configuration["connection-log"] = "stdout";
         configuration["endpoints"] = ListOf(Endpoints);
-        // A single dotted key lets the customer still add a server-tls section.
+        // Write the CA as one dotted key, so that the customer can add a server-tls section without creating a duplicate YAML key.
         if (Authorities is not null)
             configuration[AgentSettings.ServerCa] = Authorities;
         return configuration;
     }
 
-    /// <summary>The file's first lines, for an administrator who has never heard of Pico. <paramref name="steps"/> say how to start and remove it.</summary>
+    /// <summary>Returns the file's header comment, for an administrator new to Pico. <paramref name="steps"/> say how to start and remove the agent.</summary>
     public string Introduce(IEnumerable<string> steps)
     {
         var isEncrypted = Servers.All(server => server.Scheme is "wss" or "https");
@@ -142,7 +142,7 @@ internal sealed record Invitation(
         return (endpoint.Allow?.Rules ?? [endpoint.Target]).Select(destination => $"  {destination} (as {endpoint.Id}{until})");
     }
 
-    // A key for each setting, which is easier to review and to edit than a query.
+    // Gives each setting its own YAML key, which is easier to review and edit than a query string.
     private static JsonNode MappingOf(EndpointSpec endpoint)
     {
         var mapping = new JsonObject { ["id"] = endpoint.Id, ["address"] = endpoint.WrittenAddress };

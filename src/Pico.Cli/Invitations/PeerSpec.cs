@@ -36,7 +36,7 @@ internal static partial class PeerSpec
         return peer;
     }
 
-    /// <summary>The short form of a record's <paramref name="peer"/>, or its JSON if it has none.</summary>
+    /// <summary>Returns a NetworkPolicy <paramref name="peer"/> in short form, such as <c>shop/app=etl</c>, or as JSON if it has no short form.</summary>
     public static string Format(JsonNode? peer)
     {
         var pods = Find(peer, "podSelector", "matchLabels") is JsonObject labels ? "/" + string.Join('+', labels.Select(l => $"{l.Key}={l.Value}")) : "";

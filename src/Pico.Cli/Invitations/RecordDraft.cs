@@ -126,7 +126,7 @@ internal sealed class RecordDraft
         return record.Problems.Count == 0 ? record : throw new FormatException($"the record would be wrong: {string.Join("; ", record.Problems)}");
     }
 
-    /// <summary>The document. It begins with <c>---</c>, so that it can be appended to a customers file.</summary>
+    /// <summary>Returns the record as YAML. It begins with <c>---</c>, so that it can be appended to a customers file.</summary>
     public string ToYaml() => "---\n" + Invitation.Yaml(ToJson());
 
     /// <summary>The resource, as the API server takes it.</summary>

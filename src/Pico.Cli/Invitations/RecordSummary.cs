@@ -13,9 +13,12 @@ internal static class RecordSummary
     public static IEnumerable<string> OfEntries(RecordDraft draft, CustomerRecord record) =>
         record.Endpoints.Select(entry => $"{entry.Id} {DescribeService(draft, entry)}{DescribeProxyPort(entry, record.Clients.Count > 0)}");
 
-    /// <summary>Who reaches the customer by a ServiceAccount, and the annotation for that. No lines if the record has no clients.</summary>
+    /// <summary>
+    /// Returns lines that say which pods may use the customer's endpoints, and which annotation those pods need.
+    /// Returns no lines if the record lists no clients.
+    /// </summary>
     /// <param name="record">The record.</param>
-    /// <param name="named">The services that the command has named, under their full IDs.</param>
+    /// <param name="named">The endpoints given on the command line, with full IDs. They supply the example annotation.</param>
     public static IEnumerable<string> OfClients(CustomerRecord record, IReadOnlyList<EndpointSpec> named)
     {
         if (record.Clients.Count == 0)

@@ -20,7 +20,7 @@ internal sealed class InviteSettings
     /// <summary>The customer's name.</summary>
     public static OptionType<string> Name { get; } = OptionTypes.Matching("name", CustomerRules.NameRule, text => CustomerRules.IsName(text));
 
-    /// <summary>The options of the verb.</summary>
+    /// <summary>The options of <c>pico invite</c>.</summary>
     public static OptionSet<InviteSettings> Definitions { get; } = new OptionSet<InviteSettings>()
         .Add(
             "endpoints",
@@ -87,7 +87,7 @@ internal sealed class InviteSettings
 
     public string Customer { get; set; } = "";
 
-    /// <summary>The services; each ID is an entry's name.</summary>
+    /// <summary>The customer's services. Each ID is only the entry's name, without the <c>CUSTOMER-</c> prefix.</summary>
     public IReadOnlyList<EndpointSpec> Endpoints { get; set; } = [];
 
     /// <summary><c>server</c>.</summary>
@@ -96,19 +96,19 @@ internal sealed class InviteSettings
     /// <summary><c>out</c>.</summary>
     public string Out { get; set; } = "";
 
-    /// <summary><c>for</c>.</summary>
+    /// <summary><c>--for</c>: how the customer runs the agent.</summary>
     public InvitationForm Form { get; set; }
 
     /// <summary><c>image</c>; empty for <see cref="DefaultImage"/>.</summary>
     public string Image { get; set; } = "";
 
-    /// <summary><c>own-secret</c>.</summary>
+    /// <summary><c>--own-secret</c>: the customer generates the secret.</summary>
     public bool HasOwnSecret { get; set; }
 
     /// <summary><c>sha256</c>.</summary>
     public string Hash { get; set; } = "";
 
-    /// <summary><c>record</c>.</summary>
+    /// <summary><c>--record</c>: the file with the existing record.</summary>
     public string Record { get; set; } = "";
 
     /// <summary><c>keep-secret</c>.</summary>
@@ -117,13 +117,13 @@ internal sealed class InviteSettings
     /// <summary><c>new-secret</c>.</summary>
     public bool ReplacesSecret { get; set; }
 
-    /// <summary><c>overlap</c>.</summary>
+    /// <summary><c>--overlap</c>: how long replaced secrets stay valid at most.</summary>
     public TimeSpan Overlap { get; set; } = DefaultOverlap;
 
     /// <summary><c>ca-file</c>.</summary>
     public string CaFile { get; set; } = "";
 
-    /// <summary><c>public</c>.</summary>
+    /// <summary><c>--public</c>: the entries to make public.</summary>
     public IReadOnlyList<string> Public { get; set; } = [];
 
     /// <summary><c>client</c>.</summary>
@@ -132,13 +132,13 @@ internal sealed class InviteSettings
     /// <summary><c>no-services</c>.</summary>
     public bool HasNoServices { get; set; }
 
-    /// <summary><c>from</c>, each as <see cref="PeerSpec"/> reads it.</summary>
+    /// <summary><c>--from</c>: who may connect to the Services, in the form of <see cref="PeerSpec"/>.</summary>
     public IReadOnlyList<string> From { get; set; } = [];
 
-    /// <summary><c>output</c>, unchecked: it may come from a variable that is meant for another verb.</summary>
+    /// <summary><c>--output</c>. It is not validated here, because it may come from an environment variable meant for another command.</summary>
     public string Output { get; set; } = "yaml";
 
-    /// <summary><c>expires</c>; zero: never.</summary>
+    /// <summary><c>--expires</c>: the new secret's lifetime; zero means unlimited.</summary>
     public TimeSpan Lifetime { get; set; }
 
     /// <summary><c>namespace</c>.</summary>
@@ -159,7 +159,7 @@ internal sealed class InviteSettings
     /// <summary>The services under their full IDs, as the customer's file has them.</summary>
     public IReadOnlyList<EndpointSpec> AgentEndpoints => [.. Endpoints.Select(endpoint => endpoint with { Id = $"{Customer}-{endpoint.Id}" })];
 
-    // Without a scheme, any port that ends in 443, such as 30443, implies TLS. Agents keep their narrower rule for compatibility.
+    // Without a scheme, any port that ends in 443, such as 30443, implies TLS. The agent's own parser infers TLS for fewer ports, for compatibility.
     private static Uri? ReadServer(string text)
     {
         var meansTls = OptionTypes.WithScheme(text) != text && text.EndsWith("443", StringComparison.Ordinal);

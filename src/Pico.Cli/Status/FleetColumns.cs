@@ -104,7 +104,7 @@ internal static class FleetColumns
     public static string Labels(CustomerStatus customer) =>
         string.Join(',', customer.Labels?.Select(static label => $"{label.Key}={label.Value}").Order(StringComparer.Ordinal).ToArray() ?? []);
 
-    // A server before 0.3.0 gives only the endpoints' states, and counts no traffic.
+    // A server before 0.3.0 reports neither ReadyEndpoints nor traffic, so count the ready endpoints from their states.
     private static int CountReady(CustomerStatus customer) => customer.ReadyEndpoints ?? customer.Endpoints.Count(e => e.State != EndpointState.Offline);
 
     private static string IfCounted(CustomerStatus customer, string figure) => customer.ReadyEndpoints is null ? "" : figure;

@@ -15,7 +15,7 @@ internal static class InviteVerb
 {
     private const string Acme = "pico invite acme db/tcp://10.0.0.5:5432";
 
-    /// <summary>Makes the verb.</summary>
+    /// <summary>Creates the CLI command.</summary>
     public static Verb Create() => new Verb<InviteSettings>(
         new VerbText
         {
@@ -47,7 +47,7 @@ internal static class InviteVerb
         .Argument("customer", InviteSettings.Name, s => s.Customer, (s, v) => s.Customer = v, "The customer's name, which begins its endpoint IDs.")
         .ListArgument("endpoints");
 
-    // The record is printed last, and only whole: a pipe must not apply a record whose secret is in no file.
+    // Print the record last, in one piece. If the secret's file cannot be written, a pipe to kubectl then has nothing to apply.
     private static async Task<int> RunAsync(InviteSettings settings, VerbContext context)
     {
         try
@@ -91,16 +91,17 @@ internal static class InviteVerb
         var hadServices = draft.HasServices;
         foreach (var client in settings.Clients)
             draft.AddClient(client);
-        // A Service would admit every pod, not only the listed clients. But --from explicitly asks for a restricted Service.
+        // A record that lists clients gets no new Service, which would admit every pod, unless --from restricts that Service.
         var getsService = !settings.HasNoServices && (!draft.HasClients || settings.From.Count > 0);
         foreach (var endpoint in settings.Endpoints)
             draft.AddEndpoint(endpoint, settings.Public.Contains(endpoint.Id), getsService, settings.From);
-        // Kubernetes refuses a Service whose name begins with a digit. So a record that already had a port comes from a customers file.
+        // Kubernetes refuses a Service whose name begins with a digit.
+        // If such a record already had a port, it must come from a customers file and not from Kubernetes, so it needs no check.
         if (!hadServices && draft.HasServices && !char.IsAsciiLetter(settings.Customer[0]))
             RefuseServiceName($"{settings.Customer}-{settings.Endpoints[0].Id}", context);
     }
 
-    // A customers file allows a leading digit, and scripts written for 0.2.0 rely on that. So only warn if the output goes to a file.
+    // Throws, or just warns if the output goes to a file. A customers file allows a name with a leading digit, and scripts for 0.2.0 rely on that.
     private static void RefuseServiceName(string service, VerbContext context)
     {
         var problem = $"Kubernetes would refuse the record, since the name of the Service {service} must begin with a letter. "
@@ -151,7 +152,7 @@ internal static class InviteVerb
             context.Warn($"the new file lacks {string.Join(", ", lacking)} of the record; name all endpoints if it is to replace the customer's file");
     }
 
-    // The lines come last, so that they are easy to copy.
+    // The text to add is printed last, so that it is easy to copy.
     private static void TellWhatToAdd(FileAddition addition, IReadOnlyList<CustomerEndpoint> known, InviteSettings settings, VerbContext context)
     {
         foreach (var entry in known.Where(entry => settings.Endpoints.Any(endpoint => endpoint.Id == entry.Name)))

@@ -12,7 +12,7 @@ internal sealed class HelpLayout(TextWriter output, int width)
     // Longer lines are hard to read, however wide the terminal is.
     private const int MaxWidth = 120;
 
-    // Below this width, a column of terms leaves too little space for their descriptions.
+    // Below this width, a column of option or command names leaves too little space for their descriptions.
     private const int MinWidthForColumns = 60;
 
     private const string Indent = "  ";
@@ -56,7 +56,7 @@ internal sealed class HelpLayout(TextWriter output, int width)
         output.WriteLine();
     }
 
-    // If the output goes to a pipe, the runtime asks the terminal of standard input.
+    // Returns 0 without a terminal. If only the output is redirected, .NET gets the width from the terminal of standard input.
     private static int FindTerminalWidth()
     {
         try
@@ -75,7 +75,7 @@ internal sealed class HelpLayout(TextWriter output, int width)
         var line = firstPrefix + words[0];
         foreach (var word in words.AsSpan(1))
         {
-            // Some terminals add an empty line after one that fills the last column.
+            // Leave the last column free, because some terminals add an empty line after a full line.
             var fits = line.Length + 1 + word.Length < width;
             if (!fits)
                 output.WriteLine(line);

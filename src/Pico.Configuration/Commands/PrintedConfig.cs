@@ -21,7 +21,7 @@ internal static class PrintedConfig
         }
     }
 
-    // YAML allows a key only once, also if a group's options are not defined next to each other.
+    // Groups the options by key, because YAML allows a key only once and a section's options may be defined far apart.
     private static void WriteGroup(TextWriter output, IEnumerable<(string[] Path, string Line)> options, int depth)
     {
         foreach (var group in options.GroupBy(option => (Name: option.Path[depth], IsValue: option.Path.Length == depth + 1)))
@@ -32,7 +32,7 @@ internal static class PrintedConfig
         }
     }
 
-    // Between single quotes, YAML reads a line break as a space.
+    // Control characters need double quotes and escapes. Between single quotes, YAML reads a line break as a space.
     private static string Quote(string value) =>
         value.Any(NeedsEscape) ? $"\"{string.Concat(value.Select(Escape))}\"" : $"'{value.Replace("'", "''", StringComparison.Ordinal)}'";
 

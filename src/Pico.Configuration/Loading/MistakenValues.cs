@@ -4,7 +4,7 @@ using Pico.Options.Files;
 
 namespace Pico.Configuration.Loading;
 
-/// <summary>Finds values that an option's type may allow, but that stand for something else: a hidden secret, or the file that holds the value.</summary>
+/// <summary>Finds well-formed option values that are mistakes: the placeholder of a redacted secret, or a file's path instead of its content.</summary>
 internal static class MistakenValues
 {
     /// <summary>Why <paramref name="text"/> cannot be meant as the value of <paramref name="option"/>; null if it can.</summary>
@@ -30,6 +30,6 @@ internal static class MistakenValues
     private static string? FindFileOption(OptionDefinition option, IEnumerable<OptionDefinition> all) =>
         option.IsGuard ? all.FirstOrDefault(other => other.Name == $"{option.Name}-file" || other.Name == $"{option.Name}-files")?.Name : null;
 
-    // A secret in base64 may begin with a slash too, but it has capitals.
+    // A base64 secret may begin with a slash too, so a leading slash suggests a path only if the text has no capitals.
     private static bool LooksLikePath(string text) => text is ['.' or '~', '/', ..] || (text is ['/', ..] && !text.Any(char.IsAsciiLetterUpper));
 }

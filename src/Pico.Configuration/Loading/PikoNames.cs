@@ -3,9 +3,9 @@ namespace Pico.Configuration.Loading;
 /// <summary>Maps the options of Piko, a similar tunnel whose examples people copy, to Pico's. Used only for hints.</summary>
 internal static class PikoNames
 {
-    /// <summary>Those of the <paramref name="known"/> options that do the job of <paramref name="name"/>; null if there are none.</summary>
+    /// <summary>Returns the <paramref name="known"/> Pico options that match Piko's option <paramref name="name"/>, joined by "or"; null if none do.</summary>
     /// <param name="name">A flag without its dashes, a key of the file, or a variable without its prefix.</param>
-    /// <param name="known">Returns an option's spelling for the hint, or null if the verb lacks it.</param>
+    /// <param name="known">Returns an option's spelling for the hint, or null if the CLI command lacks it.</param>
     public static string? FindHint(string name, Func<string, string?> known)
     {
         var options = Translate(name.ToLowerInvariant().Replace('_', '-').Replace('.', '-'));

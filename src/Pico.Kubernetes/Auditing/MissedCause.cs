@@ -2,7 +2,7 @@ using Pico.Kubernetes.Injecting;
 
 namespace Pico.Kubernetes.Auditing;
 
-/// <summary>Why the API server has made a pod without asking the injector.</summary>
+/// <summary>Explains why the API server created a pod without calling the sidecar injection webhook.</summary>
 /// <param name="Options">The controller's webhook.</param>
 /// <param name="IsMissing">True if its MutatingWebhookConfiguration is known not to exist.</param>
 /// <param name="Configured">When the MutatingWebhookConfiguration was created; null if it is missing or unreadable.</param>

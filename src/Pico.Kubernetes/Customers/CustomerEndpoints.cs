@@ -38,7 +38,7 @@ internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
         await AdoptAsync(customer, wanted, stop);
     }
 
-    /// <summary>The IDs that the record holds already, and those that it may take since no workload has them.</summary>
+    /// <summary>Returns the endpoint IDs to reserve for the customer: those it already holds, and those that no workload's PicoEndpoint has.</summary>
     public List<string> IdsToHold(PicoCustomer customer) => [.. customer.Ids.Where(id => OwnerOf(customer, id) is not { IsRemote: false })];
 
     /// <summary>Creates or updates the entry's PicoEndpoint. Returns the obstacle that prevents this, or null.</summary>
@@ -65,7 +65,8 @@ internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
     private static JsonElement? Field(JsonElement entry, string name) =>
         entry.ValueKind == JsonValueKind.Object && entry.TryGetProperty(name, out var field) ? field : null;
 
-    // Nothing else updates an invalid entry's PicoEndpoint. After a restore from backup, it needs a new owner reference, or it would outlive the record.
+    // Makes the record own its invalid entries' PicoEndpoints, which nothing else updates.
+    // After a restore from backup, they need a new owner reference, or they would outlive the record.
     private async Task AdoptAsync(PicoCustomer customer, HashSet<string> wanted, CancellationToken stop)
     {
         var ofWrongEntries = view.Customers.EndpointsOf(customer).Where(key => wanted.Contains(key.Name) && customer.Record.WrongIds.Contains(key.Name));
@@ -76,7 +77,8 @@ internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
         }
     }
 
-    // The claims index lags behind the cached record, so ignore a workload's claim on an ID that the record already holds.
+    // Returns the PicoEndpoint that owns the ID.
+    // view.Claims lags behind the cached record, so ignore a workload's claim on an ID that the record already holds.
     private PicoEndpoint? OwnerOf(PicoCustomer customer, string endpointId)
     {
         var owner = view.Claims.Owner(endpointId);

@@ -44,7 +44,7 @@ internal sealed record CustomerFindings(
     private bool IsUnknown => !Servers.IsReachable
         || (Presence is { Agents.Count: 0, TokenAgents: null } && Servers.Range is null && Entries.Any(entry => entry.Facts.Agents > 0));
 
-    /// <summary>The status of a resource that this release does not serve, for the reason of <paramref name="verdict"/>.</summary>
+    /// <summary>Returns the status of a resource that this Helm release does not serve. <paramref name="verdict"/> says why.</summary>
     public static PicoCustomerStatus Unserved(PicoCustomer customer, Verdict verdict, DateTimeOffset now) => new()
     {
         ObservedGeneration = customer.Metadata.Generation,
@@ -127,7 +127,8 @@ internal sealed record CustomerFindings(
         return reported is null || isOfEarlierTime ? Incident(now, "No server reports it any more.", agent.Address) : reported;
     }
 
-    // A retrying agent is refused by one server after another. A repeated reason counts as new only if the agent was connected in between.
+    // Returns the refusal to show in the status.
+    // A retrying agent is refused by one server after another, so a repeated reason counts as new only if the agent was connected in between.
     private Incident? LastRefusal(Incident? lastSeen)
     {
         var known = Customer.Status?.LastRefusal;
@@ -148,7 +149,7 @@ internal sealed record CustomerFindings(
         return new CustomerFacts(Customer.Record, presence, endpoints) { Problems = Problems, NodeWithoutRecords = Servers.WithoutRecords }.Assess(now);
     }
 
-    // A server that has lost its watch keeps a suspended customer's tunnels. The status must not hide that.
+    // A server that cannot watch PicoCustomers misses a suspension and keeps the customer's tunnels. Report that case as Suspended, with a hint.
     private static (string Status, string Reason, string Message) Admission(CustomerHealth health, (string Status, string Reason, string Message) connected) =>
         health.Cause == HealthCause.StillConnected && connected.Status == "True"
             ? ("False", Suspended, "spec.suspended is true, but an agent is still connected. If that lasts, a server cannot watch PicoCustomers: read its log.")

@@ -19,7 +19,7 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
     // A refused write is retried periodically, because no event signals a changed permission or quota.
     private static readonly TimeSpan AfterRefusal = TimeSpan.FromSeconds(30);
 
-    // Later expiries need no timer, because every resource is reconciled much sooner anyway. A timer also cannot wait for months.
+    // A credential that expires later than this gets no timer, since every resource is reconciled much sooner anyway. A timer also cannot wait for months.
     private static readonly TimeSpan LongestWait = TimeSpan.FromDays(1);
 
     /// <summary>Reconciles the resource. Returns the delay before the next run, or null if none is needed.</summary>

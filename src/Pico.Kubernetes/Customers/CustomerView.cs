@@ -40,7 +40,7 @@ internal sealed class CustomerView
         return [.. new CustomerList([customer.Record, .. records]).ProblemsOf(customer.Record)];
     }
 
-    /// <summary>Notes that a PicoEndpoint changed.</summary>
+    /// <summary>Updates the index of each customer's PicoEndpoints after a PicoEndpoint has changed.</summary>
     public void NoteEndpoint(ObjectKey key, PicoEndpoint? before, PicoEndpoint? after)
     {
         if (key.Namespace == _home)
@@ -56,7 +56,7 @@ internal sealed class CustomerView
         if (key.Namespace == _home && !PicoCustomer.HaveSameSpec(before, after))
         {
             _byHash.Note(key, HashesOf(before), HashesOf(after));
-            // A shared hash is an error, so reconcile the other records that have one of these hashes.
+            // Two records must not share a credential hash, so also reconcile each record that has one of this record's old or new hashes.
             foreach (var other in HashesOf(before).Union(HashesOf(after)).SelectMany(_byHash.Find))
                 Changed?.Invoke(other);
         }

@@ -54,7 +54,7 @@ internal sealed class PicoCustomer : IKubernetesObject<V1ObjectMeta>
     public IReadOnlyList<string> HeldIds => Status?.HeldIds is { } held ? [.. Ids.Intersect(held)] : [];
 
     /// <summary>
-    /// Drops metadata that the cache does not need. Returns null once deletion has begun, so that another party's finalizer cannot prolong access.
+    /// Drops metadata that the cache does not need. Returns null once deletion has begun, so that a finalizer cannot prolong the customer's access.
     /// </summary>
     public static PicoCustomer? Trim(PicoCustomer customer)
     {

@@ -37,7 +37,7 @@ internal sealed class PicoCustomerStatus
     /// <summary>The last agent's departure, set only while no agent is connected. It survives server restarts.</summary>
     public Incident? LastSeen { get; set; }
 
-    /// <summary>The last tunnel or registration that a server refused. It outlasts that server.</summary>
+    /// <summary>The last tunnel or registration that a server refused. The status keeps it after that server has exited.</summary>
     public Incident? LastRefusal { get; set; }
 }
 

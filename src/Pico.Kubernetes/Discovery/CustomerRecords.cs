@@ -30,7 +30,7 @@ public sealed class CustomerRecords(KubeAccess access, string home, ILoggerFacto
         store.Changed += (_, before, after) =>
         {
             Claims?.NoteCustomer(before, after);
-            // A change of labels does not raise the generation.
+            // HaveSameSpec compares generations, which a label change does not raise. So compare the records too, which include the labels.
             if (!PicoCustomer.HaveSameSpec(before, after) || !before!.Record.Equals(after!.Record))
                 changes.Writer.TryWrite(true);
         };

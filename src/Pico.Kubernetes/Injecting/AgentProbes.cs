@@ -34,7 +34,7 @@ internal static class AgentProbes
     public static V1LifecycleHandler AgentHook(int port, string key) => new() { HttpGet = new() { Path = $"/drain/{key}?for=agent", Port = port } };
 
     /// <summary>
-    /// The preStop hook for other containers, which waits while the agent drains. It starts no drain, since a failed liveness probe also runs it.
+    /// The preStop hook for the application's containers, which waits while the agent drains. It starts no drain, since a failed liveness probe also runs it.
     /// </summary>
     public static V1LifecycleHandler ContainerHook(int port, string key) => new() { HttpGet = new() { Path = $"/drain/{key}?for=container", Port = port } };
 

@@ -14,7 +14,7 @@ internal static class ForwardSidecar
     // This exceeds the probe command's own 10 s time-out, so that the command can report the cause.
     private const int ProbeTimeoutSeconds = 15;
 
-    // Each probe makes the container runtime start a process, which costs more than all else that an idle sidecar does.
+    // Liveness probes are rare because each starts a process, which costs more than all else that an idle sidecar does.
     private const int LivenessPeriodSeconds = 90;
 
     // The forwarded ports close when the preStop hook ends. This time-out is so long that the pod's grace period expires first.
@@ -31,7 +31,7 @@ internal static class ForwardSidecar
         return settings[true].ToDictionary();
     }
 
-    /// <summary>The pod's settings for this sidecar. No annotation chooses its program, server or token, so only this release sees the token.</summary>
+    /// <summary>Returns the forwarder's settings. Annotations cannot choose its image, server or token, so only this Helm release sees the token.</summary>
     public static SidecarSettings Settings(SidecarSettings annotated, AgentTemplate template) => annotated with
     {
         Image = template.Image,
@@ -47,7 +47,7 @@ internal static class ForwardSidecar
     /// <summary>
     /// Adds the sidecar, its volumes and the pod's label. A native sidecar precedes the application's init containers, so they can use the ports too.
     /// </summary>
-    /// <remarks><paramref name="newKey"/> is called only for <c>PORT=*</c>.</remarks>
+    /// <remarks><paramref name="newKey"/> creates the secret for <c>ports-key</c>, and is called only if the pod asks for <c>PORT=*</c>.</remarks>
     public static void Add(JsonPatch patch, V1Pod pod, SidecarSettings settings, List<ForwardedPort> ports, bool isNative, Func<string> newKey)
     {
         var layout = SidecarLayout.Forwarder;

@@ -5,11 +5,12 @@ using Pico.Options.Addresses;
 namespace Pico.Kubernetes.Injecting;
 
 /// <summary>
-/// Adds the parts that <c>PORT=*</c> needs: the sidecar's key, a volume for its ports file, and the URL at which the application requests addresses.
+/// Prepares a pod for <c>PORT=*</c>, where the application asks the sidecar for a local address per target.
+/// Adds the URL for those requests, its secret key, and a volume that stores the addresses.
 /// </summary>
 internal static class ForwardTargets
 {
-    /// <summary>The volume in which the addresses outlive a restart of the sidecar. No other container sees it.</summary>
+    /// <summary>The volume that keeps the targets' local addresses across a restart of the sidecar. No other container sees it.</summary>
     public const string Volume = "pico-forward-ports";
 
     private const string Folder = "/var/lib/pico";
@@ -19,7 +20,7 @@ internal static class ForwardTargets
     /// <param name="pod">The pod with the patch so far applied.</param>
     /// <param name="sidecar">The forwarder's container.</param>
     /// <param name="address">Its <c>probe-addr</c>.</param>
-    /// <param name="key">A key that the pod uses for nothing else.</param>
+    /// <param name="key">The secret in the URL for requesting addresses. The pod uses it for nothing else.</param>
     public static void Add(JsonPatch patch, V1Pod pod, V1Container sidecar, string address, string key)
     {
         // A memory-backed volume works even if the node's disk is full, and does not keep the cluster autoscaler from removing the node.

@@ -8,7 +8,8 @@ namespace Pico.Kubernetes.Injecting;
 /// and a proxy in a regular container is not yet running when the agent starts.
 /// </summary>
 /// <remarks>
-/// In a mesh, an agent gets no probes if its image comes from an annotation or its tag differs from the servers'. Such an image may lack <c>probe</c>.
+/// In a mesh, probes run <c>pico-agent probe</c>.
+/// An image may lack that command if it comes from an annotation or its tag differs from the servers', so such an agent gets no probes.
 /// </remarks>
 internal static class ServiceMesh
 {

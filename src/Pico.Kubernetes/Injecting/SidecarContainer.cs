@@ -30,6 +30,7 @@ internal static class SidecarContainer
             all["server-tls.server-name"] = settings.ServerName;
         foreach (var (name, value) in settings.Options.Concat(options))
             all[name] = value;
+        // Disable the HTTP proxy for in-cluster servers.
         // Platforms such as AKS put HTTP_PROXY into every container, and their NO_PROXY lacks the cluster's names.
         if (all["server"].Split(',', StringSplitOptions.TrimEntries).All(IsServiceOfARelease))
             all.TryAdd("http-proxy", ProxyChoice.None);

@@ -9,7 +9,7 @@ namespace Pico.Kubernetes.Reconciling;
 /// Manages an agent Deployment's PodDisruptionBudget, so that node drains evict one agent at a time.
 /// The Deployment owns the budget, so both are deleted together.
 /// </summary>
-/// <remarks>Budgets are not watched, so after a user adds a budget, removing this one can take ten minutes.</remarks>
+/// <remarks>Budgets are not watched, so after a user adds a budget, removing Pico's own can take ten minutes.</remarks>
 internal sealed partial class GatewayBudget(KubeClient client, ILogger logger)
 {
     /// <summary>Applies the budget, unless a user's budget has the same name or selects the agents. Kubernetes evicts no pod that two budgets select.</summary>

@@ -8,7 +8,7 @@ using Pico.Kubernetes.Resources.Client;
 namespace Pico.Kubernetes.Reconciling;
 
 /// <summary>
-/// Removes the agents that a restore has left without their PicoEndpoint, since they would go on exposing a Service that no resource names: (1) Deployments,
+/// Removes agents that a restore from backup has left without their PicoEndpoint, since they would go on exposing its Service: (1) Deployments,
 /// with their ServiceAccounts and budgets; (2) ReplicaSets and pods, which a backup restores as objects of their own.
 /// None is adopted, because their selectors hold the old UID. A resource that wants agents gets new ones.
 /// </summary>
@@ -17,14 +17,14 @@ internal sealed partial class LeftoverAgents(KubeClient client, ClusterView view
     /// <summary>Returns the rules for a namespace, based on its cached PicoEndpoints.</summary>
     public LeftoverRules RulesFor(string @namespace) => new(view.Releases.Own, view.Endpoints.In(@namespace));
 
-    /// <summary>Removes what is left over in a namespace. It asks the API server nothing unless the caches show such agents.</summary>
+    /// <summary>Removes a namespace's agents whose PicoEndpoint is gone. It calls the API server only if the caches show such agents.</summary>
     public async Task RemoveAllAsync(string @namespace, CancellationToken stop)
     {
         var (deployments, pods, rules) = (view.Gateways.In(@namespace), view.Pods.In(@namespace), RulesFor(@namespace));
         if (!Array.Exists(deployments, rules.IsLeftover) && !Array.Exists(pods, rules.IsStray))
             return;
 
-        // List the PicoEndpoints afresh. Their cache may lag behind the others, which would make valid agents look left over.
+        // List the PicoEndpoints afresh. Their cache may lag behind the Deployment and pod caches, which would make valid agents look left over.
         rules = new(view.Releases.Own, await client.ListAllAsync(ResourceTypes.PicoEndpoints, new(@namespace), stop));
         foreach (var deployment in deployments.Where(rules.IsLeftover))
             await RemoveDeploymentAsync(deployment, stop); // 1.
@@ -40,7 +40,8 @@ internal sealed partial class LeftoverAgents(KubeClient client, ClusterView view
         RulesFor(account.Metadata.NamespaceProperty).IsLeftover(account)
         && await TryDeleteAsync(ResourceTypes.ServiceAccounts, ObjectKey.Of(account.Metadata), account.Metadata.Uid, stop);
 
-    // Delete the Deployment last. The account and budget are not watched, and a new Deployment is created as soon as this one is gone.
+    // Delete the Deployment last, because its deletion triggers the creation of a replacement.
+    // Its ServiceAccount and PodDisruptionBudget are not watched, so deleting them later would go unnoticed.
     private async Task RemoveDeploymentAsync(GatewayState deployment, CancellationToken stop)
     {
         var key = deployment.Key;
@@ -50,12 +51,12 @@ internal sealed partial class LeftoverAgents(KubeClient client, ClusterView view
             await DeleteWhereAsync(ResourceTypes.DisruptionBudgets, ListQuery.ForName(key.Namespace, key.Name), IsLeftover, stop);
         await TryDeleteAsync(ResourceTypes.Deployments, key, deployment.Uid, stop);
 
-        // Kubernetes deletes an owned budget with its owner, which may be the new Deployment by now.
+        // Skip a budget that has an owner. Kubernetes deletes it with that owner, which may be the new Deployment by now.
         bool IsLeftover(V1PodDisruptionBudget budget) =>
             budget.Metadata.OwnerReferences is not { Count: > 0 } && LeftoverRules.IsLeftover(budget, key.Name, view.Releases.Own, deployment.Uid);
     }
 
-    // A hand-written Role may not let the controller list these kinds.
+    // A refusal is only logged, because a hand-written Role may not let the controller list this resource type.
     private async Task DeleteWhereAsync<T>(ResourceType<T> type, ListQuery query, Func<T, bool> isLeftover, CancellationToken stop)
         where T : IKubernetesObject<V1ObjectMeta>
     {

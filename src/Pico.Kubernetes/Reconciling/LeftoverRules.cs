@@ -24,7 +24,10 @@ internal sealed class LeftoverRules(string release, IEnumerable<PicoEndpoint> en
 
     private readonly Dictionary<string, string> _namesByUid = endpoints.DistinctBy(e => e.Metadata.Uid).ToDictionary(e => e.Metadata.Uid, e => e.Key.Name);
 
-    /// <summary>True if a controller created the Deployment under this name. Before 0.4.0, only the ServiceAccount's name shows the original name.</summary>
+    /// <summary>
+    /// True if Pico's controller created the Deployment under this name, so it is not a user's copy.
+    /// Before 0.4.0, only the ServiceAccount's name shows the original name.
+    /// </summary>
     public static bool IsOriginal(V1Deployment deployment)
     {
         var given = deployment.GetAnnotation(PicoNames.MadeFor) is { } endpoint ? Gateway.NameFor(endpoint) : DeploymentOf(deployment.Spec?.Template?.Spec);
@@ -43,7 +46,7 @@ internal sealed class LeftoverRules(string release, IEnumerable<PicoEndpoint> en
         return !isCopy && deployment.Mark == release && !_namesByUid.ContainsKey(deployment.OwnerUid);
     }
 
-    /// <summary>Checks a ServiceAccount that is named after an agent Deployment.</summary>
+    /// <summary>True if this Helm release made the agents' ServiceAccount, and it has no owner other than deleted PicoEndpoints.</summary>
     public bool IsLeftover(V1ServiceAccount account) =>
         IsManaged(account.Metadata) && Release.MarkOf(account.Metadata) == release
         && Owners(account.Metadata).All(o => o.Kind == ResourceTypes.PicoEndpoints.Kind && IsGone(o.Uid));
@@ -73,7 +76,7 @@ internal sealed class LeftoverRules(string release, IEnumerable<PicoEndpoint> en
     private static string? DeploymentOf(V1PodSpec? pod) =>
         pod?.ServiceAccountName is { } name && name.StartsWith(Gateway.Prefix, StringComparison.Ordinal) ? name : null;
 
-    // A pod without the UID is one that somebody has taken from its ReplicaSet, to debug it.
+    // An empty UID does not count as gone. Somebody has removed that label to detach the pod from its ReplicaSet for debugging.
     private bool IsGone(string endpointUid) => endpointUid.Length > 0 && !_namesByUid.ContainsKey(endpointUid);
 
     /// <summary>

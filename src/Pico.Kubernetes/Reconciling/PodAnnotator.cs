@@ -14,7 +14,7 @@ internal sealed partial class PodAnnotator(KubeClient client, ClusterView view, 
 {
     /// <summary>
     /// Tells the pod's agent whether the other containers are ready. The agent cannot run their probes, and the pod's own condition includes the agent.
-    /// A terminating pod's annotation is left unchanged, because its agent keeps serving until another takes over.
+    /// A terminating pod's annotation is left unchanged, because its agent keeps serving until another pod's agent takes over.
     /// </summary>
     public async Task WriteReadinessAsync(ObjectKey key, CancellationToken cancellationToken)
     {

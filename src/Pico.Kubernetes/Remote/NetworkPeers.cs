@@ -16,7 +16,7 @@ public static class NetworkPeers
     private static V1NetworkPolicyPeer? Read(JsonElement written, ICollection<string> problems)
     {
         var peer = KubeJson.Deserialize<V1NetworkPolicyPeer>(written);
-        // A misspelt key would leave an empty selector, which admits everybody.
+        // Detect keys that deserialization dropped. A misspelt key would leave an empty selector, which admits everybody.
         if (CountValues(written) != CountValues(JsonElement.Parse(KubeJson.Serialize(peer))))
             problems.Add($"{written.GetRawText()} has a key that the peer of a NetworkPolicy has not");
         else if (peer.IpBlock is null == (peer.NamespaceSelector is null && peer.PodSelector is null))

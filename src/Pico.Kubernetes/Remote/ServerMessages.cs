@@ -16,7 +16,7 @@ internal sealed class ServerMessages(Stream body, TimeProvider time)
     private const int MaxLine = 16 * 1024 * 1024;
     private const int ReadSize = 64 * 1024;
 
-    // A server that sends changes has a heartbeat of 2 s, and an older one of 15 s.
+    // The read time-outs. A server that sends "change" events has a heartbeat every 2 s, and an older server every 15 s.
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(7);
     private static readonly TimeSpan SilenceOfOlder = TimeSpan.FromSeconds(35);
 

@@ -11,7 +11,7 @@ namespace Pico.Kubernetes.Remote;
 /// </summary>
 internal sealed partial class ServerWatcher(RemoteView view, TimeProvider time, ILogger logger)
 {
-    // Each survey reads all servers' reports, so changes within this interval are batched.
+    // The pause after each SurveyAsync. It batches changes, because each call reads all servers' reports.
     private static readonly TimeSpan Settling = TimeSpan.FromMilliseconds(100);
     private static readonly EndlessRetry Reconnecting = new(TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(2));
 
@@ -75,7 +75,7 @@ internal sealed partial class ServerWatcher(RemoteView view, TimeProvider time, 
         return report;
     }
 
-    // A stream also ends when its token expires, so keep the last report until an attempt fails without delivering a new one.
+    // A healthy server's status stream also ends when its token expires. So keep the last report until an attempt fails without delivering a report.
     private async Task FollowAsync(ServerClient client, Follower follower)
     {
         var stop = follower.Stop.Token;

@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace Pico.Kubernetes.Remote;
 
 /// <summary>
-/// Debounces facts per name. An improvement applies at once.
+/// Debounces the state that servers report for each endpoint or customer. An improvement applies at once.
 /// A change for the worse must persist first, because servers report at different moments and tunnels move during a rolling restart.
 /// One thread writes; any may read.
 /// </summary>

@@ -15,7 +15,7 @@ internal sealed class KeyIndex
             return _keys.TryGetValue(name, out var keys) ? [.. keys] : [];
     }
 
-    /// <summary>Notes which names an object had, and which it has now.</summary>
+    /// <summary>Removes an object from the index under its old names, and adds it under its new names.</summary>
     public void Note(ObjectKey key, IEnumerable<string> before, IEnumerable<string> after)
     {
         lock (_lock)

@@ -31,7 +31,7 @@ internal sealed class WatchGuard : IDisposable
     /// <summary>Records that the informer started, or was up to date, at <paramref name="timestamp"/>.</summary>
     public void Record(IInformer informer, string resource, long timestamp) => _proofs[informer] = (resource, timestamp);
 
-    /// <summary>Turns the guard on. Completes with the reason when some informer has given no proof for <see cref="Limit"/>.</summary>
+    /// <summary>Turns the guard on. Completes with the reason when some informer has not been confirmed up to date for <see cref="Limit"/>.</summary>
     public async Task<string> WhenFailingAsync(TimeProvider time, CancellationToken cancellationToken)
     {
         var began = time.GetTimestamp();

@@ -50,7 +50,8 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
         return mayBeHidden ? finding with { Advice = $"{finding.Advice} The endpoint is private, so only a token that names it in full sees it." } : finding;
     }
 
-    // A ServiceAccount's token is accepted in the tunnel of forward, but not in a request to the proxy port.
+    // True if the request must go through a tunnel as with `pico forward`.
+    // A ServiceAccount's token is accepted there, but not in a plain request to the proxy port.
     private bool NeedsForward(string token)
     {
         try

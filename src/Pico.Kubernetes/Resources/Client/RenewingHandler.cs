@@ -50,7 +50,7 @@ internal sealed partial class RenewingHandler(KubeSettings settings, Func<KubeCe
         base.Dispose(disposing);
     }
 
-    // The caller may be on a socket's thread, which must not read files.
+    // The reload runs on the thread pool, because the caller may be on a socket's I/O thread, which must not block on files.
     private Task RenewIfDueAsync()
     {
         lock (_lock)
@@ -85,7 +85,7 @@ internal sealed partial class RenewingHandler(KubeSettings settings, Func<KubeCe
         catch (Exception e) when (
             e is IOException or UnauthorizedAccessException or FormatException or CryptographicException or ArgumentException or HttpRequestException)
         {
-            // A file may be half written, or a certificate may have come before its key. The last good ones stay until the next reading.
+            // A file may be half written, or a certificate may have come before its key. Keep the last good certificates until the next reload.
             if (_problem != e.Message)
                 LogNotRead(logger, e.Message);
             _problem = e.Message;
