@@ -14,7 +14,7 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
     /// <summary>What is wrong in its record.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 
-    /// <summary>See <see cref="FleetSnapshot.NodeWithoutRecords"/>.</summary>
+    /// <summary>A ready node that has never read the customers' records, or null. See <see cref="FleetSnapshot.NodeWithoutRecords"/>.</summary>
     public string? NodeWithoutRecords { get; init; }
 
     /// <summary>The TCP connections to its endpoints that were lately refused or cut.</summary>
@@ -61,7 +61,7 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
     private HealthCause WhyUnregistered(DateTimeOffset now) =>
         Presence.Agents.Any(agent => now - agent.ConnectedAt < TimeToRegister) ? HealthCause.Registering : HealthCause.NotRegistered;
 
-    // A mistake in a record can suspend it, and the operator must learn that.
+    // A mistake in a record can suspend the customer, so report that mistake as the reason.
     private (HealthCause, string?) WhySuspended() => HasAgent
         ? (HealthCause.StillConnected, "An agent is still connected. If that lasts, some node has an older record.")
         : (HealthCause.Suspended, Mistake);
@@ -69,7 +69,7 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
     private (HealthCause, string?) WhyOffline(DateTimeOffset now)
     {
         var loss = LastLoss;
-        // Ignore a tunnel that ended long before the outage, since it merely moved. Also ignore a refusal from before the outage.
+        // Ignore a tunnel that ended long before the outage, since its agent merely switched tunnels. Also ignore a refusal from before the outage.
         var departure = Presence.LastSeen?.At < loss?.Since - Outage.Slack ? null : Presence.LastSeen;
         var refusal = Presence.LastRefusal?.At < (loss?.Since ?? departure?.At) ? null : Presence.LastRefusal;
         var answer = refusal is { IsOutdated: false } && !Suspension.IsNamedIn(refusal.Reason) ? refusal.Reason : null;

@@ -80,7 +80,7 @@ public sealed record PresentAgent(
     /// <summary>How long an agent may be silent before its endpoints are no longer ready. Most network interruptions are shorter.</summary>
     public static readonly TimeSpan UnresponsiveAfter = TimeSpan.FromSeconds(30);
 
-    /// <summary>True if none of its tunnels answers. It may be gone, and the nodes still wait for it.</summary>
+    /// <summary>True if none of its tunnels answers. The agent may be gone, but the nodes still keep its tunnels.</summary>
     public bool IsSilent { get; init; }
 
     /// <summary>True if each of its tunnels has been silent for <see cref="UnresponsiveAfter"/>. Nodes before 0.7.0 do not report that.</summary>

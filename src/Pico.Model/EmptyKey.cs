@@ -1,6 +1,8 @@
 namespace Pico.Model;
 
-/// <summary>The warning of the status and <c>pico check</c> for an authentication key option that was given empty, as by an unset variable.</summary>
+/// <summary>
+/// Builds the warning for an authentication key option that is set but empty, as by an unset variable. The status and <c>pico check</c> show it.
+/// </summary>
 public static class EmptyKey
 {
     /// <summary>The response header in which the upstream port lists the empty options for <c>pico check</c>.</summary>

@@ -22,7 +22,7 @@ public enum EndpointState
     [JsonStringEnumMemberName("unavailable")]
     Unavailable,
 
-    /// <summary>The endpoint has no agent, although it is expected or was served before. Only the cluster's view uses this state.</summary>
+    /// <summary>The endpoint has no agent, although it is expected or was served before. Only the cluster-wide status uses this state.</summary>
     [JsonStringEnumMemberName("offline")]
     Offline,
 }

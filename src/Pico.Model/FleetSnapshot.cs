@@ -1,6 +1,6 @@
 namespace Pico.Model;
 
-/// <summary>The reports of several nodes at one moment, joined. It never changes, and any thread may read it.</summary>
+/// <summary>The merged reports of several nodes at one moment. Immutable and thread-safe.</summary>
 public sealed class FleetSnapshot
 {
     private readonly ILookup<string, CustomerPresence> _presence;
@@ -39,7 +39,7 @@ public sealed class FleetSnapshot
     /// <summary>The customers of which some node has seen an agent.</summary>
     public IEnumerable<string> Customers => _presence.Select(static parts => parts.Key);
 
-    /// <summary>The remote endpoints that some node lists among its ports.</summary>
+    /// <summary>The IDs of the endpoints for which some node reports a dedicated port.</summary>
     public IEnumerable<string> RemoteEndpoints => _ports.Select(static ports => ports.Key);
 
     /// <summary>The endpoints that some node considers offline, in no order.</summary>
@@ -64,7 +64,7 @@ public sealed class FleetSnapshot
     public ServiceChange? ServiceFailureOf(string customer, string endpointId) =>
         _failedServices.Contains(endpointId) && PresenceOf(customer).ServiceOf(endpointId) is { Error: not null } failure ? failure : null;
 
-    /// <summary>What a customer's tunnels have carried at all nodes.</summary>
+    /// <summary>Returns a customer's byte and connection counts, summed over all nodes.</summary>
     public CustomerTraffic TrafficOf(string name)
     {
         var parts = _traffic[name];
@@ -88,7 +88,7 @@ public sealed class FleetSnapshot
         var isOpenAtAll = ready.Count > 0 && ready.Count == Reports.Count(static report => report.IsReady)
             && ready.TrueForAll(each => each.Port.State == "listening" && each.Port.Port == ready[0].Port.Port);
         var openPort = isOpenAtAll && error.Length == 0 ? ready[0].Port.Port : 0;
-        // Nodes before 0.3.0 report the service's state per port instead of per agent.
+        // Nodes before 0.3.0 report the service's state per port instead of per agent, so fall back to the port's state.
         var agents = all.SelectMany(static port => port.Agents ?? [], static (port, agent) => agent with { Service = agent.Service ?? port.Service }).ToList();
         if (agents.Count == 0)
             return new(Math.Max(before.Agents, 1), before.TokenExpires, openPort, error);

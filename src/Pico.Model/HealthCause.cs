@@ -2,7 +2,8 @@ namespace Pico.Model;
 
 /// <summary>Why something is unhealthy. The status page, commands, metrics and controller each map this closed list to their own wording.</summary>
 /// <remarks>
-/// A PicoCustomer's reason is the cause's name, with these exceptions. <c>StillConnected</c> is <c>Suspended</c>, <c>Registering</c> is <c>Pending</c>, and
+/// The reason in a PicoCustomer's status is the cause's name, with these exceptions.
+/// <c>StillConnected</c> is <c>Suspended</c>, <c>Registering</c> is <c>Pending</c>, and
 /// <c>InvalidRecord</c> is <c>Invalid</c>. <c>RecordChanged</c>, <c>Departed</c>, <c>NeverSeen</c> and <c>Unresponsive</c> are <c>NotConnected</c>.
 /// <c>RequestsFail</c> has none.
 /// </remarks>
@@ -65,7 +66,9 @@ public enum HealthCause
     /// <summary>A warning: two agents have one secret and one name, at different addresses.</summary>
     ClonedAgent,
 
-    /// <summary>A warning: an agent serves the customer's IDs with a token, which its record cannot withdraw.</summary>
+    /// <summary>
+    /// A warning: an agent serves the customer's endpoints with a token instead of the customer's secret, so editing the record cannot revoke its access.
+    /// </summary>
     ServedByToken,
 
     /// <summary>A warning: an agent is older than the servers.</summary>
@@ -74,7 +77,7 @@ public enum HealthCause
     /// <summary>A node cannot fully apply a list, such as the customers file. This cause and those below concern the whole cluster.</summary>
     ListBroken,
 
-    /// <summary>Nodes have had different versions of a list for over a minute.</summary>
+    /// <summary>Nodes have had different versions of a list, such as the revoked tokens, for over a minute.</summary>
     ListDiffers,
 
     /// <summary>A certificate expires within 14 days.</summary>

@@ -16,10 +16,10 @@ public sealed record NodeReport(
     /// <summary>True if the node accepts clients. Nodes before 0.3.0 report neither this nor the members below.</summary>
     public bool IsReady { get; init; }
 
-    /// <summary>True while it has not read the records, and so admits no customer.</summary>
+    /// <summary>True while the node has not read the customers' records, and so admits no customer.</summary>
     public bool AwaitsCustomers { get; init; }
 
-    /// <summary>What the customers' tunnels at this node have carried.</summary>
+    /// <summary>The byte and connection counts of each customer's tunnels at this node.</summary>
     public IReadOnlyList<CustomerTraffic>? Traffic { get; init; }
 
     /// <summary>The state of the node's lists of customers, revoked tokens and ports.</summary>
@@ -79,7 +79,7 @@ public sealed record SeenCertificate(DateTimeOffset EndsAt, DateTimeOffset SeenA
 /// <param name="Connections">The connections to its services that are open now, idle ones included.</param>
 public sealed record CustomerTraffic(string Name, long BytesReceived, long BytesSent, int Connections)
 {
-    /// <summary>How many agents have those tunnels now. Only the node's own metrics use it.</summary>
+    /// <summary>How many of the customer's agents have a tunnel to this node now. Not serialized, since only the node's own metrics use it.</summary>
     [JsonIgnore]
     public int Agents { get; init; }
 }

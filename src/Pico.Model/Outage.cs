@@ -19,7 +19,8 @@ public sealed record Outage(string Id, string Protocol, DateTimeOffset Since, bo
     public const string Closed = "The agent closed its connection.";
 
     /// <summary>
-    /// How long an endpoint that nothing expects stays listed as offline after its agent stopped gracefully, or after a client last asked for it.
+    /// How long an endpoint that no record, port or PicoEndpoint names stays listed as offline.
+    /// Counts from its agent's graceful stop, or a client's last request.
     /// </summary>
     public static readonly TimeSpan Grace = TimeSpan.FromMinutes(10);
 
@@ -29,10 +30,12 @@ public sealed record Outage(string Id, string Protocol, DateTimeOffset Since, bo
     /// <summary>True if a record, port or PicoEndpoint names the endpoint, or a client recently asked for it. Nodes before 0.6.0 omit this.</summary>
     public bool IsWanted { get; init; }
 
-    // Nodes before 0.7.0 report an orderly stop only by this sentence.
+    // Nodes before 0.7.0 do not send IsOrderly, so recognize a graceful stop by the reason's text.
     private bool HasStoppedInOrder => LastSeen is { IsOrderly: true } or { IsOrderly: null, Reason: "The agent closed its connection." };
 
-    /// <summary>True if the endpoint seems removed on purpose, because its agent stopped gracefully a while ago and nobody wants it.</summary>
+    /// <summary>
+    /// True if the endpoint seems removed on purpose, because its agent stopped gracefully a while ago and no configuration or client asks for it.
+    /// </summary>
     public bool IsAbandoned(DateTimeOffset now) => HasStoppedInOrder && !IsWanted && LastRefusal is null && now - Since >= Grace;
 
     /// <summary>Why it is offline, as a sentence.</summary>

@@ -30,7 +30,7 @@ public sealed record PortChanges(string? ServicePorts, IReadOnlyList<PortStatus>
     /// <summary>In a delta, the endpoints that no longer have a port.</summary>
     public IReadOnlyList<string>? Removed { get; init; }
 
-    /// <summary>Each customer that has changed, as far as this node knows it; null from a version without customers.</summary>
+    /// <summary>Each customer that has changed, as far as this node knows it; null from a node too old to support customers.</summary>
     public IReadOnlyList<CustomerPresence>? Customers { get; init; }
 
     /// <summary>In a delta, the customers that the node no longer lists.</summary>

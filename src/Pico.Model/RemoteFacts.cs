@@ -1,6 +1,6 @@
 namespace Pico.Model;
 
-/// <summary>What the nodes' ports say about one remote endpoint.</summary>
+/// <summary>The state of one remote endpoint, merged from each node's status of the port that serves it.</summary>
 /// <param name="Agents">The connected agents.</param>
 /// <param name="TokenExpires">When the first of their tokens expires.</param>
 /// <param name="OpenPort">The port at which every ready server accepts connections; 0 if there is none.</param>
@@ -19,7 +19,7 @@ public sealed record RemoteFacts(int Agents, DateTimeOffset? TokenExpires, int O
     /// <summary>True if all of its agents are unresponsive (<see cref="PresentAgent.IsUnresponsive"/>).</summary>
     public bool IsUnresponsive { get; init; }
 
-    /// <summary>True if an agent, the port or the service is lost.</summary>
+    /// <summary>True if <paramref name="after"/> has fewer agents, or newly has a closed port, a failing service or unresponsive agents.</summary>
     public static bool IsWorse(RemoteFacts before, RemoteFacts after) =>
         after.Agents < before.Agents || (after.OpenPort == 0 && before.OpenPort != 0) || (after.ServiceError is not null && before.ServiceError is null)
         || (after.IsUnresponsive && !before.IsUnresponsive);

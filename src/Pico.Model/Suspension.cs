@@ -2,7 +2,9 @@ using Pico.Options.Customers;
 
 namespace Pico.Model;
 
-/// <summary>The messages about a suspension. Released nodes and stored statuses have no error code for it, so it is recognized by this text.</summary>
+/// <summary>
+/// The messages about a suspended customer. Released versions and stored statuses have no error code for a suspension, so Pico matches the text.
+/// </summary>
 public static class Suspension
 {
     /// <summary>Replaces a reason that mentions a suspension, once the suspension is lifted.</summary>

@@ -22,13 +22,13 @@ public static class TcpWarnings
     /// <summary>The client of an HTTP endpoint sent something other than HTTP, or waited for the service to speak first.</summary>
     public const string NotHttp = "not_http";
 
-    /// <summary>The causes of cuts, as the metrics name them.</summary>
+    /// <summary>Why open connections were cut, as named in the metrics.</summary>
     public const string AgentLost = "agent_lost", NodeLost = "node_lost", NodeStopped = "node_stopped";
 
     /// <summary>How long a node keeps reporting a <c>TcpTrouble</c> after its last occurrence.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromMinutes(10);
 
-    /// <summary>How many troubles a warning describes individually, the most frequent first.</summary>
+    /// <summary>How many <c>TcpTrouble</c> items a warning describes individually, the most frequent first.</summary>
     private const int MaxNamed = 3;
 
     /// <summary>The causes of these warnings, the most urgent first.</summary>

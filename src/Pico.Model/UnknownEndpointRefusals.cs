@@ -10,7 +10,7 @@ public sealed record RefusedId(string Id, long Count);
 /// <summary>The connections of one client with a valid token that were refused because their endpoints do not exist.</summary>
 /// <param name="Client">The ServiceAccount, or the token's subject.</param>
 /// <param name="Endpoints">The IDs that it last asked for, the latest first; at most <see cref="MaxIds"/>.</param>
-/// <param name="Count">The total of refused connections, including those for unlisted IDs.</param>
+/// <param name="Count">The total of refused connections, including those for IDs that no longer fit in <c>Endpoints</c>.</param>
 /// <param name="Since">When the first connection was refused.</param>
 public sealed record UnknownEndpointRefusals(string Client, IReadOnlyList<RefusedId> Endpoints, long Count, DateTimeOffset Since)
 {

@@ -17,10 +17,10 @@ public sealed class ChangeSignal
         }
     }
 
-    /// <summary>Makes all who wait check their condition again. Call it after the change.</summary>
+    /// <summary>Wakes all waiters to check their conditions again. Call it after changing the state that they check.</summary>
     public void Raise()
     {
-        Interlocked.MemoryBarrier(); // a waiter that this call misses must see the change
+        Interlocked.MemoryBarrier(); // publishes the caller's state change first, so a waiter that registers too late to be woken sees it
         if (Volatile.Read(ref _next) is not null)
             Interlocked.Exchange(ref _next, null)?.SetResult();
     }

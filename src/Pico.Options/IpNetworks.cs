@@ -21,7 +21,7 @@ public static class IpNetworks
         else if (!IPNetwork.TryParse(text, out network))
             return false;
 
-        // .NET reads "10.1" as 10.0.0.1 and "010.0.0.1" as 8.0.0.1, and drops the bits behind the prefix.
+        // .NET reads "10.1" as 10.0.0.1 and "010.0.0.1" as 8.0.0.1, and drops host bits. So report such forms as probable mistakes.
         var isOddIpv4 = !written.Contains(':', StringComparison.Ordinal) && address.ToString() != written;
         if (isOddIpv4)
             doubt = $"{text} means {network}: write four decimal numbers without leading zeros";

@@ -1,6 +1,6 @@
 namespace Pico.Options;
 
-/// <summary>Web pages and word processors replace dashes, quotes and spaces with characters that look alike. A message must name those.</summary>
+/// <summary>Builds error hints for the look-alike dashes, quotes and spaces that text pasted from web pages and word processors contains.</summary>
 public static class PastedText
 {
     /// <summary>Spaces that shells and YAML do not treat as white space: no-break spaces, and those of other widths.</summary>

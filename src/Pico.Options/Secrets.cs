@@ -4,7 +4,7 @@ using Pico.Options.Net;
 
 namespace Pico.Options;
 
-/// <summary>Keeps secrets out of messages, and placeholders out of secrets.</summary>
+/// <summary>Redacts secrets in messages, and detects unexpanded placeholders given as secrets.</summary>
 public static class Secrets
 {
     /// <summary>What is shown in the place of a secret.</summary>
@@ -50,7 +50,7 @@ public static class Secrets
     {
         ArgumentNullException.ThrowIfNull(value);
         var colon = value.IndexOf(':', 0, Math.Max(0, value.LastIndexOf('@')));
-        // Other text may stand before the URL, as in ID/URL.
+        // Other text may stand before the URL, as in ID/URL, so find where the URL starts.
         var start = colon < 0 ? value.Length : value.LastIndexOfAny(['/', '=', ' ', ','], colon) + 1;
         return value[..start] + UrlText.HideCredentials(value[start..]);
     }
@@ -74,7 +74,7 @@ public static class Secrets
         return word.EndsWith('=') || word.All(char.IsAsciiHexDigit) || (isMixed && word[0] != '/');
     }
 
-    // Random secrets mix both cases, or have no underscore.
+    // True for a name in UPPER_CASE or snake_case. Random secrets rarely match, since they mix cases or lack underscores.
     private static bool IsVariable(ReadOnlySpan<char> name)
     {
         var isUpperCase = !name.ContainsAnyExcept(UpperCaseName);

@@ -27,7 +27,7 @@ public static class Timestamp
         if (text.Length > DateLength && char.IsWhiteSpace(text[DateLength]))
             text = $"{text[..DateLength]}T{text[(DateLength + 1)..]}";
 
-        // Go and date(1) print nanoseconds, which are finer than a tick.
+        // Go and date(1) print nanoseconds, which are finer than a tick, so drop the extra digits.
         var fraction = text.IndexOf('.', StringComparison.Ordinal) + 1;
         if (fraction > 0 && text.AsSpan(fraction).IndexOfAnyExceptInRange('0', '9') is > FractionDigits and var digits)
             text = text.Remove(fraction + FractionDigits, digits - FractionDigits);

@@ -100,7 +100,7 @@ public static class CustomerDocuments
         return FindDoubts(document).Aggregate(record, InDoubt);
     }
 
-    // Suspends the record, because its mistake may hide a restriction.
+    // Returns the record suspended and with the problem added, because the mistake may hide an access restriction.
     private static CustomerRecord InDoubt(CustomerRecord record, string problem) =>
         record with { IsSuspended = true, HasUnknownIds = true, Problems = [.. record.Problems, problem] };
 

@@ -19,7 +19,7 @@ public sealed class CustomerList
             _byName.Add(record.Name, record);
             foreach (var endpoint in record.Endpoints)
                 _byEndpoint.Add(endpoint.Id, (record, endpoint));
-            // Two holders show that a hash is shared. More would only cost time.
+            // Keep at most two records per hash, which is enough to detect a shared secret.
             foreach (var credential in record.Credentials)
                 _byHash[credential.Sha256] = _byHash.TryGetValue(credential.Sha256, out var holders) ? [holders[0], record] : [record];
         }
@@ -51,7 +51,7 @@ public sealed class CustomerList
         ArgumentNullException.ThrowIfNull(endpointId);
         if (FindEndpoint(endpointId) is { } entry)
             return entry.Customer.IsSuspended;
-        // An ID is CUSTOMER-ENTRY, and only CUSTOMER can contain hyphens.
+        // An ID is CUSTOMER-ENTRY, and only CUSTOMER can contain hyphens, so split at the last hyphen.
         return endpointId.LastIndexOf('-') is > 0 and var hyphen
             && _byName.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(endpointId.ToLowerInvariant().AsSpan(0, hyphen), out var record)
             && (record.HasUnknownIds || record.WrongIds.Contains(endpointId, StringComparer.OrdinalIgnoreCase));

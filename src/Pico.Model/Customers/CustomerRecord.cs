@@ -29,7 +29,9 @@ public sealed record CustomerRecord(string Name, IReadOnlyList<CustomerCredentia
     /// <summary>The IDs of invalid entries. They stay reserved, but are unreachable.</summary>
     public IReadOnlyList<string> WrongIds { get; init; } = [];
 
-    /// <summary>True if a mistake may hide an entry's name. Every <c>CUSTOMER-NAME</c> ID without a valid entry then counts as invalid.</summary>
+    /// <summary>
+    /// True if a mistake in the document may have made an entry's name unreadable. Every <c>CUSTOMER-NAME</c> ID without a valid entry then counts as invalid.
+    /// </summary>
     public bool HasUnknownIds { get; init; }
 
     /// <summary>The document's labels, which do not affect access.</summary>
@@ -71,10 +73,10 @@ public sealed record CustomerEndpoint(string Name, string Id)
     /// <summary>One of <see cref="CustomerRules.Protocols"/>. Null if the entry has neither protocol nor port: it then permits any.</summary>
     public string? Protocol { get; init; }
 
-    /// <summary>The port of its Service; null if the entry only permits the ID.</summary>
+    /// <summary>The port of the entry's Kubernetes Service; null if agents may register the ID, but it gets no Service.</summary>
     public int? Port { get; init; }
 
-    /// <summary>True if it has <c>from</c>, which only Kubernetes enforces.</summary>
+    /// <summary>True if the entry has a <c>from</c> field, which restricts who may connect. Only Kubernetes enforces it.</summary>
     public bool HasFrom { get; init; }
 
     /// <summary>True if the endpoint is also reachable through the proxy and passthrough ports.</summary>

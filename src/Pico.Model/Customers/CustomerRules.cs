@@ -74,7 +74,7 @@ public static class CustomerRules
         foreach (var fields in spec.Items("credentials", MaxCredentials))
         {
             var before = problems.Count;
-            // A stray YAML hyphen makes "expires" a separate item, so the secret would never expire.
+            // A stray YAML hyphen makes "expires" a separate item, so the secret would never expire. Suspend the customer instead.
             if (fields.HasWithout("expires", key: "sha256"))
                 record = record with { IsSuspended = true };
             if (!fields.Expect(CredentialKeys))
@@ -110,7 +110,7 @@ public static class CustomerRules
         foreach (var (index, fields) in items.Index())
         {
             var before = problems.Count;
-            // A stray YAML hyphen makes "access" a separate item, so the endpoint would lose its restriction.
+            // A stray YAML hyphen makes "access" a separate item, so the endpoint would lose its restriction. Suspend the customer instead.
             if (fields.HasWithout("access", key: "name"))
                 record = record with { IsSuspended = true };
             var endpoint = fields.Expect(EntryKeys) ? ReadEndpoint(record.Name, fields, problems) with { Index = index } : null;

@@ -5,7 +5,7 @@ namespace Pico.Model.Customers;
 /// <summary>Warnings about a customers file or record that is valid but admits nobody. The server and <c>pico check-customers</c> share them.</summary>
 public static class CustomerWarnings
 {
-    /// <summary>For a file without records.</summary>
+    /// <summary>The warning for a customers file without records.</summary>
     public const string NoRecord = "The customers file has no record, so it admits no customer. Append one with pico invite.";
 
     /// <summary>The warning for a record whose secrets have all expired at <paramref name="now"/>; null for any other, and for a suspended one.</summary>

@@ -5,26 +5,26 @@ namespace Pico.Options.Addresses;
 
 /// <summary>One local port of <c>pico forward</c> or of a pod's annotation, and where its connections go.</summary>
 /// <param name="Listen">Where it listens; port 0 takes a free one.</param>
-/// <param name="EndpointId">The endpoint, or <c>*</c> for any that is asked for later.</param>
+/// <param name="EndpointId">The endpoint, or <c>*</c> if clients choose their endpoints at run time.</param>
 /// <param name="Destination">The host and port that a proxy endpoint is to connect to; null for none.</param>
 public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string? Destination = null)
 {
-    /// <summary>How a port is written.</summary>
+    /// <summary>The syntax of a forwarded port, for messages.</summary>
     public const string Form = "PORT=ENDPOINT or PORT=ENDPOINT/HOST:PORT, such as 5432=acme-db or 8443=acme-net/wiki.corp:443";
 
-    /// <summary>How a destination is written.</summary>
+    /// <summary>The syntax of a destination, for messages.</summary>
     public const string DestinationForm = "a host and a port, such as db.corp:5432, 10.2.0.5:443 or [fd00::5]:443";
 
-    /// <summary>How a target is written.</summary>
+    /// <summary>The syntax of a target (an endpoint with an optional destination), for messages.</summary>
     public const string TargetForm = "ENDPOINT or ENDPOINT/HOST:PORT, such as acme-db or acme-net/db.corp:5432";
 
     /// <summary>The error message for a second <c>PORT=*</c>.</summary>
     public const string OneForAll = "one port with * leads to all targets, so give * only once";
 
-    /// <summary>The URL path at which a forwarder with <c>PORT=*</c> hands out addresses. <c>KEY/TARGET</c> follows it.</summary>
+    /// <summary>The URL path at which a forwarder with <c>PORT=*</c> returns a target's loopback address. <c>KEY/TARGET</c> follows it.</summary>
     public const string PagePath = "/ports/";
 
-    /// <summary>The variable in which a pod's containers get the URL of <see cref="PagePath"/>, with the key.</summary>
+    /// <summary>The environment variable that gives a pod's containers the URL of <see cref="PagePath"/>, including its access key.</summary>
     public const string UrlVariable = "PICO_FORWARD_URL";
 
     /// <summary>True for <c>PORT=*</c>, which gives each target a loopback address of its own.</summary>

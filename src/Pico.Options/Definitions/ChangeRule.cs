@@ -1,6 +1,6 @@
 namespace Pico.Options.Definitions;
 
-/// <summary>What a change of an agent's file does to the vendor's access.</summary>
+/// <summary>How an edit of an agent's configuration affects what the vendor (who runs the servers) can reach in the customer's network.</summary>
 public enum Effect
 {
     /// <summary>The change neither widens nor narrows access.</summary>
@@ -22,13 +22,13 @@ public enum FileUse
     /// <summary>The agent only reads the file, such as a CA bundle, and neither sends it nor uses it on the vendor's behalf.</summary>
     Read,
 
-    /// <summary>The agent sends its content.</summary>
+    /// <summary>The agent sends the file's content over the network.</summary>
     Sent,
 
-    /// <summary>The agent logs in with it.</summary>
+    /// <summary>The agent uses the file as a credential.</summary>
     Login,
 
-    /// <summary>Its content says what the vendor can reach.</summary>
+    /// <summary>The file's content determines what can be reached through the agent.</summary>
     Obeyed,
 
     /// <summary>The agent writes it.</summary>

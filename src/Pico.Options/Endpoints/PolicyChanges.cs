@@ -2,14 +2,15 @@ using Pico.Options.Definitions;
 
 namespace Pico.Options.Endpoints;
 
-/// <summary>What a change of an <see cref="EndpointPolicy"/> does to the vendor's access.</summary>
+/// <summary>Decides whether a change of an <see cref="EndpointPolicy"/> widens or narrows access to the customer's service.</summary>
 public static class PolicyChanges
 {
     /// <summary>Each setting's name and rule. The rules compare whole policies, not single values.</summary>
     public static IEnumerable<(string Name, ChangeRule Rule)> Rules => SettingTable.All.Select(setting => (setting.Name, setting.Effect));
 
     /// <summary>
-    /// Creates the rule for a time-out. Zero means no limit. An unset time-out uses the server's default, which may be shorter than a new value.
+    /// Creates the rule that a shorter time-out narrows access.
+    /// Zero means no limit. Setting an unset time-out widens access, since the server's default may be shorter.
     /// </summary>
     internal static ChangeRule OfTimeout(Func<EndpointPolicy, TimeSpan?> get) => ChangeRule.Limit<EndpointPolicy>(
         (before, after) => get(after) != TimeSpan.Zero && (get(before) == TimeSpan.Zero || get(after) < get(before)));

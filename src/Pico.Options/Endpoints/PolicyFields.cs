@@ -31,7 +31,7 @@ public static class PolicyFields
             foreach (var (place, value) in find(setting.Field) is { } field ? setting.Read(field, $"{path}.{setting.Field}", found) : [])
             {
                 if (!policy.TrySet(setting.Name, value, out var changed, out var error))
-                    found.Add($"{place}{error[setting.Name.Length..]}"); // the message begins with the setting's name
+                    found.Add($"{place}{error[setting.Name.Length..]}"); // replace the setting's name, which begins the error, with the field's path
                 else if (isTcp && setting.RefuseForTcp(changed) is not null)
                     found.Add($"{place} is for HTTP, H2C and HTTPS: leave it out with protocol TCP");
                 else

@@ -18,13 +18,13 @@ internal sealed record SettingRow(string Name, string Field, string Expected)
     /// <summary>Its value as <see cref="Set"/> takes it; null or empty if it is not set.</summary>
     public required Func<EndpointPolicy, string?> Get { get; init; }
 
-    /// <summary>The policy with this value; null if the value is wrong.</summary>
+    /// <summary>Returns a copy of the policy with this setting parsed from the text; null if the text is invalid.</summary>
     public required Func<EndpointPolicy, string, EndpointPolicy?> Set { get; init; }
 
     /// <summary>Merges this setting of two agents' policies into the first. The value must not depend on their order, so that all nodes agree.</summary>
     public required Func<EndpointPolicy, EndpointPolicy, UsualTimeouts, EndpointPolicy> Merge { get; init; }
 
-    /// <summary>Applies this setting of a resource's policy (second argument) to the agents' policy (first).</summary>
+    /// <summary>Applies this setting of a PicoEndpoint's or record's policy (second argument) to the agents' policy (first).</summary>
     public required Func<EndpointPolicy, EndpointPolicy, EndpointPolicy> Override { get; init; }
 
     /// <summary>Judges whether a change of this setting widens the vendor's access, by comparing two policies.</summary>
@@ -33,11 +33,11 @@ internal sealed record SettingRow(string Name, string Field, string Expected)
     /// <summary>Why its value does not fit a TCP service; null if it does.</summary>
     public Func<EndpointPolicy, string?> RefuseForTcp { get; init; } = static _ => null;
 
-    /// <summary>Turns a resource's field into values for <see cref="Set"/>.</summary>
+    /// <summary>Turns the field of a PicoEndpoint or record into values for <see cref="Set"/>.</summary>
     public PolicyFields.Reader Read { get; init; } = PolicyFields.ReadText;
 }
 
-/// <summary>The table of endpoint settings. Specs, files, resources, the gossip and both merges loop over it, so a new setting is one row.</summary>
+/// <summary>The table of endpoint settings. Parsing, formatting, merging and overriding of policies all loop over it, so a new setting is one row.</summary>
 internal static class SettingTable
 {
     private const int MostStreams = 1_000_000;
@@ -54,7 +54,7 @@ internal static class SettingTable
             Set = (p, v) => IsHost(v) ? p with { Host = v.ToLowerInvariant() } : null,
             Merge = (a, b, _) => a with { Host = Either(a.Host, b.Host) },
             Override = (agents, declared) => agents with { Host = declared.Host ?? agents.Host },
-            Effect = ChangeRule.Widens, // it chooses among the sites at one address
+            Effect = ChangeRule.Widens, // a different Host header can reach a different site at the same address
             RefuseForTcp = p => p.Host is null ? null : ForHttp("host"),
         },
         new("origin", "origin", "local, or a scheme and a host, such as http://localhost:5173")
@@ -63,7 +63,7 @@ internal static class SettingTable
             Set = (p, v) => v.TrimEnd('/').ToLowerInvariant() is var origin && IsOrigin(origin) ? p with { Origin = origin } : null,
             Merge = (a, b, _) => a with { Origin = Either(a.Origin, b.Origin) },
             Override = (agents, declared) => agents with { Origin = declared.Origin ?? agents.Origin },
-            Effect = ChangeRule.Widens, // a service trusts some origins
+            Effect = ChangeRule.Widens, // the service may grant more to the new origin
             RefuseForTcp = p => p.Origin is null ? null : ForHttp("origin"),
         },
         new("forwarded", "forwarded", "address")
@@ -140,7 +140,8 @@ internal static class SettingTable
 
     private static string? Format(TimeSpan? timeout) => timeout is { } set ? Duration.Format(set) : null;
 
-    // Preflights pass if the resource allows them, since old agents lack that setting, or if the agents allow them and the resource needs no token.
+    // Combines both rules. CORS preflights skip the token check if the declared rule allows that (old agents lack the setting), or
+    // if the agents allow it and the declared rule needs no token.
     private static AccessRule Both(AccessRule agents, AccessRule declared) =>
         declared.And(agents) with { PassesPreflights = declared.PassesPreflights || (agents.PassesPreflights && !declared.NeedsToken) };
 

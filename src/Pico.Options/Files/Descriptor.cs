@@ -28,7 +28,7 @@ internal static class Descriptor
     /// </summary>
     public static void FillStandard()
     {
-        // A new descriptor gets the lowest free number.
+        // A new descriptor gets the lowest free number, so opening in ascending order fills the closed one.
         for (var number = 0; number <= 2; number++)
         {
             using var handle = new SafeFileHandle(number, ownsHandle: false);
@@ -52,7 +52,7 @@ internal static class Descriptor
             if (error is not (Interrupted or WouldBlock))
                 throw new IOException(Marshal.GetPInvokeErrorMessage(error));
 
-            // A parent such as Node.js hands over a pipe that does not block.
+            // A parent such as Node.js hands over a non-blocking pipe, so wait until it is writable.
             var request = new PollRequest { Descriptor = (int)file.DangerousGetHandle(), Events = Writable };
             _ = Poll(ref request, 1, Timeout.Infinite);
         }

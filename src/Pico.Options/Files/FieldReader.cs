@@ -4,7 +4,7 @@ using Pico.Options.Types;
 
 namespace Pico.Options.Files;
 
-/// <summary>Reads the fields of one object of a record, and notes what is wrong with them. A field that is null counts as missing.</summary>
+/// <summary>Reads the fields of one JSON object, and collects validation errors. A field that is null counts as missing.</summary>
 /// <param name="value">The object.</param>
 /// <param name="path">The object's path, such as <c>spec.endpoints[0]</c>.</param>
 /// <param name="problems">Receives the validation errors.</param>

@@ -23,7 +23,7 @@ public static class FileKind
         ? Ask(path) is { Links: 1 } status && (status.Mode & TypeBits) == Regular
         : new FileInfo(path) is { Exists: true, LinkTarget: null };
 
-    /// <summary>Null unless <paramref name="descriptor"/> is that of a regular file.</summary>
+    /// <summary>Returns the device, inode and change time of <paramref name="descriptor"/>; null if they are unavailable or it is not a regular file.</summary>
     internal static FileStamp? StampOf(int descriptor)
     {
         if (Stat(descriptor, [0], ItselfFromCache, TypeInodeAndChange, out var status) != 0 || (status.Known & TypeInodeAndChange) != TypeInodeAndChange)

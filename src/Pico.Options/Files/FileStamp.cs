@@ -14,7 +14,7 @@ public readonly record struct FileStamp(ulong Device, ulong Inode, DateTimeOffse
     private const ulong OnlyPath = 0x200000 | 0x80000; // O_PATH | O_CLOEXEC
     private const ulong OnlyFromCache = 0x20; // RESOLVE_CACHED
 
-    // musl has statx only since 1.2.5.
+    // musl has statx only since 1.2.5, so check that libc exports it.
     private static readonly bool HasStatx = OperatingSystem.IsLinux() && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "statx", out _);
 
     /// <summary>A second change within this time could get the same stamp. The kernel's clock is coarse, and some file systems count in seconds.</summary>

@@ -17,6 +17,6 @@ public static class LogFileName
         return advice is null ? null : $"the log goes to a file named '{name}'. {advice}. If you mean that file, write ./{name}";
     }
 
-    // East Asian keyboards type full-width letters.
+    // East Asian keyboards type full-width letters, so convert those to ASCII.
     private static char Narrow(char letter) => letter is >= '\uFF01' and <= '\uFF5E' ? (char)(letter - '\uFF01' + '!') : letter;
 }

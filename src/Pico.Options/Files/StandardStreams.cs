@@ -8,7 +8,7 @@ public static class StandardStreams
     private static Stream? _output;
     private static Stream? _error;
 
-    /// <summary>Call it before any log is opened. Both streams must take writes after they were disposed.</summary>
+    /// <summary>Redirects the logs' standard output and error. Call it before any log is opened. Both streams must accept writes after disposal.</summary>
     public static void Replace(Stream output, Stream error) => (_output, _error) = (output, error);
 
     /// <summary>
@@ -34,7 +34,8 @@ public static class StandardStreams
     }
 
     /// <summary>
-    /// Completes when the reader of standard output has gone, which the console's writer hides. Uses a dedicated thread, and completes only on Linux.
+    /// Completes when the reader of standard output closes the pipe, which <c>Console</c> does not report.
+    /// Uses a dedicated thread, and completes only on Linux.
     /// </summary>
     public static Task WhenOutputClosesAsync()
     {

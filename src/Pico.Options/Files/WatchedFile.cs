@@ -12,7 +12,7 @@ public sealed class WatchedFile(string path, TimeProvider time, int maxSize = In
 {
     private static readonly TimeSpan WritingTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a file must stay empty to count as emptied. The margin allows for a watcher that polls every five seconds.</summary>
+    /// <summary>How long a file must stay empty to count as emptied. Just under five seconds, so that the next five-second poll qualifies.</summary>
     private static readonly TimeSpan EmptyCountsAfter = TimeSpan.FromSeconds(5) - FileWatcher.SettleTime;
 
     private byte[]? _content;
@@ -81,7 +81,7 @@ public sealed class WatchedFile(string path, TimeProvider time, int maxSize = In
         }
         catch (IOException e) when (IsEmptyWhenRemoved && _content is not null && e is FileNotFoundException or DirectoryNotFoundException)
         {
-            // The file may be missing briefly while it is replaced.
+            // The file may be missing briefly while it is replaced, so it counts as empty only on the second miss in a row.
             _wasMissing = true;
             if (wasMissing)
                 return [];

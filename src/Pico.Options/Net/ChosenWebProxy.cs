@@ -9,7 +9,7 @@ namespace Pico.Options.Net;
 /// </summary>
 public sealed class ChosenWebProxy(ProxyChoice choice) : IWebProxy, ICredentials
 {
-    // The client asks for credentials by the proxy's address. There are at most two proxies: for targets with TLS, and without.
+    // Remembers the chosen proxies, because the handler asks for credentials by proxy address. At most two: for targets with TLS, and without.
     private readonly ConcurrentDictionary<Uri, HttpProxy> _chosen = new();
 
     /// <summary>Uses the proxy at <paramref name="url"/> for every target, or the environment's proxy if the URL is empty.</summary>

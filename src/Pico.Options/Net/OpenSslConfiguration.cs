@@ -13,7 +13,9 @@ public sealed record OpenSslConfiguration(string File, string? Fault, string? Wa
 
     private static readonly Lazy<OpenSslConfiguration?> Loaded = new(Load);
 
-    /// <summary>Null if the program uses the system's TLS. The first call starts OpenSSL, which costs megabytes, and reads files.</summary>
+    /// <summary>
+    /// This process's configuration; null if it uses the system's TLS. The first call starts OpenSSL, which costs megabytes, and reads files.
+    /// </summary>
     public static OpenSslConfiguration? OfProcess => Loaded.Value;
 
     /// <summary>The <see cref="Fault"/> and its remedy; null if there is no fault.</summary>

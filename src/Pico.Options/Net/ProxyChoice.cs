@@ -61,7 +61,7 @@ public sealed class ProxyChoice(string url, Func<string, string?> environment)
     private static bool IsDoor(HttpProxy proxy, Uri target) =>
         (proxy.Address.IdnHost == target.IdnHost && proxy.Address.Port == target.Port) || (proxy.Login is var (_, password) && OpensADoor(password));
 
-    // A door takes a JWT that names endpoints in the claim "pico", or the token of a ServiceAccount.
+    // True if the password looks like a token for a door: a JWT with the claim "pico", or a ServiceAccount's token.
     private static bool OpensADoor(string password) =>
         password.Trim().Split('.') is [_, var payload, _]
         && Base64Url.IsValid(payload)

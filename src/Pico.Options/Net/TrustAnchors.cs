@@ -16,7 +16,7 @@ public static class TrustAnchors
     private const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
     private const X509ChainStatusFlags WrongUsage = X509ChainStatusFlags.NotValidForUsage;
 
-    // An agent has 5 s for each step of a check. Without a bound, the framework waits 15 s for an address that a firewall drops.
+    // Limits issuer downloads to fit the 5 s that an agent's connection check allows per step. .NET would wait 15 s if a firewall drops the packets.
     private static readonly TimeSpan DownloadTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Makes a client trust only <paramref name="anchors"/>. A refused handshake throws <see cref="RefusedCertificateException"/>.</summary>
@@ -30,7 +30,7 @@ public static class TrustAnchors
     {
         ArgumentNullException.ThrowIfNull(options);
         options.CertificateChainPolicy = Policy(anchors);
-        // A download can complete a chain up to a root. Without a root it would only delay each handshake.
+        // Downloading issuers can complete a chain up to a root. If the CA file has no root, that would only delay each handshake.
         options.CertificateChainPolicy.DisableCertificateDownloads = !anchors.Any(SentChain.IsRoot);
         options.RemoteCertificateValidationCallback = (_, own, chain, errors) =>
         {
@@ -90,7 +90,8 @@ public static class TrustAnchors
         _ => "it has shown no certificate",
     };
 
-    // A company may have installed its issuing authority on all machines, so that its servers need not send it.
+    // Rebuilds the chain with locally known intermediates; false if none is the missing issuer.
+    // A company may install its issuing CA on all machines instead of sending it.
     private static bool TryFillGap(X509Chain chain, X509Certificate2 leaf, X509Certificate2Collection known)
     {
         var issuers = known.Where(certificate => !SentChain.IsRoot(certificate)).ToArray();
@@ -131,7 +132,8 @@ public static class TrustAnchors
         return errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) ? CertificateFault.OtherName : CertificateFault.None;
     }
 
-    // A lone certificate without a download URL for its issuer usually comes straight from a private root or a firewall.
+    // True if the chain has only a leaf that names its issuer's download URL.
+    // A leaf without that URL usually comes straight from a private root or a firewall, so no intermediate is missing.
     private static bool LacksIssuer(X509Chain chain) =>
         chain is { ChainPolicy.DisableCertificateDownloads: false, ChainElements: [{ Certificate: var only }] }
         && !SentChain.IsRoot(only)
@@ -159,7 +161,7 @@ public static class TrustAnchors
 
         if (anchor is null)
             return CertificateFault.NotTrusted;
-        // OpenSSL does not check the dates of a chain's last certificate unless that is a root.
+        // OpenSSL does not check the dates of a chain's last certificate unless that is a root, so check the anchor's dates here.
         var now = TimeProvider.System.GetUtcNow();
         if (faults.HasFlag(X509ChainStatusFlags.NotTimeValid) || now < anchor.NotBefore.ToUniversalTime() || now > anchor.NotAfter.ToUniversalTime())
             return CertificateFault.Expired;

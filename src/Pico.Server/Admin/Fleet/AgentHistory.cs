@@ -20,10 +20,13 @@ internal sealed class AgentHistory(
     private const int Capacity = OfflineEndpoints.Capacity;
     private const string CannotConnect = "The agent cannot connect to the service";
 
-    /// <summary>An agent that stops withdraws its endpoints first, and closes its tunnel within this time.</summary>
+    /// <summary>
+    /// A stopping agent unregisters its endpoints before it closes its tunnel.
+    /// So if the tunnel ends within this time, its reason also explains the endpoints' loss.
+    /// </summary>
     private static readonly TimeSpan StopTime = TimeSpan.FromMinutes(1);
 
-    /// <summary>A refused agent tries again within this time.</summary>
+    /// <summary>A refused agent tries again within this time, so an identical refusal within it counts as a retry.</summary>
     private static readonly TimeSpan RetryTime = TimeSpan.FromMinutes(5);
 
     /// <summary>A lost tunnel is attributed to a mass disconnect unless its agent was still heard this long after the disconnect was detected.</summary>
@@ -122,7 +125,7 @@ internal sealed class AgentHistory(
     // The detail comes from the agent, and contains the service's address and the OS error.
     private static string ExplainService(string failure, string detail)
     {
-        // An agent names both the configured address and the one that it dialled, which are the same unless the first has a host name.
+        // The agent reports both the configured and the dialled address. Drop the dialled address if it only repeats the configured one.
         if (detail.Split(": ", 3) is [var configured, var dialled, var error] && configured.EndsWith($"/{dialled}", StringComparison.Ordinal))
             detail = $"{configured}: {error}";
         return detail.Length > 0 ? $"{failure}: {PrintableText.Of(EventLog.Cut(detail)).TrimEnd('.')}." : $"{failure}.";
@@ -131,7 +134,7 @@ internal sealed class AgentHistory(
     private static bool HasEndedInOrder(TunnelRecord tunnel) =>
         tunnel.Connection.Completion is { IsCompletedSuccessfully: true, Result.Error: TunnelError.None };
 
-    // What happened under a deleted record explains nothing about a new record of the same name.
+    // Clears the history of recreated records, since events under a deleted record do not apply to a new one of the same name.
     private void Forget(IReadOnlyList<CustomerRecord> records)
     {
         var names = records.Select(static record => record.Name).ToHashSet();
@@ -197,7 +200,7 @@ internal sealed class AgentHistory(
         changes.Raise();
     }
 
-    // This reason is provisional. If the tunnel then ends, DepartureOfEndpoint may report the tunnel's reason instead.
+    // Records that an agent unregistered an endpoint. If its tunnel then ends, DepartureOfEndpoint may report the tunnel's reason instead.
     private void OnWithdrawn(Upstream upstream)
     {
         if (upstream is not LocalUpstream { Record: { } tunnel })
@@ -220,7 +223,8 @@ internal sealed class AgentHistory(
             Record(_endpointRefusals, endpoint, refusal, DepartureOfEndpoint(endpoint));
     }
 
-    // An agent can ask for any ID. One customer's refusal must not be shown for another's endpoint, and made-up IDs must not evict real ones.
+    // True if a refusal should be stored for this endpoint.
+    // An agent can ask for any ID, but its refusal must not appear at another customer's endpoint, and made-up IDs must not evict real ones.
     private bool Concerns(string endpoint, string customer) => customer.Length > 0
         ? customers.List.FindEndpoint(endpoint)?.Customer.Name == customer
         : endpoint.EndsWith('*') || routes.TryGet(endpoint, out _) || routes.Offline.Find(endpoint) is not null;
@@ -255,6 +259,6 @@ internal sealed class AgentHistory(
         changes.Raise();
     }
 
-    // References a box instead of the tunnel, so that the tunnel's buffers can be collected.
+    // An endpoint's unregistration. End is filled when the tunnel ends. It is a box, not the tunnel, so that the tunnel's buffers can be collected.
     private sealed record Withdrawal(Departure Departure, bool IsLeaving, StrongBox<Departure?> End);
 }

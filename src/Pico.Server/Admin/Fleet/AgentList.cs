@@ -57,7 +57,7 @@ internal sealed class AgentList(AgentTunnels tunnels, TunnelReporter reporter, P
 
         var own = tunnels.All.Where(tunnel => TunnelList.Serves(tunnel, endpointId)).Select(reporter.Describe);
         var (selection, total) = (new PageSelection<AgentStatus>(query.Limit(), after), 0);
-        // An agent chooses its ID, so the same ID with another customer's secret is another agent.
+        // Agents choose their own IDs, so two customers' agents can share one. Group by customer too.
         foreach (var agent in own.Concat(others.Answers.SelectMany(static all => all)).GroupBy(static t => (t.AgentId, t.Customer)).Select(Describe))
         {
             total++;

@@ -10,28 +10,31 @@ namespace Pico.Server.Admin.Fleet;
 /// </summary>
 internal sealed class CertificateWitnesses
 {
-    /// <summary>Each witness takes about 250 bytes.</summary>
+    /// <summary>The maximum number of agent credentials tracked. Each takes about 250 bytes.</summary>
     private const int MaxWitnesses = 10_000;
 
-    /// <summary>Customers' proxies can each present their own certificate, and only the most common and the latest matter.</summary>
+    /// <summary>How many of the most common, and of the latest, certificates are reported. Limited because each customer's proxy can present its own.</summary>
     private const int MaxReported = 8;
 
-    /// <summary>How long a vote outlasts its tunnel, so that the first agent to reconnect after an outage does not decide alone.</summary>
+    /// <summary>
+    /// How long an agent's certificate report counts after its tunnel ends, so that the first agent back after an outage is not the only one counted.
+    /// </summary>
     private static readonly TimeSpan TimeToReturn = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long a vote outlasts its tunnel if the certificate's expiry may be keeping the agent out.</summary>
+    /// <summary>How long an agent's certificate report counts after its tunnel ends, if that certificate's expiry may prevent reconnecting.</summary>
     private static readonly TimeSpan TimeLockedOut = TimeSpan.FromDays(1);
 
-    /// <summary>Most certificates are renewed within this time.</summary>
+    /// <summary>How long <c>_holders</c> remembers a certificate in order to detect its renewal. Most are renewed within this time.</summary>
     private static readonly TimeSpan HolderMemory = TimeSpan.FromDays(90);
 
     private readonly TimeProvider _time;
-    private readonly RecentMap<Witness> _witnesses; // by fingerprint
+    private readonly RecentMap<Witness> _witnesses; // keyed by the fingerprint of the agent's credential
 
     // The last certificate seen per customer, or per token subject and address. This reveals a renewal even if the credential changed too.
     private readonly RecentMap<SeenCertificate> _holders;
 
-    // Recent renewals. A witness remembers only its last one, but another witness's tunnel may predate several.
+    // Recent certificate renewals.
+    // Each credential's entry holds only its last renewal, but a long-lived tunnel may have seen a certificate several renewals ago.
     private readonly RecentMap<SeenCertificate> _renewals = new(2 * MaxReported);
     private readonly Lock _writing = new();
 
@@ -45,7 +48,7 @@ internal sealed class CertificateWitnesses
     /// <summary>Records that an agent has seen a certificate that is valid until <paramref name="endsAt"/>; null if it has seen none.</summary>
     public void Record(VerifiedToken token, string host, DateTimeOffset? endsAt)
     {
-        // A subject can be long, and its hash keeps the entries small.
+        // A token's subject can be long, so the key uses its hash.
         var holder = token.Customer.Length > 0 ? token.Customer : $"{host} {token.Principal.GetHashCode(StringComparison.Ordinal):x}";
         lock (_writing)
         {
@@ -75,7 +78,9 @@ internal sealed class CertificateWitnesses
         }
     }
 
-    /// <summary>The votes for each certificate. Entries without votes only tell which certificate has replaced which.</summary>
+    /// <summary>
+    /// Returns certificates with the number of agent credentials that last saw each. Items with a count of zero only show which certificate replaced which.
+    /// </summary>
     public IReadOnlyList<SeenCertificate> CountVotes()
     {
         var haveAllLeft = _witnesses.Values.All(static witness => witness.Tunnels == 0);
@@ -87,7 +92,8 @@ internal sealed class CertificateWitnesses
 
     private bool MayVote(string fingerprint) => _witnesses.Find(fingerprint) is { } witness && HasVote(witness, haveAllLeft: true);
 
-    // If all agents left shortly before the certificate expired, the expiry may be why none reconnects.
+    // True if this credential's certificate report still counts.
+    // It counts longer if the expiry may prevent reconnecting, as when all agents left shortly before the certificate expired.
     private bool HasVote(Witness witness, bool haveAllLeft)
     {
         var mayBeLockedOut = witness.Seen.EndsAt - witness.PresentAt <= (haveAllLeft ? TimeLockedOut : TimeSpan.Zero);

@@ -44,7 +44,7 @@ internal sealed class ClusterView
     /// <summary>This node's counters of refused requests for an offline endpoint; null if there were none.</summary>
     public EndpointTraffic? TrafficOf(Outage outage) => _routes.Offline.Find(outage.Id)?.KnownTraffic;
 
-    /// <summary>The endpoint's figures at the other nodes that have any.</summary>
+    /// <summary>The endpoint's health and traffic statistics from each peer node that reports them.</summary>
     public IEnumerable<EndpointAtNode> FiguresOf(string endpointId) => _figures[endpointId];
 
     /// <summary>The name of the customer whose record has the endpoint; null if none has.</summary>

@@ -17,7 +17,9 @@ internal sealed class ClusterViews(PeerReports peers, OwnReport own, RouteTable 
     /// <summary>A view for which no other node is asked. It has the whole cluster's routes, and this node's agents.</summary>
     public ClusterView Alone() => new(new([], []), own.Facts(), routes, customers.List, time.GetUtcNow());
 
-    /// <summary>Wraps a handler that gets the view only with <c>scope=cluster</c>. Older clients omit that, and do not understand offline endpoints.</summary>
+    /// <summary>
+    /// Wraps a handler that gets the cluster-wide view only with <c>scope=cluster</c>. Older clients omit that, and do not understand offline endpoints.
+    /// </summary>
     public AdminResource.Preparation IfAsked(Func<string, AdminQuery, ClusterView?, AdminAnswer> answer) => (name, query, cancellationToken) =>
         query.Choice(AdminParameter.Scope) == "cluster"
             ? Always((_, cluster) => answer(name, query, cluster))(name, query, cancellationToken)

@@ -48,7 +48,7 @@ internal sealed class ConnectionList(OpenConnections open, PeerReports peers, Cu
         }
 
         var (items, next) = selection.Take(Sort);
-        // One node can fill the page alone, and still have more.
+        // One node can fill the merged page alone and still have more connections, so return a cursor if any node did.
         if (items is [.., var last] && pages.Any(static page => page.Continue is not null))
             next ??= PlaceOf(last.OpenedAt, last.Node, last.Number);
         return new(items, pages.Sum(static page => page.Total), next?.ToString()) { Matching = pages.Sum(static page => page.Matching) };

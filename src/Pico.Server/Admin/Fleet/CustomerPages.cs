@@ -64,7 +64,7 @@ internal sealed class CustomerPages(CustomerReporter customers)
         _ => RankOf(customer),
     };
 
-    // An offline customer has the version of its last agent.
+    // Returns the oldest version among the connected agents or, without any, the version of the last agent seen.
     private static Version? OldestVersionOf(CustomerStatus customer) =>
         customer.Agents.Count > 0 ? customer.Agents.Min(static agent => AgentVersions.Of(agent.Software)) : AgentVersions.Of(customer.LastSeen?.Software ?? "");
 

@@ -9,7 +9,7 @@ namespace Pico.Server.Admin.Fleet;
 /// <summary>Lists all nodes' recent events, the newest first. An event that every node reports is listed once.</summary>
 internal sealed class EventList(EventLog events, PeerReports peers, CustomerBook customers, NodeIdentity node)
 {
-    /// <summary>Nodes notice one change within this time of each other.</summary>
+    /// <summary>Different nodes' reports of the same event within this time count as duplicates.</summary>
     private static readonly TimeSpan Echo = TimeSpan.FromSeconds(5);
 
     /// <summary>The supported query parameters.</summary>
@@ -33,7 +33,10 @@ internal sealed class EventList(EventLog events, PeerReports peers, CustomerBook
         };
     }
 
-    /// <summary>Orders the events of several nodes, the newest first, and keeps the first report of each change, and the last of each refusal.</summary>
+    /// <summary>
+    /// Returns several nodes' events without duplicates, the newest first.
+    /// Keeps the first report of a node or endpoint event, and the last of a repeated refusal.
+    /// </summary>
     public static List<ServerEvent> WithoutEchoes(IEnumerable<ServerEvent> events)
     {
         var (kept, last) = (new List<ServerEvent>(), new Dictionary<(EventKind, string), ServerEvent>());
@@ -53,7 +56,7 @@ internal sealed class EventList(EventLog events, PeerReports peers, CustomerBook
         return kept.FindAll(each => each.Kind != EventKind.AgentRefused || refusals.Add((each.Subject, each.Customer, each.Message)));
     }
 
-    // A starting node reports every existing node, drain and endpoint as new, which duplicates earlier events.
+    // True if a different node already reported this event. A starting node reports every existing node, drain and endpoint as new.
     private static bool IsKnownAlready(ServerEvent each, Dictionary<(EventKind, string), ServerEvent> last)
     {
         EventKind[]? ends = each.Kind switch

@@ -10,7 +10,10 @@ namespace Pico.Server.Admin.Fleet;
 /// <summary>Keeps <see cref="OfflineEndpoints"/> in sync with the routes, and with the endpoints that customer records and ports name.</summary>
 internal sealed class Expectations(CustomerBook customers, IPortList ports, RouteTable routes, FleetChanges changes, UpstreamOptions options, TimeProvider time)
 {
-    /// <summary>A sidecar learns from a ConfigMap that its PicoEndpoint is gone, for which the kubelet can take two minutes.</summary>
+    /// <summary>
+    /// How long a sidecar agent may keep serving a deleted PicoEndpoint.
+    /// It learns of the deletion from a ConfigMap, which the kubelet can take two minutes to update.
+    /// </summary>
     private static readonly TimeSpan TimeToWithdraw = TimeSpan.FromMinutes(3);
 
     private readonly RecentMap<StrongBox<DateTimeOffset>> _claimChanges =
@@ -37,7 +40,7 @@ internal sealed class Expectations(CustomerBook customers, IPortList ports, Rout
     /// <summary>True if the endpoint's PicoEndpoint was deleted after its last agent went, or shortly before.</summary>
     public bool WasDeleted(OfflineEndpoint offline) => _claimChanges.Find(offline.Id)?.Value > offline.Since - TimeToWithdraw && !IsClaimed(offline.Id);
 
-    /// <summary>Applies the changes that are pending. Returns each expected endpoint's protocol, which is empty if any is permitted.</summary>
+    /// <summary>Applies pending changes of records and ports. Returns each expected endpoint's protocol, which is empty if any is permitted.</summary>
     public IReadOnlyDictionary<string, string> Refresh()
     {
         lock (_refreshing)

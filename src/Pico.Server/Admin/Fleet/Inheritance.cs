@@ -23,7 +23,7 @@ internal sealed class Inheritance(
             await Task.Delay(RetryDelay, time);
     }
 
-    /// <summary>True if every node has answered.</summary>
+    /// <summary>Copies the peer nodes' outages and agent departures. Returns true if every node answered.</summary>
     private async Task<bool> AdoptAsync()
     {
         var survey = await peers.ReportsAsync(CancellationToken.None);

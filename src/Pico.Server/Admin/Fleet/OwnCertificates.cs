@@ -10,7 +10,7 @@ using Pico.Server.Tunnels.Http;
 namespace Pico.Server.Admin.Fleet;
 
 /// <summary>Tracks the expiry of the certificates that clients and agents see when connecting to this node. Thread-safe.</summary>
-/// <remarks>Nodes can miss the renewal of an ingress certificate. So the alerts treat it as expired only if many tunnels have gone too.</remarks>
+/// <remarks>Nodes can miss the renewal of an ingress certificate. So the alerts treat it as expired only if many tunnels have also disconnected.</remarks>
 internal sealed class OwnCertificates
 {
     /// <summary>The upgrade request header in which an agent reports the server certificate's expiry, in Unix seconds.</summary>
@@ -43,7 +43,7 @@ internal sealed class OwnCertificates
         if (context.Features.Get<HttpPhase>()?.Offer is not { } offer)
             return;
         var own = _ports.GetValueOrDefault(ServerPort.Upstream.Name)?.Current.NotAfter;
-        // Older agents send no header. Count them for the port's own certificate, so that they outvote a customer whose proxy presents another.
+        // Older agents send no header. Assume that they saw the port's own certificate, so that one customer's TLS-inspecting proxy does not form the majority.
         var reported = ParseEnd(context.Request.Headers[HeaderName]) ?? own;
         var end = reported is not null && reported == own ? SeenCertificate.Own : reported;
         _witnesses.Record(offer.Token, AgentHistory.HostOf(offer.RemoteAddress), end);
