@@ -19,7 +19,7 @@ internal static class ClaimReader
     /// <summary>9999-12-31T23:59:59Z, the last second that there is a date for.</summary>
     public const double MaxTime = 253_402_300_799;
 
-    /// <summary>A token can have thousands of keys, and its warnings share one line of the log.</summary>
+    /// <summary>Caps a token's warnings, because it can have thousands of claims, and its warnings share one log line.</summary>
     private const int MaxWarnings = 8;
 
     /// <summary>Piko is another reverse tunnel, whose tokens people reuse with Pico.</summary>
@@ -97,7 +97,7 @@ internal static class ClaimReader
         return LooksLikeOurs(claim.Name) ? Warn(reading, Unknown(Quote(claim.Name))) : reading;
     }
 
-    // Such as pico_endpoint_ids, or https://example.com/pico from an issuer that puts its own claims under a URL.
+    // True for names that seem meant for Pico, such as pico_endpoint_ids, or https://example.com/pico from an issuer that puts its own claims under a URL.
     private static bool LooksLikeOurs(string name) =>
         IsContainer(Fold(name.Split('.', '_', '-', ':', '/', ' ')[0]))
         || (Fold(name.Split('/')[^1]) is var last && (IsContainer(last) || FindJoined(last) is not null));
@@ -121,7 +121,7 @@ internal static class ClaimReader
         return reading;
     }
 
-    // A serializer writes null, 0 or false for a member that nobody has set. For Piko, an empty list permits every endpoint.
+    // Null, 0 and false restrict nothing, since serializers write them for unset members. Nor does an empty list in the claims of Piko, another tunnel.
     private static ClaimReading Narrow(ClaimReading reading, string meant, string written, JsonElement value, bool isPiko)
     {
         var isUnset = value.ValueKind == JsonValueKind.Null || (isPiko && value.ValueKind == JsonValueKind.Array && value.GetArrayLength() == 0);
@@ -160,7 +160,7 @@ internal static class ClaimReader
         ? reading with { Expires = reading.Expires < time ? reading.Expires : time }
         : reading with { NotBefore = reading.NotBefore > time ? reading.NotBefore : time };
 
-    // A stray claim may be meant for another program, so it is not enforced. It is reported only if the token lacks that restriction.
+    // Returns a warning if a top-level claim resembles a restriction that the token lacks. The claim may be for another program, so it is not enforced.
     private static string? FindStray(JsonProperty claim, ClaimReading reading)
     {
         var folded = Fold(claim.Name);

@@ -6,7 +6,7 @@ internal sealed record ClaimReading
     /// <summary>Why the token is refused; null if it is not. Only the claim <c>pico</c> in its exact spelling can cause that.</summary>
     public string? Refusal { get; init; }
 
-    /// <summary>The endpoints that every spelling permits.</summary>
+    /// <summary>The endpoints that every spelling of the claim <c>pico.endpoints</c> permits.</summary>
     public required EndpointPatterns Endpoints { get; init; }
 
     /// <summary>The least <c>maxStreams</c>; null if there is none.</summary>
@@ -24,7 +24,7 @@ internal sealed record ClaimReading
     /// <summary>The latest <c>nbf</c>; null if there is none.</summary>
     public DateTimeOffset? NotBefore { get; init; }
 
-    /// <summary>The values of <c>sub</c> and <c>jti</c> in other spellings, by which a revoked list finds the token too.</summary>
+    /// <summary>The values of variant spellings of <c>sub</c> and <c>jti</c>, such as <c>Sub</c>. A revocation list matches these too.</summary>
     public IReadOnlyList<string> OtherNames { get; init; } = [];
 
     /// <summary>What the token's author should change, each with the right spelling.</summary>

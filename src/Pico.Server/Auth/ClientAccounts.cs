@@ -12,17 +12,17 @@ namespace Pico.Server.Auth;
 /// whose <c>clients</c> lists its account. Every check reads the current records, so changes also apply to connected clients.
 /// </summary>
 /// <param name="settings">Has the audience of these tokens, and the cluster's keys.</param>
-/// <param name="proxy">The gate of all other clients. Its revoked list holds here too, and it counts the refusals.</param>
+/// <param name="proxy">The proxy port's token verifier. Its revocation list and refusal counts cover ServiceAccounts too.</param>
 /// <param name="customers">The records.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">The log.</param>
 internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, CustomerBook customers, TimeProvider time, ILogger logger)
 {
-    /// <summary>Checks signature, lifetime and audience. The owner of this instance starts and disposes of the gate.</summary>
+    /// <summary>Checks signature, lifetime and audience. The owner of this instance starts and disposes of this verifier.</summary>
     public TokenGate Gate { get; } = new(
         new(), "proxy.client-audience", time, logger, [IssuerOptions.OfThisCluster(settings.ClientAudience)], settings.PlatformKeys);
 
-    /// <summary>True if the token in <paramref name="authorization"/> claims the clients' audience. No other gate may then verify it.</summary>
+    /// <summary>True if the token in <paramref name="authorization"/> claims <c>proxy.client-audience</c>. Only this class may then verify it.</summary>
     public bool Judges(string authorization) =>
         Gate.Find(Encoding.UTF8.GetBytes(authorization)) is not null || Says(authorization, token => token.Audience.Contains(settings.ClientAudience));
 
@@ -41,7 +41,7 @@ internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, Cus
         var result = Gate.Find(Encoding.UTF8.GetBytes(authorization)) is { } known
             ? TokenResult.Valid(known)
             : await Gate.VerifyAsync(authorization, cancellationToken);
-        // Until the records are loaded, the client should try another node, and must not be told it is unlisted.
+        // Until the records are loaded, the client should try another node, and must not be told that no record lists its account.
         if (result.IsValid && customers is { IsEnabled: true, IsKnown: false })
             result = CustomerBook.NotKnown;
         if (!result.IsValid)

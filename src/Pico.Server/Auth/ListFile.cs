@@ -85,7 +85,7 @@ internal sealed partial class ListFile(string name, WatchedFile file, Func<strin
         }
         catch (Exception e)
         {
-            // Nobody awaits a poll, so even an internal error has to show here.
+            // Nobody awaits a poll, so even an internal error must be caught and reported here.
             error = e is IOException or UnauthorizedAccessException ? e.Message : $"internal error: {e.GetType().Name}: {e.Message}";
         }
 

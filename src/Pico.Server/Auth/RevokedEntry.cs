@@ -8,7 +8,9 @@ internal sealed record RevokedEntry(int Number, string Text)
     /// <summary>The subjects, token IDs and fingerprints that it revokes.</summary>
     public required string[] Names { get; init; }
 
-    /// <summary>The names that go into the digest. They are those that every version revokes, so that nodes agree during an upgrade.</summary>
+    /// <summary>
+    /// The names hashed into the digest by which nodes compare lists. Every Pico version reads these from the line, so nodes agree during an upgrade.
+    /// </summary>
     public required string[] DigestNames { get; init; }
 
     /// <summary>The line's words. If a token's subject or ID equals one, ignoring case, the line may have been meant for that token.</summary>

@@ -35,7 +35,8 @@ internal readonly partial record struct RevokedLine(string[] Names, string? Doub
             .Select(item => Read(item.Value).Names[^1]);
 
     /// <summary>
-    /// True if <paramref name="line"/> has words beside its secrets, tokens and hashes. Such a line may say which hash has replaced the revoked one.
+    /// True if <paramref name="line"/> has words beside its secrets, tokens and hashes.
+    /// It may then name a replacement too, so the caller revokes only the first match.
     /// </summary>
     public static bool HasRemark(string line) => Remark().IsMatch(Hash().Replace(Secret().Replace(WholeJwt().Replace(line, " "), " "), " "));
 

@@ -121,7 +121,7 @@ internal sealed partial class RevokedList : IDisposable
         Changed?.Invoke();
     }
 
-    // Warns once for each doubtful line. A customer that is added later can make a line doubtful.
+    // Warns once for each line that probably revokes nothing. Also runs when records change, since a line may be a new customer's name.
     private void WarnOfDoubts()
     {
         lock (_lock)
@@ -158,7 +158,7 @@ internal sealed partial class RevokedList : IDisposable
         + "To revoke it, write exactly this on a line of its own, in the same letter case: {Name}")]
     private static partial void LogNearMiss(ILogger logger, string port, string fingerprint, int line, string name);
 
-    // A word of a line. It causes at most one warning until the list changes.
+    // A word in the revocation list. A token that nearly matches it causes at most one warning until the list changes.
     private sealed class Mention(int line)
     {
         private int _isTaken;

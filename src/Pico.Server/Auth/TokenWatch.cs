@@ -12,7 +12,7 @@ internal sealed class TokenWatch(TokenGate gate, Action<TokenResult> end) : IDis
     /// <summary>Watches <paramref name="token"/> from now on, or nothing if null. May call <c>end</c> synchronously. Allocates nothing.</summary>
     public void Follow(VerifiedToken? token)
     {
-        // The exchange is a fence: either the gate's review sees this token, or the check below sees the gate's new list.
+        // The exchange is a fence: either TokenGate's recheck after a withdrawal sees this token, or Review below sees that withdrawal.
         if (Interlocked.Exchange(ref _token, token) != token)
             Review();
     }
@@ -22,7 +22,7 @@ internal sealed class TokenWatch(TokenGate gate, Action<TokenResult> end) : IDis
     {
         if (Volatile.Read(ref _token) is not { } token || gate.FindWithdrawal(token) is not { } withdrawal)
             return;
-        // Under the lock, since Kestrel gives a request's context to another request after Dispose.
+        // The lock keeps end from running after Dispose, when Kestrel may have reused the request's context.
         lock (_lock)
         {
             if (_isOver)

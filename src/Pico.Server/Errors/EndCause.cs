@@ -20,10 +20,13 @@ internal enum EndCause : byte
     /// <summary>The endpoint's customer is suspended.</summary>
     CustomerSuspended,
 
-    /// <summary>The record, the entry, the agent's credential or the port is gone, or the endpoint's rule now refuses the client.</summary>
+    /// <summary>
+    /// The customer's record, the endpoint's entry in it, the agent's credential or the endpoint's own listening port was removed.
+    /// Or the endpoint's access rule now refuses the client.
+    /// </summary>
     AccessWithdrawn,
 
-    /// <summary>The endpoint is private, and the client has no token that names it in full.</summary>
+    /// <summary>The endpoint is private, and the client has no token that lists its exact ID, without wildcards.</summary>
     EndpointPrivate,
 
     /// <summary>The node stops, and cannot wait for the connection any longer.</summary>

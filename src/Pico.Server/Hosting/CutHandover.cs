@@ -49,7 +49,7 @@ internal sealed class CutHandover
         return true;
     }
 
-    // In a rolling update, the youngest node stays longest.
+    // Picks the node that will count this node's cut connections: the youngest, which stays longest in a rolling update.
     private StreamOpener? FindHeir()
     {
         var staying = _cluster.Others.Select(static node => node.Peer).OfType<PeerNode>().Where(static peer => peer is { IsUsable: true, IsDraining: false });

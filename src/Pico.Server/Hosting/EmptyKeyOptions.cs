@@ -5,7 +5,7 @@ using Pico.Options.Customers;
 
 namespace Pico.Server.Hosting;
 
-/// <summary>Finds the empty options that leave a port open, and tells <c>pico check</c> of them.</summary>
+/// <summary>Finds key options whose empty value leaves a port unauthenticated, and tells <c>pico check</c> of them.</summary>
 internal static class EmptyKeyOptions
 {
     /// <summary>Returns the key options in <see cref="ServerOptions.GivenEmpty"/> whose port has no other key.</summary>

@@ -19,7 +19,9 @@ internal sealed partial class Linger(Sessions sessions, NodeLifecycle lifecycle,
     /// <summary>How often connections are checked for idleness.</summary>
     public static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>A pool's connections reach the limit together. They are closed over this time, so that the pool refills while the others still work.</summary>
+    /// <summary>
+    /// A pool's connections reach <c>IdleLimit</c> together. Closing them is spread over this time, so the pool keeps working while it refills.
+    /// </summary>
     private static readonly TimeSpan Spread = TimeSpan.FromSeconds(30);
 
     /// <summary>The time reserved at the end of the drain for closing busy TCP connections between requests. It is capped at a tenth of the total.</summary>

@@ -8,7 +8,7 @@ namespace Pico.Server.Hosting;
 /// <summary>The work that would break if this node stopped now: TCP connections, WebSockets and running requests, relayed ones included.</summary>
 internal sealed class Sessions(RawConnections raw, ClientConnections connections, ServerMetrics metrics, CarriedLegs legs, CutHandover cuts)
 {
-    // Keeps a connection from counting as both cut and abandoned.
+    // Keeps a connection from counting twice, in CutLong and in RecordAbandoned.
     private readonly Lock _counting = new();
     private int? _abandoned;
 

@@ -1,6 +1,6 @@
 namespace Pico.Server.Limits;
 
-/// <summary>The limits that a job's token carries. Each node counts them for all clients whose tokens have the same <paramref name="Key"/>.</summary>
+/// <summary>The limits in the token of a client workload (a job). On each node, they are shared by tokens with the same <paramref name="Key"/>.</summary>
 /// <param name="Key">Tells tokens apart.</param>
 /// <param name="Name">What the log calls the job.</param>
 /// <param name="AtOnce">How many connections and running requests it may have; 0: any number.</param>

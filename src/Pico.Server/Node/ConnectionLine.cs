@@ -7,7 +7,7 @@ namespace Pico.Server.Node;
 
 /// <summary>
 /// Writes directly to the socket of a Kestrel connection. A failed write aborts the connection, which the next read reports.
-/// If the write threw instead, a pipe above this stream would keep its blocks, and Kestrel would log a server error.
+/// If the write threw instead, a pipe above this stream would never release its buffers, and Kestrel would log a server error.
 /// </summary>
 /// <param name="connection">Owns the socket.</param>
 /// <param name="socket">Its socket.</param>

@@ -64,7 +64,7 @@ internal sealed class DrainDeadline(TimeProvider time) : IDisposable
         {
             _began = Now;
             _ownEnd = _began.Value + limit;
-            // A kubelet that was down sends SIGTERM late, and then grants the whole grace period.
+            // A kubelet that was down sends SIGTERM late, and then grants the whole grace period. So restart an expired deadline from now.
             if (_deletion is { } deletion && End <= _began)
                 _podEnd = _began.Value + deletion.GracePeriod;
             Arm();

@@ -18,13 +18,13 @@ internal readonly record struct ExchangeFacts(RequestKind Request, ProxyError Fa
     /// <summary>The stream was idle before, so the service may have closed it at that very moment.</summary>
     public bool IsReused { get; init; }
 
-    /// <summary>The stream belongs to this client (<see cref="ClientStreams"/>).</summary>
+    /// <summary>The stream to the service is reserved for this client (<see cref="ClientStreams"/>).</summary>
     public bool IsOwn { get; init; }
 
     /// <summary>It is a plain request at the door for a TCP endpoint. The stream stands for the connection that the client would have without Pico.</summary>
     public bool IsPlainToTcp { get; init; }
 
-    /// <summary>The request continues the login by which the service authenticates the stream.</summary>
+    /// <summary>The request continues a multi-step login, such as NTLM, that authenticates the connection to the service.</summary>
     public bool IsInHandshake { get; init; }
 
     /// <summary>The service has sent a byte of its answer.</summary>

@@ -43,8 +43,8 @@ internal sealed class OwnLists(CustomerBook customers, AuthGates gates, AuthSett
             AwaitsCustomers
                 ? new(name, customers.FileError ?? "The node has not read the records, so it admits no customer. Its log says why.")
                 : new(name, customers.FileError, customers.List.Digest, _customers.Earlier()),
-            // The kubelet does not update a lingering pod's files, so the node may keep revocations that others have dropped.
-            // That grants no access, so report no digest.
+            // The kubelet does not update a lingering pod's files, so the node may keep revocations that other nodes have dropped.
+            // Extra revocations grant no access, so omit the digest, which would flag the lists as different.
             .. _revoked.Select(each => each.List.IsFed && lifecycle.Lingering is not null
                 ? new ListState(each.Name, each.List.FileError)
                 : new ListState(each.Name, each.List.FileError, each.List.Digest, each.History.Earlier())),

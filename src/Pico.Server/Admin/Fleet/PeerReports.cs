@@ -72,7 +72,7 @@ internal sealed class PeerReports(PeerSurvey survey, ICluster cluster)
     // Callers share the query, so no caller's token may cancel it. It has its own deadline.
     private async Task<T> AskAsync<T>(string node, string question, JsonTypeInfo<T> type)
     {
-        // The answer arrives on a socket's thread, which must not parse it.
+        // The answer arrives on a socket's thread, which parsing would block. So yield to the thread pool.
         var answer = await cluster.AskAsync(node, question, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         if (answer.Status != StatusCodes.Status200OK)
             throw new QuestionException(answer.Status, "node_unreachable", $"The node '{node}' answered {answer.Status}.");

@@ -14,14 +14,17 @@ internal sealed class PeerSurvey(ICluster cluster, FleetChanges changes, TimePro
     private static readonly TimeSpan Freshness = TimeSpan.FromMilliseconds(400);
 
     /// <summary>
-    /// How long an answer is reused after a local change, whose cause other nodes may know. A status stream waits longer than this after a change.
+    /// Replaces <c>Freshness</c> if this node saw the fleet change (say, an agent left) since it asked, because fresh answers may explain why.
+    /// A status stream waits longer than this after such a change, so its next message gets fresh answers.
     /// </summary>
     private static readonly TimeSpan FreshnessAfterChange = TimeSpan.FromMilliseconds(80);
 
     /// <summary>The time-out for a node that has a cached answer to fall back on.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(800);
 
-    /// <summary>The time-out for a node without a cached answer. It is shorter than the time-out of a peer that forwarded the caller's request.</summary>
+    /// <summary>
+    /// The time-out for a node without a cached answer. If a peer forwarded the admin request here, this must expire before that peer gives up.
+    /// </summary>
     private static readonly TimeSpan FirstPatience = TimeSpan.FromSeconds(3);
 
     /// <summary>How long a node's cached answer remains usable as a fallback.</summary>

@@ -15,7 +15,7 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
     private const int MaxUnseen = 3;
 
     /// <summary>
-    /// The warnings that count as problems. Old agents and agents with tokens are intentional or numerous, so they are not listed as problems.
+    /// The warnings that count as problems. Warnings about outdated agents, or agents that log in with tokens, are left out as intentional or too numerous.
     /// </summary>
     public static IReadOnlyList<HealthCause> Warnings { get; } = [.. TcpWarnings.Causes, HealthCause.ClonedAgent];
 
@@ -71,7 +71,7 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
         UnknownEndpointRefusals.Merge(cluster.Snapshot.Reports.SelectMany(static report => report.UnknownEndpoints ?? []))
             .Select(static refusals => new ClusterProblem("client", refusals.Client, "warning", refusals.Explain(), refusals.Since));
 
-    /// <summary>One line for all of a subject's warnings; null if none is a problem.</summary>
+    /// <summary>Merges the warnings of one customer or endpoint into one problem. Returns null if none is listed in <c>Warnings</c>.</summary>
     private static ClusterProblem? Join(string kind, string name, IEnumerable<HealthFinding> all)
     {
         var warnings = all.Where(static warning => Warnings.Contains(warning.Cause)).ToList();

@@ -47,7 +47,7 @@ internal sealed class CustomerMetrics
             "Endpoints without an agent that are expected, or were lost within a day.");
     }
 
-    // A node that has not joined knows no routes, and would report every customer as offline.
+    // A node that has not joined the cluster knows no routes, and would report every customer as offline.
     private bool CanJudge => _lifecycle.IsReady && !_own.AreAwaited;
 
     private static KeyValuePair<string, object?> Customer(string name) => new("customer", name);

@@ -6,7 +6,9 @@ using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Metrics;
 
-/// <summary>Metrics of this node's lists and certificates. A scrape queries no other node, so comparing nodes is left to the alert rules.</summary>
+/// <summary>
+/// Metrics of this node's certificates and lists (customers, revoked tokens, ports). A scrape queries no other node, so alert rules must compare the nodes.
+/// </summary>
 internal sealed class HealthMetrics
 {
     private readonly OwnLists _lists;

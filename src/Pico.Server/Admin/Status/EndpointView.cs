@@ -14,7 +14,7 @@ internal readonly record struct EndpointView(string Id, EndpointUpstreams? Endpo
     /// <summary>Why it is offline; null while it is served.</summary>
     public Outage? Outage { get; init; }
 
-    /// <summary>Its figures at the other nodes that have any; none in one node's view.</summary>
+    /// <summary>The endpoint's traffic figures at other nodes; empty if the view covers only this node.</summary>
     public IReadOnlyList<EndpointAtNode> Others { get; init; } = [];
 
     /// <summary>The customer whose record lists the endpoint; null if none does, or in a single node's view.</summary>
@@ -31,7 +31,7 @@ internal readonly record struct EndpointView(string Id, EndpointUpstreams? Endpo
     /// <summary>The other node where the endpoint's state is worst, if worse than here. Only this node's routes decide whether it is offline.</summary>
     public EndpointAtNode? Worst => Others.Count == 0 ? null : WorstBeyond(Others, StateHere);
 
-    /// <summary>Its worst state at any node. An endpoint whose service is unreachable fails also while it has no clients.</summary>
+    /// <summary>The endpoint's worst state at any node. An unreachable service counts as failing, even without client traffic.</summary>
     public EndpointState State => (Worst?.State ?? StateHere) switch
     {
         < EndpointState.Failing when ServiceFailure is not null => EndpointState.Failing,

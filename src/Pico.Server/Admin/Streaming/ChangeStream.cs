@@ -76,12 +76,12 @@ internal sealed class ChangeStream(PortReporter ports, OwnCustomers own, FleetCh
         }
     }
 
-    // Limits CPU use, because a comparison visits every customer and a large fleet changes constantly.
+    // Pauses ten times as long as the last diff took, within bounds, to limit CPU use, since a diff visits every customer and a large fleet changes constantly.
     private static TimeSpan PauseAfter(TimeSpan comparison) => TimeSpan.FromTicks(Math.Clamp(comparison.Ticks * 10, Coalescing.Ticks, Heartbeat.Ticks));
 
     private static string Json<T>(T value, JsonTypeInfo<T> type) => JsonSerializer.Serialize(value, type);
 
-    // Timers can fire a little early.
+    // Returns when the stream was last written. A nearly due heartbeat is sent too, because timers can fire early.
     private async Task<long> BeatIfDueAsync(EventStream stream, long saidAt, CancellationToken cancellationToken)
     {
         if (time.GetElapsedTime(saidAt) < Heartbeat - Coalescing)

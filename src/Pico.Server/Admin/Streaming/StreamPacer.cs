@@ -22,7 +22,7 @@ internal sealed class StreamPacer(FleetChanges changes, TimeProvider time)
     /// <summary>Waits for <paramref name="pause"/>, or for a change since the last wait.</summary>
     public async Task WaitAsync(TimeSpan pause, CancellationToken cancellationToken)
     {
-        // The count is compared too, because the task may complete some time after its change.
+        // Renew _next once the fleet has changed. Compare the change count too, because _next may complete late.
         if (_next.IsCompleted || _nextAfter != changes.Count)
             (_nextAfter, _next) = (changes.Count, changes.NextAsync(cancellationToken));
         var mayEndEarly = _early < MaxEarly;

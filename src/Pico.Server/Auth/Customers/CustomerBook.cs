@@ -45,7 +45,7 @@ internal sealed partial class CustomerBook : IDisposable
     /// <summary>Raised after the records have changed, or a credential has expired.</summary>
     public event Action? Changed;
 
-    /// <summary>Raised after <see cref="Changed"/>, for each endpoint ID whose entry or clients changed, or that was closed or opened.</summary>
+    /// <summary>Raised after <see cref="Changed"/>, for each endpoint ID whose entry, permitted clients or <c>CustomerList.IsClosed</c> changed.</summary>
     public event Action<string>? EndpointChanged;
 
     /// <summary>Raised with a customer's name when its <see cref="CustomerRecord.HasUnknownIds"/> changes, which concerns IDs that no entry names.</summary>
@@ -79,7 +79,7 @@ internal sealed partial class CustomerBook : IDisposable
             _ = FollowAsync(_source);
     }
 
-    /// <summary>Judges a token that has the prefix of a secret.</summary>
+    /// <summary>Verifies an agent's credential that starts with <c>CustomerSecret.Prefix</c>. Returns its customer's token, or the refusal.</summary>
     public async ValueTask<TokenResult> VerifyAsync(string secret, CancellationToken cancellationToken)
     {
         if (!CustomerSecret.IsWellFormed(secret))
@@ -188,7 +188,7 @@ internal sealed partial class CustomerBook : IDisposable
     private string? ApplyFile(IReadOnlyList<YamlDocument> documents)
     {
         var file = CustomerDocuments.Read(documents, _list);
-        // At startup there is no earlier record to keep for a document without a name. Failing here stops a rolling update at the first node.
+        // A YAML document names no customer, and at startup there are no earlier records to fall back on. Failing stops a rolling update at the first node.
         if (!file.NamesAll && !IsKnown)
             throw new FormatException(file.Error);
         Apply(file.List);
@@ -210,7 +210,7 @@ internal sealed partial class CustomerBook : IDisposable
         if (!isFirst && changed.Length == 0)
             return;
 
-        // In Kubernetes the controller reports on each record.
+        // In Kubernetes the controller reports on each record, so only the first load is logged there.
         if (isFirst || _file is not null)
             LogLoaded(_logger, after.All.Count);
         if (_file is not null && after.All.Count == 0)

@@ -36,7 +36,7 @@ internal sealed class FormerSecrets
         .Take(Capacity)
         .ToDictionary(static former => former.Hash, former => MarkIfDeleted(former.Holder, after, now), StringComparer.Ordinal);
 
-    // A deleted record may leave no secret, so its name is a key too. Names are shorter than hashes, so they cannot collide.
+    // A deleted record's name is a key too, so FindNamesakes works without a secret. Names are shorter than hashes, so they cannot collide.
     private static IEnumerable<string> KeysOf(CustomerRecord record, CustomerList after) =>
         record.Credentials.Select(static credential => credential.Sha256).Concat(after.Find(record.Name) is null ? [record.Name] : []);
 

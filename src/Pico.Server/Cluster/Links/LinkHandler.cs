@@ -15,14 +15,14 @@ namespace Pico.Server.Cluster.Links;
 ///   .resume      the connection of an agent that resumes a tunnel of this node. The other node has verified its credential
 ///   .rules       changed access rules
 ///   .cuts        connections that the other node has cut
-///   a question   to this node itself
+///   a question   a query (PeerQuestion) that this node answers itself
 ///   any other    a stream to that endpoint, for the relay
 /// </code>
 /// </summary>
 internal sealed partial class LinkHandler(
     ILinkRelay relay, RuleNotices notices, ResumeTable table, Lazy<IPeerAnswers> answers, TimeProvider time, ILogger<LinkHandler> logger) : ITunnelHandler
 {
-    /// <summary>No endpoint can have this ID.</summary>
+    /// <summary>The reserved endpoint ID for a link stream that relays an agent's tunnel resume. No real endpoint can have it.</summary>
     public const string ResumeEndpointId = ".resume";
 
     /// <summary>How many questions of other nodes are answered at once.</summary>
@@ -61,7 +61,7 @@ internal sealed partial class LinkHandler(
             try
             {
                 if (open.EndpointId == CutNotice.Address && CutNotice.Read(open) is { } cuts)
-                    relay.RecordCuts(cuts); // disposing of the stream refuses it
+                    relay.RecordCuts(cuts); // the OPEN holds the whole notice, so the stream is just refused on disposal
                 else
                     await (open.EndpointId == PeerQuestion.EndpointId ? AnswerAsync(asked) : relay.RelayAsync(asked, open));
             }

@@ -15,7 +15,7 @@ namespace Pico.Server.Cluster.Relaying;
 /// </summary>
 internal sealed partial class RuleNotices
 {
-    /// <summary>The endpoint that a notice's stream names. Nodes before 0.3.0 refuse it.</summary>
+    /// <summary>The reserved endpoint ID for streams that carry changed access rules. Nodes before 0.3.0 refuse it.</summary>
     public const string EndpointId = ".rules";
 
     /// <summary>How long a node has to answer a notice. A withdrawal of access must take effect within 2 s.</summary>
@@ -27,7 +27,10 @@ internal sealed partial class RuleNotices
     private const int Judged = 200;
     private const int CannotJudge = 501;
 
-    /// <summary>The other node admits clients until the gossip has brought it the rule, and a notice can fail. So a notice is repeated.</summary>
+    /// <summary>
+    /// When a notice of changed rules is sent.
+    /// It is repeated because it can fail, and because the relaying node admits clients until gossip brings it the new rule.
+    /// </summary>
     private static readonly TimeSpan[] Pauses = [TimeSpan.Zero, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(10)];
 
     private readonly OpenStreams _streams;
@@ -42,7 +45,7 @@ internal sealed partial class RuleNotices
         streams.Reviewed += (ids, narrowed) => _ = SendAsync([.. ids], narrowed).LogFaultAsync(logger, "sending changed access rules to other nodes");
     }
 
-    /// <summary>Takes the notice that another node sends on <paramref name="stream"/>.</summary>
+    /// <summary>Applies the changed access rules that another node sends on <paramref name="stream"/>.</summary>
     public async Task ReceiveAsync(TunnelStream stream)
     {
         await using (stream)

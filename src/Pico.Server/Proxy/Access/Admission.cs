@@ -32,7 +32,7 @@ internal static class Admission
     /// <summary>Decides whether the client is admitted, and which endpoint's metrics count it. That endpoint may be <paramref name="offline"/>.</summary>
     public static AdmissionVerdict Decide(in AdmissionFacts facts, OfflineEndpoints offline)
     {
-        // Even an open endpoint needs a token at the door. A plain proxy request with a bad login is challenged again.
+        // Even an endpoint that is exempt from tokens needs a token at the door. A plain proxy request with a bad login is challenged again.
         if (facts.Pass is { } pass && !facts.Token.IsValid)
         {
             var problem = pass.IsPlainRequest ? ProblemCase.RefusesLogin : ProblemCase.Usual;
@@ -51,7 +51,7 @@ internal static class Admission
         }
 
         var error = FindError(facts, refusal);
-        // A request that is refused for its token does not count as the endpoint's. A TCP connection does.
+        // A request that is refused for its token does not count in the endpoint's metrics. A TCP connection does.
         var counts = facts.IsTcp || error is not (ProxyError.Unauthorized or ProxyError.TokenExpired or ProxyError.EndpointNotPermitted);
         return new(error, facts.Policy, counts ? facts.Endpoint : null, error == ProxyError.NoAvailableUpstreams ? offline.Find(facts.Name) : null)
         {
@@ -79,7 +79,7 @@ internal static class Admission
         return fits ? ProxyError.None : ProxyError.ProtocolMismatch;
     }
 
-    // Any other Authorization value may be the service's own login, even a JWT from the same identity provider.
+    // True if the refused token was issued for Pico. Otherwise it may be the service's own login, even from the same identity provider.
     private static bool IsForPico(in TokenResult refused) => refused is { Holder: not null, Failure: not (TokenFailure.Issuer or TokenFailure.Audience) };
 
     private static bool PortNeedsToken(in AdmissionFacts facts) =>

@@ -8,10 +8,10 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Proxy.Access;
 
-/// <summary>All that <see cref="Admission"/> needs to know of one request or TCP connection. Each path only collects it.</summary>
+/// <summary>All that <see cref="Admission"/> needs to know of one request or TCP connection. Callers only collect these facts.</summary>
 internal ref struct AdmissionFacts
 {
-    /// <summary>The operator asks for a token at this port, for this name.</summary>
+    /// <summary>True if this port's configuration requires a token for the requested endpoint.</summary>
     public bool PortNeedsToken { get; set; }
 
     /// <summary>The operator lets <c>access=preflight</c> exempt CORS preflights from the port's token.</summary>
@@ -35,11 +35,11 @@ internal ref struct AdmissionFacts
     /// <summary>The policy's access rule.</summary>
     public readonly AccessRule Rule => Policy.Access;
 
-    /// <summary>The client is at one of the endpoint's own ports.</summary>
+    /// <summary>True if the client connected to a port dedicated to this endpoint, rather than the shared proxy port.</summary>
     public bool IsAtOwnPort { get; set; }
 
     /// <summary>
-    /// The pass of a request through the door or <c>forward</c>; otherwise null. It supplies <see cref="Name"/> and <see cref="Token"/>.
+    /// The verified login of a request through the door or <c>forward</c>; otherwise null. It supplies <see cref="Name"/> and <see cref="Token"/>.
     /// </summary>
     public DoorPass? Pass { get; set; }
 

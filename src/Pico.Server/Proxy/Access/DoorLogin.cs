@@ -12,7 +12,7 @@ namespace Pico.Server.Proxy.Access;
 /// Routes are never consulted, so neither the answer nor its timing reveals which endpoints exist.
 /// </summary>
 /// <param name="gates">Verify the tokens of clients.</param>
-/// <param name="cancellationToken">Ends a wait for keys.</param>
+/// <param name="cancellationToken">Ends a wait for the tokens' signing keys.</param>
 internal sealed class DoorLogin(AuthGates gates, CancellationToken cancellationToken)
 {
     private ProxyLogin? _login;

@@ -11,14 +11,14 @@ namespace Pico.Server.Proxy.Access;
 /// The endpoint's settings and limits hold for each request, and a job's limits count the requests, not their connections. The request's <c>Authorization</c>
 /// goes to the service unchanged. Inside CONNECT, SOCKS5 and <c>forward</c>, no <c>X-Forwarded-…</c> header is believed.
 /// The client asks for <c>http://</c> also if the agent uses TLS, so such a service's redirects are changed to match.
-/// When the token expires, running requests finish, later ones get 401, and the connection closes. A token with a cut-off gets no clock skew.
+/// When the token expires, running requests finish, later ones get 401, and the connection closes. A token with <c>pico.cutOff</c> gets no clock skew.
 /// </remarks>
 /// <param name="EndpointId">The endpoint, in lower case.</param>
 /// <param name="Token">The client's token, which names the endpoint in full.</param>
 /// <param name="Destination">For a plain request, the host and port of its URL. Only such a request can go to a TCP endpoint.</param>
 internal sealed record DoorPass(string EndpointId, VerifiedToken Token, string? Destination = null)
 {
-    /// <summary>True if it belongs to one plain request with a login, and not to a connection.</summary>
+    /// <summary>True if this login covers one plain HTTP proxy request (no CONNECT), rather than a whole connection.</summary>
     public bool IsPlainRequest => Destination is not null;
 
     /// <summary>True for a connection of <c>forward</c>, where only one port leads to the endpoint. At the door, every host and port does.</summary>

@@ -19,7 +19,7 @@ internal sealed class ClientFin(TimeProvider time)
 
     private long _finAt = NotYet;
     private long _requestEndedAt = NotYet;
-    private object? _service; // a TunnelStream or an Action, while the service has the whole request
+    private object? _service; // the TunnelStream or Action that a late FIN goes to; set while the service has the whole request
 
     /// <summary>True if the FIN arrived more than <c>HalfCloseTime</c> after the current request's end.</summary>
     public bool HasClientLeft =>

@@ -22,7 +22,7 @@ internal sealed class FirstBytesWatch
     /// <summary>True if the client was refused, because it began another protocol.</summary>
     public bool IsRefused => Kind is FirstBytesKind.Tls or FirstBytesKind.NotHttp;
 
-    /// <summary>Ends the watch. The sniffer calls it also if no byte has come.</summary>
+    /// <summary>Records the detected protocol and stops the timer. It is called even if no byte arrived.</summary>
     public void Record(FirstBytesKind kind)
     {
         _silence?.Dispose();

@@ -11,7 +11,7 @@ namespace Pico.Server.Proxy.Connections;
 /// </summary>
 internal sealed class Http2Output
 {
-    /// <summary>Roughly the time needed to wake a thread.</summary>
+    /// <summary>A small flush within this time of the last send is batched. It is roughly the time needed to wake a thread.</summary>
     private static readonly TimeSpan AtOnce = TimeSpan.FromMicroseconds(50);
 
     private static readonly PipeOptions Options = new(BlockPool.Medium, PipeScheduler.Inline, PipeScheduler.Inline, useSynchronizationContext: false);

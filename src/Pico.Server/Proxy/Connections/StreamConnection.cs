@@ -11,7 +11,7 @@ namespace Pico.Server.Proxy.Connections;
 /// <summary>Adapts a stream from <c>forward</c> to a connection, so that the node can read HTTP from it. It is in its own feature collection.</summary>
 internal sealed class StreamConnection : DefaultConnectionContext, IMemoryPoolFeature
 {
-    /// <summary>Limits the wait for the client to close too. A pool would notice the node's close only at its next request.</summary>
+    /// <summary>Limits the wait for the client's close after the node's. A client's connection pool may not react until its next request.</summary>
     private static readonly TimeSpan TimeToClose = TimeSpan.FromSeconds(5);
 
     private readonly TunnelStream _stream;

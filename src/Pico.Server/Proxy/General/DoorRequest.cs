@@ -39,7 +39,7 @@ internal static class DoorRequest
     {
         var headers = context.Request.Headers;
         headers.Remove(HeaderNames.ProxyAuthorization, out var values);
-        // A field that comes twice counts as missing: whoever passed the request on may have read the other one.
+        // A duplicated header counts as missing, because an earlier proxy may have used a different value than Pico would.
         var endpoint = headers[EndpointResolver.HeaderName] is [var named] ? named : null;
         var login = access.BeginLogin(context.RequestAborted);
         if (!await login.AdmitAsync((values is [var value] ? ProxyLogin.Parse(value, endpoint) : null) ?? new("", "")))

@@ -7,7 +7,10 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Relays.Legs;
 
-/// <summary>Tracks the session legs through this node, including relayed ones. Moves or ends them when this node stops or a peer is lost.</summary>
+/// <summary>
+/// Tracks the session legs through this node, including relayed ones.
+/// When this node stops or a peer is lost, it ends them or asks their sessions to switch nodes.
+/// </summary>
 internal sealed class CarriedLegs
 {
     private readonly ConcurrentDictionary<LegJoin, byte> _legs = new();
@@ -30,7 +33,8 @@ internal sealed class CarriedLegs
     public SessionPlaces Places { get; }
 
     /// <summary>
-    /// Counts a leg after its access check and before its ACCEPT. Returns true if its session has a limit here, and so a slot in <see cref="Places"/>.
+    /// Counts a leg after its access check and before its ACCEPT.
+    /// Returns true if a limit applies to its session, which <see cref="Places"/> then keeps counted between legs.
     /// </summary>
     public bool CountIn(LegJoin leg)
     {
@@ -43,7 +47,8 @@ internal sealed class CarriedLegs
     }
 
     /// <summary>
-    /// Adds an accepted leg, which is asked to move when this node drains. Until the result is disposed of, its agent's tunnel can request a move too.
+    /// Tracks an accepted leg, whose session is asked to switch to a new leg when this node drains.
+    /// Until the result is disposed of, the agent's tunnel can request that switch too.
     /// </summary>
     public CancellationTokenRegistration Add(LegJoin leg)
     {

@@ -3,7 +3,7 @@ using Pico.Server.Limits;
 namespace Pico.Server.Relays.Legs;
 
 /// <summary>
-/// Rate-limits the failed resumes of one forwarder's tunnel, since each makes this node query others. Above the rate, attempts are briefly refused outright.
+/// Rate-limits the failed resumes of one forwarder's tunnel, since each queries other nodes. Above the rate, attempts are briefly refused outright.
 /// Agents are hashed into separately limited groups, so a lost agent seldom delays another agent's sessions. Thread-safe.
 /// </summary>
 internal sealed class FailedResumes(TimeProvider time)

@@ -61,7 +61,7 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
         toClient.LimitWindow(asked.Room, isAgentsTunnel: false);
         toService.LimitWindow(Answer.Room, isAgents);
         if (asked.Taken > 0)
-            Farewell.RecordService(1); // the service sent data on an earlier leg
+            Farewell.RecordService(1); // the service sent data on an earlier leg, so do not treat it as having sent nothing
         toClient.OnProgress(progress =>
         {
             _hasClientEnded |= progress.End != 0;
@@ -71,7 +71,7 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
         toService.OnProgress(progress =>
         {
             RaiseTo(ref _serviceEnd, progress.End);
-            toClient.Send(isAgents ? progress with { AsksToMove = false } : progress); // only a node may ask for a move
+            toClient.Send(isAgents ? progress with { AsksToMove = false } : progress); // only a node may ask the forwarder to switch legs
         });
         _following = node.Add(this);
     }
@@ -87,7 +87,7 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
         return FactsOf(how?.Code ?? StreamError.None, how is { IsClients: true }, decided) with
         {
             IsSession = true,
-            IsAgentGone = how is { Code: StreamError.ServiceReset, IsClients: false, Reason: not null }, // only a node adds a message to this code
+            IsAgentGone = how is { Code: StreamError.ServiceReset, IsClients: false, Reason: not null }, // a node adds a Reason when the agent is gone
         };
     }
 
@@ -100,7 +100,7 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
     /// <summary>Resets both streams with <paramref name="why"/>. If access was withdrawn meanwhile, that cause is sent instead.</summary>
     public void EndUnlessWithdrawn(LegBreak why)
     {
-        // A withdrawal can close the tunnel before the permission's watch is notified.
+        // Withdrawing access can close the tunnel before this leg is notified, so check the permission here.
         var isOpen = Break is null && EndCauses.Of(why.Code) == EndCause.None;
         End(isOpen && Permission?.FindCause() is { } cause and not EndCause.None ? Withdrawn(cause) : why);
     }
@@ -120,7 +120,7 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
     protected override StreamError ErrorOf(ISpliceEnd side) => side == _client ? BreakOf(_client, ClientSide).Code : BreakOf(Stream, ServiceSide).Code;
 
     /// <inheritdoc/>
-    /// <remarks>If both streams broke, the forwarder's side decides the code, unless the agent's side reports a move or a withdrawal.</remarks>
+    /// <remarks>If both streams broke, the forwarder's side decides the code, unless the agent's side reports <c>Moved</c> or withdrawn access.</remarks>
     protected override void AbortBoth(StreamError reason)
     {
         var (ofClient, (ofService, words)) = (ErrorOf(_client), BreakOf(Stream, ServiceSide));
@@ -140,7 +140,7 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
         Stream.Abort(first.Code);
     }
 
-    /// <summary>What the break of <paramref name="stream"/> means for the leg.</summary>
+    /// <summary>Returns the leg's reset code, and any message, for the error on <paramref name="stream"/>.</summary>
     private (StreamError Code, string? Reason) BreakOf(TunnelStream stream, LegSide side) => stream.Error switch
     {
         StreamError.TunnelLost => LegLoss.OfTunnel(side, stream.Tunnel.End?.Error ?? TunnelError.TransportLost, stream.Tunnel.Silence, node.IsStopping),

@@ -22,7 +22,7 @@ internal static class RelayedClient
         return Encoding.UTF8.GetBytes($"{right} {client.Address?.ToString() ?? Nothing} {client.Account ?? Nothing}");
     }
 
-    /// <summary>Reads what <see cref="Write"/> wrote. Further words are for later versions. An account is judged by the records of this node.</summary>
+    /// <summary>Parses the output of <see cref="Write"/>, ignoring extra fields. A ServiceAccount is checked against this node's records.</summary>
     public static AdmittedClient Read(ReadOnlySpan<byte> written, string endpointId, OpenStreams streams)
     {
         if (Encoding.UTF8.GetString(written).Split(' ') is not [var right, var address, var account, ..])

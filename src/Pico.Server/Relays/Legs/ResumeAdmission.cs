@@ -88,8 +88,8 @@ internal sealed class ResumeAdmission(
     }
 
     /// <summary>
-    /// True if the client's new token is refused while its first token is not withdrawn.
-    /// Such a move must not reach the agent, which would drop the current leg that an earlier token still permits.
+    /// True if the client's new token is refused while the token that opened the session is not withdrawn.
+    /// A move (a switch away from a working leg) then must not reach the agent, which would drop the current leg that an earlier token still permits.
     /// </summary>
     private bool FailsOnlyByNewToken(string endpointId, AdmittedClient client, SessionNote note)
     {
@@ -105,7 +105,7 @@ internal sealed class ResumeAdmission(
         bool IsRefused(AccessRule rule, bool isPrivate) => client.FindRefusal(endpointId, rule, isPrivate) is AccessRefusal.Private or AccessRefusal.Token;
     }
 
-    // Nothing here tells whether an endpoint exists, unless the client's token names it in full.
+    // Returns why access was withdrawn, if the client may be told. The result reveals that an endpoint exists only if the token lists its exact ID.
     private Withdrawal? FindWithdrawalToTell(string endpointId, AdmittedClient client, SessionNote note)
     {
         if ((Find(client.Token) ?? Find(note.Token)) is { } ofToken)
@@ -140,7 +140,7 @@ internal sealed class ResumeAdmission(
             StreamError.TooManyStreams => (ResumeOutcome.Limited, "too many resumes have failed just now"),
             _ => (ResumeOutcome.NoAgent, "no way leads to its agent"),
         };
-        if (!ticket.IsReset) // the forwarder confirms each client reset with such a ticket, which is not a real resume
+        if (!ticket.IsReset) // such a ticket only confirms that the client reset its connection, so it is not counted as a resume
             observer.Metrics.Resumed(outcome);
         stream.Refuse(refusal, reason ?? message);
     }

@@ -38,7 +38,7 @@ internal sealed class ResumeConnector(
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Calls <see cref="ConnectAsync"/> for the resume on <paramref name="asked"/>. The session keeps its slot in <c>SessionPlaces</c> meanwhile.
+    /// Calls <see cref="ConnectAsync"/> for the resume on <paramref name="asked"/>. The session stays counted against this node's limits meanwhile.
     /// </summary>
     public Task<ResumeResult> TryAsync(TunnelStream asked, string endpointId, StreamClient client, AdmittedClient admitted, IOtherNodes? others) =>
         legs.Places.TryAsync(client.Session!, asked, () => ConnectAsync(endpointId, client, admitted, others, asked.CancelWhenBroken()));

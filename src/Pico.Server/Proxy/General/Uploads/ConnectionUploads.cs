@@ -14,7 +14,7 @@ internal sealed class ConnectionUploads(UploadWatcher watcher)
     private bool _isQueued;
     private bool _hasArrival;
 
-    // Only the watcher uses these.
+    // Only UploadWatcher's poll loop uses these, so they need no lock.
     private TimeSpan _arrivalAt;
     private TimeSpan _resetAt;
     private string? _resetEndpoint;

@@ -16,7 +16,9 @@ internal static class StallRules
     public const int ConnectionWindow = 4 * StreamWindow;
 
     /// <summary>
-    /// Kestrel reopens a window only when more than half of it was read, so stalled bytes must stay below that. The margin is for uncounted first frames.
+    /// How many bytes stalled uploads may hold on one connection.
+    /// Kestrel reopens a window only after more than half was read, so this stays below half.
+    /// The margin covers frames that arrive before an upload is tracked.
     /// </summary>
     private const int ConnectionBudget = (ConnectionWindow / 2) - (StreamWindow / 4);
 
@@ -33,11 +35,11 @@ internal static class StallRules
     private static readonly TimeSpan LongPatience = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The stall time-out just after a reset. The endpoint's next four uploads refill the window, and must not block others for another full time-out.
+    /// The stall time-out just after a reset. The endpoint's next four uploads refill the window, and must not block other endpoints for another full time-out.
     /// </summary>
     private static readonly TimeSpan ShortPatience = TimeSpan.FromMilliseconds(150);
 
-    /// <summary>A shorter wait for a client's bytes may be just network latency.</summary>
+    /// <summary>How long a request must wait for its client's bytes to count as blocked. A shorter wait may be network latency.</summary>
     private static readonly TimeSpan LeastWait = TimeSpan.FromSeconds(1);
 
     /// <summary>The indexes of the <paramref name="uploads"/> that keep their connection's window closed.</summary>
@@ -103,7 +105,7 @@ internal static class StallRules
     }
 
     /// <summary>
-    /// Chooses uploads of the other endpoints, largest endpoint first. Returns none if <paramref name="waitingEndpoint"/> would stay blocked anyway.
+    /// Returns the uploads to reset to unblock <paramref name="waitingEndpoint"/>, from the other endpoints that hold most. Empty if resets would not help.
     /// </summary>
     private static List<int> FreeWindow(UploadSample[] uploads, int[] stalled, string waitingEndpoint)
     {
@@ -117,14 +119,14 @@ internal static class StallRules
                 break;
             var large = endpoint.Where(i => uploads[i].Unread > FewBytes).ToArray();
             held -= large.Sum(i => uploads[i].Unread);
-            // A spared upload will fill its stream window, so the budget allows at most one.
+            // Spare this endpoint's last upload from the reset if the budget has space for the whole stream window that it will fill.
             chosen.AddRange(large.SkipLast(held + StreamWindow < ConnectionBudget ? 1 : 0));
         }
 
         return held < ConnectionBudget ? chosen : [];
     }
 
-    // A service that has resumed reading after a pause will probably do so again.
+    // A service that has resumed reading after a pause will probably do so again, so allow four times its longest pause.
     private static bool IsStalled(UploadSample upload, TimeSpan patience) =>
         upload.Still >= patience && (upload.LongestPause < LeastWait || upload.Still >= 4 * upload.LongestPause);
 

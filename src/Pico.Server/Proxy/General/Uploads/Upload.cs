@@ -73,7 +73,7 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
     {
         lock (_lock)
         {
-            // The first frames can come before the request is watched.
+            // The first frames can come before the request is watched, so _unread may be too low.
             (_step, _hasMoved, _unread) = (Step.Sending, true, Math.Max(_unread, bytes));
             _hasBegun |= bytes > 0;
         }

@@ -15,7 +15,7 @@ internal sealed class UploadWatcher(TimeProvider time, ILogger<UploadWatcher> lo
     private const string ForMemory =
         "An upload was reset: the service did not keep up with it, and unread uploads take too much of this node's memory.";
 
-    /// <summary>This is short because clients can send a hundred megabytes between two polls.</summary>
+    /// <summary>The poll interval. It is short because clients can send a hundred megabytes between two polls.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Caps the time counted for one interval, so that a pause of this process is not blamed on a service.</summary>
